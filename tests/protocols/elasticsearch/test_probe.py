@@ -15,7 +15,6 @@ from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.protocols.elasticsearch import errors
 from service_precheck.protocols.elasticsearch.client import ServerError, quoted
 from service_precheck.protocols.elasticsearch.health import check_health, check_state, check_writes
-from service_precheck.protocols.elasticsearch.options import Spec
 from service_precheck.targets import grammar
 from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
@@ -399,14 +398,16 @@ JSON = st.recursive(
 )
 
 
-def spec_of(options: str) -> Spec:
-    """Return the `Spec` of a target with these options."""
+def target_with(options: str) -> Target:
+    """Return a target with these options."""
     target = grammar.parse(f"elasticsearch://es{options}")
     assert isinstance(target, Target)
-    return Spec.from_target(target)
+    return target
 
 
-SPECS = tuple(map(spec_of, ("", "#index=a", "#index=a#writable", "#writable#status=green#nodes=2")))
+TARGETS = tuple(
+    map(target_with, ("", "#index=a", "#index=a#writable", "#writable#status=green#nodes=2"))
+)
 
 
 @pytest.mark.parametrize(
@@ -425,23 +426,23 @@ def test_writable(options: str, expected: list[str]) -> None:
 
     A full disk blocks single indexes, which the probe has not checked.
     """
-    spec = spec_of(options)
+    leaf = target_with(options)
     state: dict[str, object] = {"metadata": {"indices": {"a": {"state": "open"}}}}
-    names = spec.indexes or [""] * len(expected)
-    assert [check_writes(spec, state, name, ["a"], PEER) for name in names] == expected
+    names = leaf.texts("index") or [""] * len(expected)
+    assert [check_writes(leaf, state, name, ["a"], PEER) for name in names] == expected
 
 
-@given(value=st.dictionaries(WORDS, JSON, max_size=5), spec=st.sampled_from(SPECS))
-def test_any_reply(value: dict[str, object], spec: Spec) -> None:
+@given(value=st.dictionaries(WORDS, JSON, max_size=5), leaf=st.sampled_from(TARGETS))
+def test_any_reply(value: dict[str, object], leaf: Target) -> None:
     """Whatever JSON object the server sends, the probe returns a verdict and never crashes."""
     causes = set()
     try:
-        assert check_health(spec, value, PEER)
+        assert check_health(leaf, value, PEER)
     except NotReady as error:
         causes.add(error.verdict.cause)
     try:
-        check_state(spec, value, "a", PEER)
-        check_writes(spec, value, "a", ["a"], PEER)
+        check_state(leaf, value, "a", PEER)
+        check_writes(leaf, value, "a", ["a"], PEER)
     except NotReady as error:
         causes.add(error.verdict.cause)
     for status in (200, 401, 403, 408, 429, 503, 504):
@@ -458,12 +459,3 @@ def test_an_index_as_the_path(pages: ScriptedHTTP, ask: Ask) -> None:
     verdict = ask(f"elasticsearch://127.0.0.1:{pages.port}/orders")
     assert "#index=NAME" in verdict.hint
     assert "not a reply" not in verdict.seen
-
-
-def test_a_read_block_gets_a_note(ask: Ask) -> None:
-    """An index that blocks reads is ready, and the verdict mentions the block."""
-    index = {"state": "open", "settings": {"index": {"blocks": {"read": "true"}}}}
-    response = reply({**HEALTH, "metadata": {"indices": {"orders": index}}})
-    cause, seen = verdict_on(response, ask, "#index=orders")
-    assert not cause
-    assert seen.endswith("reads are blocked: orders has index.blocks.read")

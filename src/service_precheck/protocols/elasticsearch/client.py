@@ -4,8 +4,6 @@ See "REST APIs" in the Elasticsearch Guide, and "REST API reference" in the Open
 documentation.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from urllib.parse import quote
 
@@ -13,14 +11,13 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.net import json
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.http1 import Response
+from service_precheck.net.http1 import Response, check_header
+from service_precheck.system.files import read_secret
+from service_precheck.targets import credentials
 from service_precheck.targets.fetch import fetch
 from service_precheck.targets.target import Target
 
-Headers = tuple[tuple[str, str], ...]
-
-# The most bytes that a reply may have. MAX_STATE_BYTES is the limit for a reply with the state of
-# the cluster.
+# The most bytes of an ordinary reply, and of one with the state of the cluster.
 MAX_REPLY_BYTES = 65_536
 MAX_STATE_BYTES = 1 << 20
 # The most values that a reply may have. Each value takes up to 100 bytes of memory, and two
@@ -33,11 +30,7 @@ Json = dict[str, object]
 
 
 class ServerError(Exception):
-    """Raised when a reply does not contain the JSON object that the client requested.
-
-    `seen` names the server, the request and the status. `error` is the JSON object that the reply
-    contains instead, or None if it contains none. `body` is the whole reply, undecoded.
-    """
+    """A reply without the requested JSON object. `error` is its own object, if it has one."""
 
     def __init__(
         self, peer: str, path: str, response: Response, error: Json | None, body: bytes
@@ -51,28 +44,22 @@ class ServerError(Exception):
 
 
 class Client:
-    """Sends requests to a target, each over a new connection.
+    """Sends requests to a target, each over a new connection. `peer` replied last."""
 
-    `peer` is the server that replied last.
-    """
-
-    def __init__(self, target: Target, attempt: Attempt, login: Headers) -> None:
+    def __init__(self, target: Target, attempt: Attempt) -> None:
         self._fetch = partial(fetch, target, attempt)
         self._root = target.path.rstrip("/")
-        self._headers = (("Accept", "application/json"), *login)
+        self.login = _read_login(target)
         self.peer = ""
 
     def check_http(self) -> None:
-        """Raise NotReady if the server does not speak HTTP.
-
-        Any status will do, and the request contains no login.
-        """
+        """Check that the server speaks HTTP, with a request without a login. Any status will do."""
         self._fetch("OPTIONS", f"{self._root}/_cluster/health", (), _TLS_HINT)
 
     def get(self, path: str, max_bytes: int = MAX_REPLY_BYTES) -> Json:
         """Return the JSON object at a path of the REST API. Raises ServerError, NotReady."""
-        url = self._root + path
-        response, body, whole = self._fetch("GET", url, self._headers, _TLS_HINT, max_bytes)
+        headers = (("Accept", "application/json"), *self.login)
+        response, body, whole = self._fetch("GET", self._root + path, headers, _TLS_HINT, max_bytes)
         self.peer = response.peer
         name = path.partition("?")[0]
         if not whole or sum(map(body.count, (b",", b"{", b"["))) > MAX_VALUES:
@@ -82,13 +69,26 @@ class Client:
                 raise blocked(Cause.UNSUPPORTED, seen, "use a narrower pattern or fewer indexes")
             raise blocked(Cause.PROTOCOL, seen)
         reply = json.parse_object(body)
-        # If a server waits for an index in vain, it returns the health of the cluster with the
-        # status 408.
-        if reply is not None and (
-            response.status == 200 or (response.status == 408 and "status" in reply)
-        ):
-            return reply
-        raise ServerError(self.peer, name, response, reply, body)
+        # A server that waits for an index in vain returns the cluster's health with the status 408.
+        is_health = response.status == 408 and "status" in (reply or {})
+        if reply is None or not (response.status == 200 or is_health):
+            raise ServerError(self.peer, name, response, reply, body)
+        return reply
+
+
+def _read_login(target: Target) -> tuple[tuple[str, str], ...]:
+    """Return the header that logs in, or no header. Raises NotReady (`local`)."""
+    if target.login_user:
+        value = credentials.basic(target.login_user, credentials.password(target))
+    elif path := target.text("api-key-file"):
+        value = f"ApiKey {read_secret(path)}"
+    elif path := target.text("token-file"):
+        value = f"Bearer {read_secret(path)}"
+    else:
+        return ()
+    if error := check_header("Authorization", value):
+        raise blocked(Cause.LOCAL, error)
+    return (("Authorization", value),)
 
 
 def quoted(name: str) -> str:
@@ -104,10 +104,7 @@ def nested(value: object, *names: str) -> Json:
 
 
 def count(reply: Json, name: str, peer: str) -> int:
-    """Return a count from a reply, or 0 if the reply has none.
-
-    Raises NotReady (`protocol`) if the value is not a valid count.
-    """
+    """Return a count from a reply, or 0 if it has none. Raises NotReady if it is invalid."""
     value = reply.get(name, 0)
     if isinstance(value, int) and 0 <= value < _COUNT_LIMIT:
         return value

@@ -1,13 +1,16 @@
-"""Check whether the state and the health of a cluster meet the target's options."""
+"""Check whether the state and the health of a cluster meet the target's options.
 
-from __future__ import annotations
+The checks return a part of the ready verdict, which may be empty. They raise NotReady, and those
+that send a request also raise ServerError.
+"""
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
+from service_precheck.targets.target import Target
 
-from .client import Json, count, nested, text
-from .options import Spec, is_pattern
+from .client import MAX_STATE_BYTES, Client, Json, count, nested, quoted, text
+from .options import is_pattern
 
 # A cluster sets these two blocks on itself. The IDs come from the classes GatewayService and
 # NoMasterBlockService.
@@ -15,14 +18,8 @@ NOT_RECOVERED, NO_MASTER = "1", "2"
 WRITE_BLOCKS = ("metadata", "read_only", "read_only_allow_delete", "write")
 
 
-def check_state(spec: Spec, state: Json, name: str, peer: str) -> str:
-    """Check that the cluster has a master, and that the index `name` exists and is open.
-
-    Raises NotReady.
-
-    If `name` is empty, check only the cluster. Return a note for the ready verdict, which may be
-    empty.
-    """
+def check_state(target: Target, state: Json, name: str, peer: str) -> str:
+    """Check that the cluster has a master, and that the index `name`, if any, is open."""
     blocks = nested(state, "blocks", "global")
     if NO_MASTER in blocks:
         raise blocked(Cause.NO_LEADER, f"{peer} has no master")
@@ -36,7 +33,7 @@ def check_state(spec: Spec, state: Json, name: str, peer: str) -> str:
         return ""
     shown = printable(closed[0], 80)
     # A search with a pattern skips closed indexes.
-    if spec.writable or not is_pattern(name) or len(closed) == len(indexes):
+    if target.flag("writable") or not is_pattern(name) or len(closed) == len(indexes):
         hint = f"open it with `POST /{shown}/_open`"
         raise blocked(Cause.NOT_READY, f"{peer}: index {shown} is closed", hint)
     if len(closed) == 1:
@@ -44,21 +41,54 @@ def check_state(spec: Spec, state: Json, name: str, peer: str) -> str:
     return f"index {shown} and {len(closed) - 1} more are closed"
 
 
-def note_reads(state: Json) -> str:
-    """Return a note for the ready verdict if an index blocks reads, or else an empty text."""
-    indexes = nested(state, "metadata", "indices")
-    for index in indexes:
-        if nested(indexes, index, "settings", "index", "blocks").get("read") in ("true", True):
-            return f"reads are blocked: {printable(index, 80)} has index.blocks.read"
-    return ""
+def write_indexes(target: Target, client: Client, name: str, state: Json) -> list[str]:
+    """Return the indexes that receive the writes to `name`, or all of its indexes if unknown.
 
-
-def check_writes(spec: Spec, state: Json, name: str, written: list[str], peer: str) -> str:
-    """Look for blocks on the cluster, and on the indexes that receive the writes to `name`.
-
-    Return a note for the ready verdict, which may be empty. Raises NotReady if the target requires
-    writes.
+    See "Aliases" and "Data streams" in the Elasticsearch Guide.
     """
+    indexes = nested(state, "metadata", "indices")
+    if not name or name in indexes or is_pattern(name):
+        return list(indexes)
+    if not target.flag("writable"):
+        # A note is not worth another request, which needs another permission.
+        return list(indexes) if len(indexes) == 1 else []
+    if newest := _newest_of_stream(name, indexes):
+        return newest
+    # The state of the cluster does not show which index is the write index.
+    reply = client.get(f"/{quoted(name)}/_alias?local=true", MAX_STATE_BYTES)
+    marks = {
+        member: nested(reply, member, "aliases", name).get("is_write_index")
+        for member in reply
+        if name in nested(reply, member, "aliases")
+    }
+    if not marks:
+        return list(indexes)
+    for member, mark in marks.items():
+        # An alias with only one index needs no mark. An alias of data streams always needs one.
+        if member in indexes and (mark is True or (mark is None and len(marks) == 1)):
+            return [member]
+        if mark is True:
+            return _newest_of_stream(member, indexes) or list(indexes)
+    seen = f"{client.peer}: alias {printable(name, 80)} has no write index"
+    raise blocked(Cause.READ_ONLY, seen, "set `is_write_index` to true for one index of the alias")
+
+
+def _newest_of_stream(name: str, indexes: Json) -> list[str]:
+    """Return a list with the newest index of the data stream `name`, if this stream exists.
+
+    The server names these indexes `.ds-NAME-GENERATION` or `.ds-NAME-YYYY.MM.DD-GENERATION`.
+    """
+    generations = []
+    for index in indexes:
+        start, _, generation = index.removeprefix(".ds-").rpartition("-")
+        stream, _, date = start.rpartition("-")
+        if index.startswith(".ds-") and name in (start, stream if date.count(".") == 2 else ""):
+            generations.append((len(generation), generation, index))
+    return [max(generations)[-1]] if generations else []
+
+
+def check_writes(target: Target, state: Json, name: str, written: list[str], peer: str) -> str:
+    """Look for blocks on the cluster, and on the indexes that receive the writes to `name`."""
     blocks, indexes = nested(state, "blocks", "global"), nested(state, "metadata", "indices")
     write_blocks = []
     hint = ""
@@ -73,43 +103,39 @@ def check_writes(spec: Spec, state: Json, name: str, written: list[str], peer: s
         levels = block_of_cluster.get("levels")
         if isinstance(levels, list) and "write" in levels:
             write_blocks.append(text(block_of_cluster, "description") or f"block {number}")
-    if not write_blocks:
-        if not spec.writable:
-            return ""
-        if name:
-            return f"no block prevents writes to {printable(name, 80)}"
-        return "no cluster-wide block prevents writes"
     seen = f"writes are blocked: {printable(', '.join(write_blocks), 200)}"
-    if not spec.writable:
-        return seen
-    raise blocked(Cause.READ_ONLY, f"{peer}: {seen}", hint)
+    if not target.flag("writable"):
+        return seen if write_blocks else ""
+    if write_blocks:
+        raise blocked(Cause.READ_ONLY, f"{peer}: {seen}", hint)
+    if name:
+        return f"no block prevents writes to {printable(name, 80)}"
+    return "no cluster-wide block prevents writes"
 
 
-def check_health(spec: Spec, health: Json, peer: str) -> str:
-    """Check the status, the shards and the nodes of a cluster, and return a description of them.
-
-    Raises NotReady if they do not meet the target's options.
-    """
+def check_health(target: Target, health: Json, peer: str) -> str:
+    """Check the status, the shards and the nodes of a cluster."""
+    indexes, min_nodes = target.texts("index"), int(target.number("nodes") or 0)
     status = health.get("status")
     if status not in ("green", "yellow", "red"):
         hint = "check the port: this may be another service"
         raise blocked(Cause.PROTOCOL, f"{peer} returned no cluster status", hint)
     status = printable(status)
     subject = f"cluster {printable(text(health, 'cluster_name'), 60)}"
-    if len(spec.indexes) == 1:
-        subject = f"index {spec.indexes[0]}"
-    elif spec.indexes:
-        subject = f"each of {', '.join(spec.indexes)}"
+    if len(indexes) == 1:
+        subject = f"index {indexes[0]}"
+    elif indexes:
+        subject = f"each of {', '.join(indexes)}"
     active, starting, unassigned = (
         count(health, f"{name}_shards", peer) for name in ("active", "initializing", "unassigned")
     )
     shards = active + starting + unassigned
     nodes = count(health, "number_of_nodes", peer)
-    if spec.indexes and health.get("timed_out") is True and not shards:
+    if indexes and health.get("timed_out") is True and not shards:
         raise blocked(Cause.MISSING_OBJECT, f"{peer}: {subject} does not exist")
     seen = f"{peer}: {subject} is {status} ({active} of {shards} shards active, {_nodes(nodes)})"
-    if status == "red" or (status == "yellow" and spec.status == "green"):
-        required = "green" if spec.status == "green" else "yellow or green"
+    if status == "red" or (status == "yellow" and target.text("status") == "green"):
+        required = "green" if target.text("status") == "green" else "yellow or green"
         seen = f"{seen}; {required} is required"
         if starting:
             raise blocked(Cause.STARTING, seen)
@@ -117,11 +143,39 @@ def check_health(spec: Spec, health: Json, peer: str) -> str:
         if status == "yellow":
             hint = "add a node for the replicas, or use #status=yellow"
         raise blocked(Cause.NOT_READY, seen, hint)
-    if nodes < spec.nodes:
-        verb = "is" if spec.nodes == 1 else "are"
-        raise blocked(Cause.TOO_FEW, f"{seen}; {_nodes(spec.nodes)} {verb} required")
+    if nodes < min_nodes:
+        verb = "is" if min_nodes == 1 else "are"
+        raise blocked(Cause.TOO_FEW, f"{seen}; {_nodes(min_nodes)} {verb} required")
     return seen
 
 
 def _nodes(number: int) -> str:
     return "1 node" if number == 1 else f"{number} nodes"
+
+
+def check_primaries(client: Client, health_path: str, seen: str) -> None:
+    """Check that all primary shards of the indexes in `health_path` are active.
+
+    A server reports yellow, not red, while it creates a primary shard or restores it.
+    """
+    counts = "level=indices&filter_path=status,active_primary_shards,indices.*.number_of_shards"
+    reply = client.get(f"{health_path}&{counts}", MAX_STATE_BYTES)
+    indexes = nested(reply, "indices")
+    total = sum(count(nested(indexes, index), "number_of_shards", client.peer) for index in indexes)
+    active = count(reply, "active_primary_shards", client.peer)
+    # The reply has no indexes if somebody has just deleted them.
+    if active < total or not total:
+        seen = f"{seen}; {active} of {total} primary shards are active"
+        raise blocked(Cause.STARTING, seen, "if this lasts, `GET /_cat/shards` shows each shard")
+
+
+def check_restores(client: Client, seen: str) -> None:
+    """Check that the cluster is not restoring a snapshot.
+
+    Counting the primary shards of a whole cluster would need a long reply. Besides, a busy cluster
+    may always be creating an index.
+    """
+    reply = client.get("/_cluster/state/customs?local=true&filter_path=restore.snapshots.state")
+    if nested(reply, "restore").get("snapshots"):
+        hint = "to wait only for the indexes that you need, add #index=NAME"
+        raise blocked(Cause.STARTING, f"{seen}; it is restoring a snapshot", hint)

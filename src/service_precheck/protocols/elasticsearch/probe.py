@@ -19,21 +19,16 @@ The servers reply from memory, without using any shard. The probe does not send 
 servers reply to it with the status 200 even while shards are missing.
 """
 
-from __future__ import annotations
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.security import try_tls_files, wants_tls
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from .aliases import write_indexes
-from .client import MAX_STATE_BYTES, Client, Json, ServerError, nested, quoted
+from . import health
+from .client import MAX_STATE_BYTES, Client, ServerError, quoted
 from .errors import explain
-from .health import check_health, check_state, check_writes, note_reads
-from .login import read_login
-from .options import OPTIONS, Spec, check, is_pattern
-from .primaries import check_primaries, check_restores
+from .options import OPTIONS, check, is_pattern
 
 _FIELDS = "blocks.global,metadata.indices.*.state,metadata.indices.*.settings.index.blocks"
 
@@ -41,45 +36,32 @@ _FIELDS = "blocks.global,metadata.indices.*.state,metadata.indices.*.settings.in
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the cluster has a master, and the required shards, nodes and indexes."""
     try_tls_files(target, attempt, "http/1.1")
-    spec = Spec.from_target(target)
-    login = read_login(target)
-    client = Client(target, attempt, login)
-    if login and not wants_tls(target):
+    client = Client(target, attempt)
+    if client.login and not wants_tls(target):
         client.check_http()
     try:
-        return ready(_check(client, spec))
+        return ready(_check(target, client))
     except ServerError as error:
-        raise explain(error, logged_in=bool(login), has_path=target.path != "/") from error
+        raise explain(error, logged_in=bool(client.login), has_path=target.path != "/") from error
 
 
-def _check(client: Client, spec: Spec) -> str:
+def _check(target: Target, client: Client) -> str:
     """Check the cluster, and return the text of the ready verdict. Raises ServerError, NotReady."""
-    notes = []
-    for name in spec.indexes or ("",) * spec.writable:
+    indexes, notes = target.texts("index"), []
+    for name in indexes or ([""] if target.flag("writable") else []):
         state = client.get(_state_path(name), MAX_STATE_BYTES)
-        notes.append(check_state(spec, state, name, client.peer))
-        notes.append(note_reads(state))
-        written = _written(client, spec, name, nested(state, "metadata", "indices"))
-        notes.append(check_writes(spec, state, name, written, client.peer))
-    path = _health_path(spec.indexes)
-    health = client.get(path)
-    seen = check_health(spec, health, client.peer)
-    if health["status"] == "yellow":
-        if spec.indexes:
-            check_primaries(client, path, seen)
-        else:
-            check_restores(client, seen)
+        notes.append(health.check_state(target, state, name, client.peer))
+        written = health.write_indexes(target, client, name, state)
+        notes.append(health.check_writes(target, state, name, written, client.peer))
+    names = ",".join(map(quoted, indexes))
+    path = f"/_cluster/health{names and f'/{names}'}?timeout=1s"
+    reply = client.get(path)
+    seen = health.check_health(target, reply, client.peer)
+    if reply["status"] == "yellow" and indexes:
+        health.check_primaries(client, path, seen)
+    elif reply["status"] == "yellow":
+        health.check_restores(client, seen)
     return ", ".join(filter(None, (seen, *notes)))
-
-
-def _written(client: Client, spec: Spec, name: str, indexes: Json) -> list[str]:
-    """Return the indexes whose blocks matter for writes to `name`. Raises ServerError, NotReady."""
-    if not name or name in indexes or is_pattern(name):
-        return list(indexes)
-    if not spec.writable:
-        # A note is not worth another request, which needs another permission.
-        return list(indexes) if len(indexes) == 1 else []
-    return write_indexes(client, name, indexes)
 
 
 def _state_path(name: str) -> str:
@@ -87,11 +69,6 @@ def _state_path(name: str) -> str:
         return "/_cluster/state/blocks?local=true&filter_path=blocks.global"
     path = f"/_cluster/state/metadata,blocks/{quoted(name)}?local=true&filter_path={_FIELDS}"
     return f"{path}&expand_wildcards=open,closed" if is_pattern(name) else path
-
-
-def _health_path(names: tuple[str, ...]) -> str:
-    indexes = ",".join(map(quoted, names))
-    return f"/_cluster/health{indexes and f'/{indexes}'}?timeout=1s"
 
 
 SCHEMES = (
