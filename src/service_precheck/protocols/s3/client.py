@@ -4,8 +4,6 @@ See "Actions" in the Amazon S3 API Reference. Errors are XML documents with a fe
 search for their tags replaces a parser.
 """
 
-from __future__ import annotations
-
 from urllib.parse import quote
 
 from service_precheck.net import http1
@@ -19,30 +17,18 @@ _TLS_HINT = "if the server requires TLS, use s3s://"
 
 
 class ServerError(Exception):
-    """Raised when the server does not do what the client requested.
+    """An unwanted response to a request for `path`. `code` is like `NoSuchBucket`, or empty."""
 
-    `seen` names the server, the request and the status. `body` is the beginning of the reply.
-    """
-
-    def __init__(self, seen: str, response: Response, body: bytes) -> None:
-        super().__init__(seen)
-        self.seen = seen
+    def __init__(self, path: str, response: Response, body: bytes) -> None:
+        self.seen = f"{response.peer} returned {response} for {path}"
+        super().__init__(self.seen)
         self.response = response
         self.body = body
-
-    @property
-    def code(self) -> str:
-        """The code of the error, such as `NoSuchBucket`, or "" if the reply contains none."""
-        return field(self.body, "Code")
+        self.code = field(body, "Code")
 
 
 class Client:
-    """Sends requests to a target, each over a new connection.
-
-    `peer` is the server that replied last.
-
-    If there are `keys`, they sign the requests for a `region`.
-    """
+    """Sends requests, each over a new connection. `keys` sign them, and `peer` replied last."""
 
     def __init__(self, target: Target, attempt: Attempt, keys: Keys | None, region: str) -> None:
         self._target = target
@@ -52,14 +38,11 @@ class Client:
         self.peer = ""
 
     def get(self, path: str, query: str = "") -> tuple[Response, bytes]:
-        """Return the reply to a GET request, and the beginning of its body.
-
-        Raises ServerError, NotReady.
-        """
+        """Return a successful reply, and the start of its body. Raises ServerError, NotReady."""
         response, body = self.send("GET", path, query)
         if response.status == 200 and is_s3(response):
             return response, body
-        raise ServerError(f"{self.peer} returned {response} for {path}", response, body)
+        raise ServerError(path, response, body)
 
     def send(
         self, method: str, path: str, query: str = "", *, signed: bool = True
@@ -77,8 +60,7 @@ class Client:
 
 
 def is_s3(response: Response) -> bool:
-    """Return True if a response comes from a store like S3. Other servers do not number their
-    replies so."""
+    """Return True if a response comes from a store like S3, which numbers its replies."""
     return bool(response.header("x-amz-request-id"))
 
 

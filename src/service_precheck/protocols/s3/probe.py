@@ -14,31 +14,97 @@ Without a bucket, the first request is `GET /`, which lists all buckets. If the 
 either, servers refuse it. This proves that they answer.
 """
 
-from __future__ import annotations
-
 import re
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
+from service_precheck.net import http1
+from service_precheck.net.addresses import plain_host
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.aws.sigv4 import Keys
 from service_precheck.net.http1 import Response, check_header
 from service_precheck.system.files import secret_from_environment
-from service_precheck.targets import aws, credentials
-from service_precheck.targets.security import NO_LOGIN, TLS_OPTIONS, try_tls_files
-from service_precheck.targets.target import NOBODY, Form, Scheme, Target
+from service_precheck.targets import aws, credentials, security
+from service_precheck.targets.aws import AWS_IAM
+from service_precheck.targets.proxies import PROXY
+from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
+from service_precheck.targets.values import VARIABLE
 
 from .client import Client, ServerError, field, is_region, is_s3, quoted
-from .errors import explain
-from .options import OPTIONS, Spec, check
+
+OPTIONS = (
+    *security.LOGIN_OPTIONS,
+    Option(
+        "session-token-env",
+        VARIABLE,
+        "an environment variable that contains the session token of temporary keys",
+    ),
+    AWS_IAM,
+    security.ON_AUTH_REFUSED,
+    PROXY,
+)
+# The codes of errors, with a cause and a hint for each. They come from "Error responses" in the
+# Amazon S3 API Reference, and from cmd/api-errors.go in MinIO.
+_CHECK_TOKEN = (Cause.AUTH_REFUSED, "check #session-token-env=, or the AWS_* variables")
+_CODES = {
+    "ExpiredToken": (Cause.AUTH_REFUSED, "the temporary keys have expired; provide new ones"),
+    "InvalidAccessKeyId": (Cause.AUTH_REFUSED, "check the access key, and that it exists already"),
+    "InvalidBucketName": (Cause.MISSING_OBJECT, "use 3 to 63 characters: a-z, 0-9, - and ."),
+    "InvalidToken": _CHECK_TOKEN,
+    "InvalidTokenId": _CHECK_TOKEN,
+    "NoSuchBucket": (Cause.MISSING_OBJECT, ""),
+    "RequestTimeTooSkewed": (Cause.AUTH_REFUSED, "correct the clock of this machine or the server"),
+    "SignatureDoesNotMatch": (
+        Cause.AUTH_REFUSED,
+        "check the secret key; a proxy that changes the Host header has the same effect",
+    ),
+    **dict.fromkeys(("SlowDown", "SlowDownRead", "SlowDownWrite"), (Cause.OVERLOADED, "")),
+    "XMinioServerNotInitialized": (Cause.STARTING, ""),
+}
+
+
+class Spec:
+    """The bucket, the object and the region in an `s3:` target.
+
+    `bucket` may be empty. `key` is empty for the whole bucket, and ends with a slash if any object
+    below this prefix will do. If `in_host` is true, the paths of requests omit the bucket.
+    """
+
+    def __init__(self, target: Target) -> None:
+        # Such as `s3.eu-central-1.amazonaws.com` or `uploads.s3.eu-central-1.amazonaws.com`.
+        labels = plain_host(target.host).lower().split(".")
+        at = labels.index("s3") if "s3" in labels else len(labels)
+        self.in_host = at > 0 and "amazonaws" in labels[at:]
+        path = percent_decoded(target.path).removeprefix("/")
+        self.bucket, _, self.key = path.partition("/")
+        if self.in_host:
+            self.bucket, self.key = ".".join(labels[:at]), path
+        self.region = labels[at + 1] if len(labels) > at + 3 else "us-east-1"
+
+
+def check(target: Target) -> tuple[str, ...]:
+    """Return the mistakes in a target. The parser has already checked the value of each option."""
+    iam, user = target.flag("aws-iam"), target.login_user
+    errors = [*security.check_login(target, user_alone=iam, password_alone=iam)]
+    if iam and (user or not target.scheme.plain):
+        errors.append("#aws-iam finds the access key, and needs TLS; use s3s:// without a user")
+    if target.text("session-token-env") and not (user or iam):
+        errors.append("#session-token-env= needs a user; add #user=ACCESS_KEY")
+    if target.query:
+        errors.append("the target has a query; remove it, or write %3F for a ? in an object's name")
+    spec = Spec(target)
+    if spec.key and not spec.bucket:
+        errors.append("the bucket is missing; write HOST:PORT/BUCKET/OBJECT")
+    return tuple(errors)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the store works, and has the bucket and the object that the target names."""
-    try_tls_files(target, attempt, "http/1.1")
-    spec = Spec.from_target(target)
+    security.try_tls_files(target, attempt, "http/1.1")
+    spec = Spec(target)
     keys = _read_keys(target, attempt)
     if keys and (fault := check_header("x-amz-security-token", keys.token)):
         raise blocked(Cause.LOCAL, fault)
@@ -53,7 +119,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             client.region = region
             found = _check(client, spec)
     except ServerError as error:
-        raise explain(error, client, spec) from error
+        raise _explain(error, client, spec) from error
     return ready(f"{client.peer}: {found}")
 
 
@@ -73,7 +139,7 @@ def _check(client: Client, spec: Spec) -> str:
     response, found = _check_bucket(client, spec) if spec.bucket else _check_server(client)
     if response.header("server").startswith("MinIO") and _accepts_writes(client):
         found += ", and the cluster accepts writes"
-    return found if client.keys else f"{found} ({NO_LOGIN})"
+    return found if client.keys else f"{found} ({security.NO_LOGIN})"
 
 
 def _check_server(client: Client) -> tuple[Response, str]:
@@ -82,7 +148,7 @@ def _check_server(client: Client) -> tuple[Response, str]:
     response, body = client.send("GET", "/")
     # AWS redirects this request to its website. Most other servers refuse it.
     if response.status not in (200, 307, 403) or not is_s3(response):
-        raise ServerError(f"{client.peer} returned {response} for /", response, body)
+        raise ServerError("/", response, body)
     return response, "the server answers"
 
 
@@ -102,20 +168,16 @@ def _check_bucket(client: Client, spec: Spec) -> tuple[Response, str]:
     if response.status == 200 and is_s3(response):
         return response, found
     listed, body = client.get(*listing)
-    # A proxy may have answered the first request. Then the object must be the first one in the
-    # list.
+    # A proxy may have answered the first request. Then the object must be the first in the list.
     if not spec.key or (response.status == 200 and _lists(body, spec.key)):
         return listed, found
     if response.status == 200 or (response.status == 404 and is_s3(response)):
         raise _missing(f"{client.peer}: {shown} has no object {name}", spec.key)
-    raise ServerError(f"{client.peer} returned {response} for {path}", response, b"")
+    raise ServerError(path, response, b"")
 
 
 def _missing(seen: str, key: str) -> NotReady:
-    """Return the exception for a missing object.
-
-    If its name is probably a mistake, it proves nothing.
-    """
+    """Return the exception for a missing object. A mistaken name proves nothing."""
     note = ""
     if "*" in key:
         note = " (* is not a wildcard; end a prefix with a slash instead)"
@@ -126,19 +188,13 @@ def _missing(seen: str, key: str) -> NotReady:
 
 
 def _lists(body: bytes, key: str) -> bool:
-    """Return True if a list of objects contains this one.
-
-    Servers write odd characters in different ways.
-    """
+    """Return True if a list contains this object. Servers differ in writing odd characters."""
     is_plain = re.fullmatch("[A-Za-z0-9_./-]*", key)
     return (f"<Key>{key}</Key>" if is_plain else "<Key>").encode() in body
 
 
 def _accepts_writes(client: Client) -> bool:
-    """Return True if a MinIO cluster accepts writes, or False if a proxy hides its health.
-
-    Raises NotReady if it does not accept writes.
-    """
+    """Check that a MinIO cluster accepts writes. Return False if a proxy hides its health."""
     path = "/minio/health/cluster"
     response, body = client.send("GET", path, signed=False)
     seen = f"{client.peer} returned {response} for {path}"
@@ -148,8 +204,46 @@ def _accepts_writes(client: Client) -> bool:
     if response.status == 503 and response.header("x-minio-server-status"):
         raise blocked(Cause.STARTING, f"{seen}: MinIO is still starting")
     if response.status not in (200, 403, 404):
-        raise ServerError(seen, response, body)
+        raise ServerError(path, response, body)
     return response.status == 200
+
+
+def _explain(error: ServerError, client: Client, spec: Spec) -> NotReady:
+    """Return the exception for an error that the server returned."""
+    status, code = error.response.status, error.code
+    message = ": ".join(filter(None, (code, field(error.body, "Message"))))
+    seen = f"{error.seen}: {printable(message, 200)}" if message else error.seen
+    if code in _CODES:
+        return error.response.blocked(_CODES[code][0], seen, _CODES[code][1])
+    if b"HTTP request to an HTTPS server" in error.body:
+        return blocked(Cause.PROTOCOL, f"{client.peer} requires TLS: {seen}", "use s3s://")
+    if 300 <= status < 400 or code == "IllegalLocationConstraintException":
+        return blocked(Cause.REDIRECT, seen, _other_region(error, spec))
+    if status == 403 and client.keys is None:
+        hint = "log in with #user=ACCESS_KEY and #password-env= or #password-file=, or #aws-iam"
+        return blocked(Cause.AUTH_REQUIRED, seen, hint)
+    if status == 403:
+        hint = "allow the user s3:ListBucket"
+        if spec.key and not spec.key.endswith("/"):
+            hint = "allow the user s3:GetObject, and s3:ListBucket to see whether the object exists"
+        elif not spec.bucket:
+            hint = "name a bucket that the user may access, or allow s3:ListAllMyBuckets"
+        return blocked(Cause.FORBIDDEN, seen, hint)
+    cause = http1.cause_of(status, logged_in=client.keys is not None)
+    if cause or status >= 500:
+        return error.response.blocked(cause or Cause.NOT_READY, seen)
+    if not code:
+        return blocked(Cause.PROTOCOL, f"{seen}, which is not a reply of an S3 store")
+    return blocked(Cause.UNEXPECTED_STATUS, seen)
+
+
+def _other_region(error: ServerError, spec: Spec) -> str:
+    """Return the hint for a redirect. AWS sends one if the bucket is in another region."""
+    region = error.response.header("x-amz-bucket-region")
+    if not is_region(region):
+        return ""
+    path = f"{spec.bucket}/{quoted(spec.key)}".rstrip("/")
+    return f"write s3s://s3.{printable(region)}.amazonaws.com/{path}"
 
 
 _S3 = Scheme(
@@ -188,7 +282,7 @@ SCHEMES = (
         "s3s",
         "s3s://s3.eu-central-1.amazonaws.com/uploads#user=AKIAEXAMPLE"
         "#password-file=/run/secrets/aws",
-        TLS_OPTIONS,
+        security.TLS_OPTIONS,
         port=443,
     ),
 )
