@@ -1,7 +1,5 @@
 """The options of gRPC targets, their validation, and the metadata that a target sends."""
 
-from __future__ import annotations
-
 import base64
 import re
 
@@ -68,10 +66,7 @@ OPTIONS = (
 
 
 def check(target: Target) -> tuple[str, ...]:
-    """Return the mistakes in a target. The parser has already checked the value of each option.
-
-    The texts of these mistakes never show a metadata value.
-    """
+    """Return the mistakes in a target. Their texts never show a metadata value."""
     mistakes = []
     names = [text.partition("=")[0] for text in target.texts("metadata-file")]
     for text in target.texts("metadata"):
@@ -84,10 +79,8 @@ def check(target: Target) -> tuple[str, ...]:
         if mistake:
             mistakes.append(f"in #metadata=, {mistake}; use #metadata=NAME: VALUE")
     if target.text("token-file") and "authorization" in names:
-        mistakes.append(
-            "the target has more than one login; keep either #token-file= or the metadata entry "
-            "authorization"
-        )
+        advice = "keep either #token-file= or the metadata entry authorization"
+        mistakes.append(f"the target has more than one login; {advice}")
     if target.scheme.option("alpn") and any(name != "h2" for name in target.texts("alpn")):
         mistakes.append("gRPC uses only HTTP/2 (h2); remove #alpn=")
     return tuple(mistakes)
@@ -127,10 +120,7 @@ def _keep_decoded_secret(value: str) -> None:
 
 
 def _mistake(name: str, value: str) -> str:
-    """Return the mistake in a metadata entry, or an empty text if there is none.
-
-    The text never shows the value.
-    """
+    """Return the mistake in a metadata entry, or "". The text never shows the value."""
     if not _METADATA_NAME.fullmatch(name):
         return "the key is not a valid metadata name; use only a-z, 0-9, _, - and ."
     if name in _RESERVED or name.startswith("grpc-"):

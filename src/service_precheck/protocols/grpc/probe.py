@@ -5,20 +5,18 @@ and doc/health-checking.md in the repository grpc/grpc. An attempt costs the ser
 and one call of `grpc.health.v1.Health/Check`, which most servers answer from memory.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady
+from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import grpc, protobuf
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.failures import unproven
 from service_precheck.targets.security import TLS_OPTIONS, connect, try_tls_files, wants_tls
 from service_precheck.targets.target import Form, Scheme, Target
 
-from . import errors
 from .options import OPTIONS, check, metadata
 
 _CHECK = "/grpc.health.v1.Health/Check"
@@ -44,36 +42,53 @@ def check_health(
     An empty `service` stands for the whole server. `further` makes more calls on the same
     connection, and returns what they have proved.
     """
-    assert target.port is not None
     try_tls_files(target, attempt, "h2")
     fields = metadata(target)
-    subject = f"the service {printable(service)}" if service else "the whole server"
+    host, port = target.hosts[0]
+    authority = target.text("authority")
     with connect(target, attempt, alpn="h2") as connection:
-        client = grpc.Client(
-            connection,
-            target.host,
-            target.port,
-            authority=target.text("authority"),
-            hint=_hint(target),
-        )
+        client = grpc.Client(connection, host, port, authority=authority, hint=_hint(target))
         try:
-            reply = client.call(
-                _CHECK, protobuf.text(_SERVICE, service) if service else b"", fields
-            )
+            seen = _check_serving(client, fields, service)
+            if further is not None:
+                seen += f", {further(client, fields)}"
         except grpc.StatusError as error:
-            raise errors.explain(error, subject, logged_in=bool(fields)) from error
-        number = protobuf.Message(reply, client.peer).number(_STATUS)
-        state = _STATES[number] if number < len(_STATES) else f"status {number}"
-        seen = f"{client.peer} reports {state} for {subject}"
-        if state != "SERVING":
-            cause = Cause.MISSING_OBJECT if state == "SERVICE_UNKNOWN" else Cause.NOT_READY
-            # A server that is still starting may not know the service yet, so this does not prove
-            # that it is gone.
-            raise NotReady(Verdict(cause, seen, inconclusive=True))
-        if further is not None:
-            seen += f", {further(client, fields)}"
+            if error.code != grpc.Status.UNAUTHENTICATED:
+                raise
+            if fields:
+                raise NotReady(error.verdict.replace(cause=Cause.AUTH_REFUSED)) from error
+            hint = "log in with #token-file= or #metadata-file="
+            raise NotReady(error.verdict.replace(hint=hint)) from error
         client.goodbye()
     return ready(seen)
+
+
+def _check_serving(client: grpc.Client, fields: grpc.Metadata, service: str) -> str:
+    """Call the health service, and describe the result. Raises NotReady.
+
+    A server that is still starting may not know the service yet, so no reply proves it gone.
+    """
+    subject = f"the service {printable(service)}" if service else "the whole server"
+    try:
+        reply = client.call(_CHECK, protobuf.text(_SERVICE, service) if service else b"", fields)
+    except grpc.StatusError as error:
+        if error.code == grpc.Status.NOT_FOUND:
+            seen = f"{error.verdict.seen}: its health service does not know {subject}"
+            raise unproven(Cause.MISSING_OBJECT, seen) from error
+        # An error that comes from a proxy already has a hint, and is not about the health service.
+        if error.code != grpc.Status.UNIMPLEMENTED or error.verdict.hint:
+            raise
+        seen = f"{error.verdict.seen}: it has no health service (grpc.health.v1)"
+        hint = "check only the port with tcp:// or tls://, or run its own client with exec://"
+        raise blocked(Cause.UNSUPPORTED, seen, hint) from error
+    number = protobuf.Message(reply, client.peer).number(_STATUS)
+    state = _STATES[number] if number < len(_STATES) else f"status {number}"
+    seen = f"{client.peer} reports {state} for {subject}"
+    if state != "SERVING":
+        raise unproven(
+            Cause.MISSING_OBJECT if state == "SERVICE_UNKNOWN" else Cause.NOT_READY, seen
+        )
+    return seen
 
 
 def _hint(target: Target) -> str:
@@ -84,7 +99,7 @@ def _hint(target: Target) -> str:
     return f"if the server requires TLS, {remedy}"
 
 
-_GRPC = Scheme(
+GRPC = Scheme(
     "grpc",
     Form.HOST_PORT,
     probe,
@@ -112,8 +127,8 @@ _GRPC = Scheme(
     check=check,
 )
 SCHEMES = (
-    _GRPC,
-    _GRPC.over_tls(
+    GRPC,
+    GRPC.over_tls(
         "grpcs",
         "grpcs://cart.shop.svc:443#service=shop.Cart#ca=/etc/ssl/ours.pem",
         TLS_OPTIONS,

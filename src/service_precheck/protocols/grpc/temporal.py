@@ -5,20 +5,19 @@ So if the target names one, the probe also calls DescribeNamespace and DescribeW
 See temporal/api/workflowservice/v1 in the repository temporalio/api.
 """
 
-from __future__ import annotations
-
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import grpc, protobuf
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.failures import amending
 from service_precheck.targets.security import TLS, TLS_OPTIONS
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from . import errors, options
-from .probe import check_health
+from . import options
+from .probe import GRPC, check_health
 
 _WORKFLOWS = "temporal.api.workflowservice.v1.WorkflowService"
 # The values of NamespaceState. Clients can start workflows only in a registered namespace.
@@ -27,18 +26,12 @@ _STATES = {2: "deprecated", 3: "deleted"}
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if the frontend serves, and has the namespace in the target's path.
-
-    Raises NotReady.
-    """
+    """Return ready if the frontend serves, and has the target's namespace. Raises NotReady."""
     name = percent_decoded(target.path[1:])
 
     def find(client: grpc.Client, fields: grpc.Metadata) -> str:
-        try:
-            _check_exists(client, fields, name)
-            _check_usable(client, fields, name)
-        except grpc.StatusError as error:
-            raise errors.explain_login(error, logged_in=bool(fields)) from error
+        _check_exists(client, fields, name)
+        _check_usable(client, fields, name)
         return f"has the namespace {printable(name)}"
 
     return check_health(target, attempt, _WORKFLOWS, find if name else None)
@@ -46,13 +39,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _check_exists(client: grpc.Client, fields: grpc.Metadata, name: str) -> None:
     """Raise NotReady unless the namespace is in Temporal's database, in the state REGISTERED."""
-    try:
+    with amending(Cause.MISSING_OBJECT, hint="create it with `temporal operator namespace create`"):
         reply = client.call(f"/{_WORKFLOWS}/DescribeNamespace", protobuf.text(1, name), fields)
-    except grpc.StatusError as error:
-        if error.code != grpc.Status.NOT_FOUND:
-            raise
-        hint = "create it with `temporal operator namespace create`"
-        raise NotReady(error.verdict.replace(hint=hint)) from error
     information = protobuf.Message(reply, client.peer).message(1)
     if information.text(1) != name:
         raise blocked(Cause.PROTOCOL, f"{client.peer} described another namespace")
@@ -102,21 +90,9 @@ SCHEMES = (
         example="temporal://temporal.shop.svc/orders",
         cost="one connection and one call of the health service; a namespace adds two calls",
         logins=("Bearer token", "metadata", "client certificate"),
-        causes=(
-            Cause.NOT_READY,
-            Cause.MISSING_OBJECT,
-            Cause.UNSUPPORTED,
-            Cause.OVERLOADED,
-            Cause.AUTH_REQUIRED,
-            Cause.AUTH_REFUSED,
-            Cause.FORBIDDEN,
-        ),
+        causes=GRPC.causes,
         gone=(*NOBODY, Cause.MISSING_OBJECT),
-        options=(
-            *(row for row in options.OPTIONS if row.name != "service"),
-            TLS,
-            *TLS_OPTIONS,
-        ),
+        options=(*(row for row in options.OPTIONS if row.name != "service"), TLS, *TLS_OPTIONS),
         port=7233,
         floor=0.05,
         check=check,
