@@ -8,6 +8,7 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import keep_secret
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
 from service_precheck.system.files import read_secret
 from service_precheck.targets import credentials, hosts, security
@@ -57,15 +58,11 @@ def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> Verdi
 
 def _open(target: Target, connection: Stream, host: str) -> Client:
     """Read the greeting, and start TLS if the server or the target requires it."""
-    try:
+    hint = "use the port for clients; #tls-first must match the server's handshake_first"
+    with amending(Cause.NO_REPLY, Cause.CLOSED_EARLY, Cause.TLS_PLAINTEXT, hint=hint):
         if target.flag("tls-first"):
             security.start_tls(connection, target, host)
         client = Client(connection)
-    except NotReady as error:
-        if error.verdict.cause not in (Cause.NO_REPLY, Cause.CLOSED_EARLY, Cause.TLS_PLAINTEXT):
-            raise
-        hint = "use the port for clients; #tls-first must match the server's handshake_first"
-        raise NotReady(error.verdict.replace(hint=hint)) from error
     if not connection.session and (client.info.get("tls_required") or security.wants_tls(target)):
         security.start_tls(connection, target, host)
     return client
