@@ -6,7 +6,7 @@ import pytest
 
 from service_precheck.net import grpc, http1
 from service_precheck.protocols.etcd import probe as etcd
-from service_precheck.protocols.http import errors, page
+from service_precheck.protocols.http import page
 from tests.bed.asking import Ask
 from tests.bed.fixtures import Enter
 from tests.bed.sockets import Behaviour, Server, answer
@@ -23,7 +23,7 @@ def http(head: str, body: str = "") -> Behaviour:
     ("module", "target", "behaviour"),
     [
         pytest.param(http1, "http://{}/", http("500 text"), id="reason"),
-        pytest.param(errors, "http://{}/", http("401\r\nWWW-Authenticate: text"), id="header"),
+        pytest.param(page, "http://{}/", http("401\r\nWWW-Authenticate: text"), id="header"),
         pytest.param(http1, "http://{}/", http("500", "text"), id="body"),
         pytest.param(http1, "http://{}/", http("302\r\nLocation: //text/"), id="redirect"),
         pytest.param(page, "http://{}/#json=a", http("200", '{"a": "text"}'), id="json"),

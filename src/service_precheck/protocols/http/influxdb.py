@@ -9,25 +9,17 @@ If the target names a database, as in the URLs of InfluxDB's Python client, anot
 the databases that the login can use. This request also checks a password, which both pages ignore.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.failures import amending
+from service_precheck.targets import security
 from service_precheck.targets.proxies import PROXY
-from service_precheck.targets.security import (
-    LOGIN_OPTIONS,
-    ON_AUTH_REFUSED,
-    TLS,
-    TLS_OPTIONS,
-    TOKEN_FILE,
-    wants_tls,
-)
 from service_precheck.targets.target import Form, Scheme, Target
 
 from . import options
@@ -39,10 +31,7 @@ _REDIRECT = "use the address of InfluxDB itself; if the redirect leads to https:
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if InfluxDB has started, reports no problem, and has the target's database.
-
-    Raises NotReady.
-    """
+    """Return ready if InfluxDB has started, reports no problem, and has the target's database."""
     try:
         started = _get(target, attempt, "/ping", ("status", (204, 204)))
         ignores_token = True
@@ -55,14 +44,10 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     # InfluxDB 1.7 and earlier do not have this page.
     _get(target, attempt, "/health", ("status", (200, 299)), ("status", (404, 404)))
     if database := percent_decoded(target.path[1:]):
-        try:
+        seen = f"InfluxDB lists no database {printable(database)}"
+        hint = "create it, or grant the login access to it"
+        with amending(Cause.UNEXPECTED_BODY, cause=Cause.MISSING_OBJECT, seen=seen, hint=hint):
             _get(target, attempt, "/query", ("contains", f'["{database}"]'), query=_DATABASES)
-        except NotReady as error:
-            if error.verdict.cause != Cause.UNEXPECTED_BODY:
-                raise
-            seen = f"InfluxDB lists no database {printable(database)}"
-            hint = "create it, or grant the login access to it"
-            raise blocked(Cause.MISSING_OBJECT, seen, hint) from error
         return ready(f"{started.seen}, and the database {printable(database)} exists")
     if target.login_user:
         _get(target, attempt, "/query", ("json", "results"), query=_DATABASES)
@@ -77,31 +62,17 @@ def _get(
     target: Target, attempt: Attempt, page: str, *expected: tuple[str, object], query: str = ""
 ) -> Verdict:
     http_target = _page(target, page, *expected, query=query)
-    spec = replace(
-        options.Spec.from_target(http_target),
-        tls_hint="add #tls",
-        plaintext_hint="remove #tls and the other TLS options",
-    )
-    try:
+    spec = options.Spec(http_target)
+    spec.tls_hint, spec.plaintext_hint = "add #tls", "remove #tls and the other TLS options"
+    with amending(Cause.REDIRECT, hint=_REDIRECT):
         return http.check_page(http_target, spec, attempt)
-    except NotReady as error:
-        if error.verdict.cause != Cause.REDIRECT:
-            raise
-        raise NotReady(error.verdict.replace(hint=_REDIRECT)) from error
 
 
 def _page(target: Target, page: str, *expected: tuple[str, object], query: str = "") -> Target:
     """Return a page of InfluxDB as an `http:` or `https:` target."""
-    return Target(
-        _HTTPS if wants_tls(target) else _HTTP,
-        host=target.host,
-        port=target.port,
-        path=page,
-        query=query,
-        user=target.user,
-        password=target.password,
-        given=(*(pair for pair in target.given if pair[0] != TLS.name), *expected),
-    )
+    given = (*(pair for pair in target.given if pair[0] != "tls"), *expected)
+    scheme = _HTTPS if security.wants_tls(target) else _HTTP
+    return replace(target, scheme=scheme, path=page, query=query, given=given)
 
 
 def check(target: Target) -> tuple[str, ...]:
@@ -144,12 +115,12 @@ SCHEMES = (
             Cause.OVERLOADED,
         ),
         options=(
-            *LOGIN_OPTIONS,
-            TOKEN_FILE,
-            ON_AUTH_REFUSED,
+            *security.LOGIN_OPTIONS,
+            security.TOKEN_FILE,
+            security.ON_AUTH_REFUSED,
             PROXY,
-            TLS,
-            *TLS_OPTIONS,
+            security.TLS,
+            *security.TLS_OPTIONS,
         ),
         port=8086,
         floor=0.05,

@@ -1,11 +1,8 @@
 """The options of HTTP targets, their validation, and `Spec`, which reads a target."""
 
-from __future__ import annotations
-
 import re
-from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Self, cast
+from typing import cast
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
@@ -13,18 +10,9 @@ from service_precheck.core.secrets import keep_secret
 from service_precheck.net import http1
 from service_precheck.net.http1 import Location
 from service_precheck.system.files import MAX_SECRET_BYTES, read_bytes, read_secret
-from service_precheck.targets import credentials
+from service_precheck.targets import credentials, security
 from service_precheck.targets.json_option import JSON
 from service_precheck.targets.proxies import PROXY
-from service_precheck.targets.security import (
-    COLON_IN_USER,
-    HARMLESS_HEADERS,
-    LOGIN_OPTIONS,
-    ON_AUTH_REFUSED,
-    TOKEN_FILE,
-    check_login,
-    mask_header,
-)
 from service_precheck.targets.target import (
     MAX_UNMASKED_LENGTH,
     Option,
@@ -58,7 +46,7 @@ class Redirects(StrEnum):
 
 def is_secret(name: str) -> bool:
     """Return True if the value of a header may be a secret."""
-    return name.lower() not in HARMLESS_HEADERS
+    return name.lower() not in security.HARMLESS_HEADERS
 
 
 def _read_status(text: str) -> tuple[int, int]:
@@ -97,12 +85,9 @@ def _read_header(text: str) -> str:
 
 
 def _mask_header(name: str, value: str) -> str:
-    """Mask the value of a header, and the parts of it that a server may repeat alone.
-
-    Return the value.
-    """
+    """Mask the value of a header unless it is harmless, and return it."""
     if is_secret(name):
-        mask_header(value)
+        security.mask_header(value)
     return value
 
 
@@ -139,9 +124,9 @@ OPTIONS = (
         "a header to send, with its value read from a file",
         many=True,
     ),
-    *LOGIN_OPTIONS,
-    TOKEN_FILE,
-    ON_AUTH_REFUSED,
+    *security.LOGIN_OPTIONS,
+    security.TOKEN_FILE,
+    security.ON_AUTH_REFUSED,
     Option("contains", TEXT, "text that the first 64 KiB of the page must contain", many=True),
     Option(
         "json",
@@ -161,37 +146,21 @@ OPTIONS = (
 )
 
 
-@dataclass(frozen=True)
 class Spec:
     """The requirements of an `http:` or `https:` target. For its headers, see `extra_headers`."""
 
-    location: Location
-    method: str
-    statuses: tuple[tuple[int, int], ...]
-    contains: tuple[str, ...]
-    json: tuple[str, ...]
-    redirects: Redirects
-    proxy: str = field(repr=False)
-    unix_socket: str
     # The hints if the port requires TLS, and if it does not speak TLS.
-    tls_hint: str = "use https://"
-    plaintext_hint: str = "use http://"
+    tls_hint = "use https://"
+    plaintext_hint = "use http://"
 
-    @classmethod
-    def from_target(cls, target: Target) -> Self:
-        """Return the requirements of a target."""
+    def __init__(self, target: Target) -> None:
         assert target.port is not None
         query = f"?{target.query}" if target.query else ""
-        return cls(
-            location=Location(target.scheme.name, target.host, target.port, target.path + query),
-            method=target.text("method"),
-            statuses=cast("tuple[tuple[int, int], ...]", target.values("status")),
-            contains=target.texts("contains"),
-            json=target.texts("json"),
-            redirects=Redirects(target.text("redirects")),
-            proxy=target.text("proxy"),
-            unix_socket=target.text("unix-socket"),
-        )
+        self.location = Location(target.scheme.name, target.host, target.port, target.path + query)
+        self.statuses = cast("tuple[tuple[int, int], ...]", target.values("status"))
+        self.contains = target.texts("contains")
+        self.json = target.texts("json")
+        self.redirects = Redirects(target.text("redirects"))
 
     def expects(self, status: int) -> bool:
         """Return True if the target accepts a response with this status."""
@@ -251,10 +220,7 @@ def _check_body(target: Target) -> tuple[str, ...]:
 
 
 def check(target: Target) -> tuple[str, ...]:
-    """Return the mistakes in a target. The parser has already checked the value of each option.
-
-    The texts of these mistakes never show a header's value.
-    """
+    """Return the mistakes in a target. Their texts never show a header's value."""
     if not target.query and target.path.endswith((",", ";", "'", '"')):
         last = target.path[-1]
         return (f"the path ends with {last!r}; remove it, or write %{ord(last):02X}",)
@@ -270,23 +236,20 @@ def check(target: Target) -> tuple[str, ...]:
         if mistake:
             mistakes.append(f"in #header=, {mistake}; use #header=NAME: VALUE")
     user = target.login_user
-    mistakes += check_login(target, user_alone=True)
+    mistakes += security.check_login(target, user_alone=True)
     if ":" in user:
-        mistakes.append(COLON_IN_USER)
+        mistakes.append(security.COLON_IN_USER)
     logins = [bool(user), bool(target.text("token-file")), "authorization" in names]
     if sum(logins) > 1:
-        mistakes.append(
-            "the target has more than one login; keep only the user, "
-            "the token or the Authorization header"
-        )
+        advice = "keep only the user, the token or the Authorization header"
+        mistakes.append(f"the target has more than one login; {advice}")
     if target.text("unix-socket") and target.text("proxy"):
         mistakes.append("#proxy= does not work with #unix-socket=; remove one of them")
     if target.text("unix-socket") and target.text("redirects") == Redirects.ANY:
         mistakes.append("#redirects=any does not work with #unix-socket=; remove one of them")
     if target.text("method") == "HEAD" and (target.texts("contains") or target.texts("json")):
-        mistakes.append(
-            "#contains= and #json= need a page, which HEAD does not return; remove #method=HEAD"
-        )
+        problem = "#contains= and #json= need a page, which HEAD does not return"
+        mistakes.append(f"{problem}; remove #method=HEAD")
     if target.scheme.name == "https" and any(name != "http/1.1" for name in target.texts("alpn")):
         mistakes.append("https:// uses only HTTP/1.1; remove #alpn=")
     return tuple(mistakes)

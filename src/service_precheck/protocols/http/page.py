@@ -1,29 +1,65 @@
-"""Check that a page contains the expected texts, and the expected values in its JSON.
+"""Check that a page has the expected texts and values in its JSON, or explain its status."""
 
-Only the first 64 KiB of the page are kept.
-"""
-
-from __future__ import annotations
+from collections.abc import Iterator
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
-from service_precheck.net import json_rules
+from service_precheck.net import http1, json_rules
+from service_precheck.net.failures import unproven
 from service_precheck.net.http1 import Response
+from service_precheck.net.stream import Stream
+from service_precheck.system import clock
 
 from .options import Spec
 
 MAX_PAGE_BYTES = 65_536
+# To find the first line of an error page, read at most this many bytes, for this many seconds.
+MAX_ERROR_BYTES = 2048
+READ_TIMEOUT_SECONDS = 0.25
+# nginx, Go, Apache and Tomcat return these phrases if a request on their TLS port is not encrypted.
+_PLAIN_TO_TLS = (
+    b"plain http request was sent to https port",
+    b"http request to an https server",
+    b"speaking plain http to an ssl-enabled server port",
+    b"combination of host and port requires tls",
+)
+
+
+def explain_status(
+    stream: Stream, response: Response, request: str, spec: Spec, logged_in: bool
+) -> NotReady:
+    """Return the exception for an unexpected status. It shows the first line of the page."""
+    stream.deadline = min(stream.deadline, clock.monotonic() + READ_TIMEOUT_SECONDS)
+    start = response.read_start(MAX_ERROR_BYTES)
+    line = http1.first_line(start)
+    seen = f"{request} returned {response}{line and f' ({line})'}"
+    if response.status == 400 and any(mark in start.lower() for mark in _PLAIN_TO_TLS):
+        return blocked(Cause.PROTOCOL, f"{stream.peer} requires TLS: {seen}", spec.tls_hint)
+    cause = http1.cause_of(response.status, logged_in=logged_in)
+    if cause == Cause.AUTH_REFUSED:
+        return blocked(cause, f"{seen}: the server refused the credentials")
+    if cause == Cause.AUTH_REQUIRED:
+        scheme = printable(response.header("www-authenticate").partition(" ")[0], 40)
+        required = f": the server requires a login ({scheme})" if scheme else ""
+        hint = "log in with #user= and #password-file= (Basic), or with #token-file= (Bearer)"
+        return blocked(cause, f"{seen}{required}", hint)
+    if cause == Cause.FORBIDDEN:
+        return blocked(cause, seen)
+    seen = f"{seen}, expected {spec.expected_statuses()}"
+    if response.status in (404, 410):
+        return blocked(Cause.MISSING_OBJECT, seen, "check the path")
+    if cause:
+        return response.blocked(cause, seen)
+    hint = "a proxy replied; check the service behind it" if response.status in (502, 504) else ""
+    return blocked(Cause.UNEXPECTED_STATUS, seen, hint)
 
 
 def check(response: Response, request: str, spec: Spec) -> str:
-    """Check that the page has the expected content, and return a description of it.
+    """Check the start of the page for the expected content, and describe it. Raises NotReady.
 
-    Raises NotReady.
-
-    If the target expects no values in JSON, stop reading as soon as all expected texts are found. A
-    page may never end.
+    A page may never end. So without `#json=`, stop reading as soon as all texts are found.
     """
     seen = f"{request} returned {response.status}"
     missing = {text: text.encode() for text in spec.contains}
@@ -42,65 +78,46 @@ def check(response: Response, request: str, spec: Spec) -> str:
     if missing:
         text = printable(next(iter(missing)), 80)
         where = "the page does" if complete else f"its first {len(page)} bytes do"
-        error = _unexpected(response, page, f"{seen}, but {where} not contain '{text}'")
-        raise error if complete else _unreadable(error.verdict.seen, error.verdict.hint)
+        raise _unexpected(response, page, f"{seen}, but {where} not contain '{text}'", complete)
+    if spec.json and not complete:
+        seen = f"{seen}, but the page is longer than {MAX_PAGE_BYTES >> 10} KiB"
+        raise unproven(Cause.UNEXPECTED_BODY, seen, "use #json= with a shorter page")
     found = [f"contains '{printable(text, 80)}'" for text in spec.contains]
     if spec.json:
-        found.append(_compare(response, bytes(page), complete, seen, spec.json))
+        found += _compare(response, bytes(page), seen, spec.json)
     return ", ".join(found)
 
 
-def _compare(
-    response: Response, page: bytes, complete: bool, seen: str, expectations: tuple[str, ...]
-) -> str:
-    """Check the expected values in the page's JSON, and return a description of them.
-
-    Raises NotReady.
-    """
-    if not complete:
-        long = f"{seen}, but the page is longer than {MAX_PAGE_BYTES >> 10} KiB"
-        raise _unreadable(long, "use #json= with a shorter page")
+def _compare(response: Response, page: bytes, seen: str, rules: tuple[str, ...]) -> Iterator[str]:
+    """Check the expected values in the page's JSON, and yield a description of each."""
     try:
-        values = json_rules.values(page, expectations)
+        values = json_rules.values(page, rules)
     except ValueError as error:
-        verdict = _unexpected(response, page, f"{seen}, but the page is not JSON").verdict
-        raise _unreadable(verdict.seen, verdict.hint) from error
-    found = []
+        raise _unexpected(response, page, f"{seen}, but the page is not JSON", False) from error
     for rule, value, accepted in values:
+        is_proof = accepted is not None
         if value is None:
-            missing = _unexpected(response, page, f"{seen}, but its JSON has no {rule.path}")
-            raise _unreadable(missing.verdict.seen, "") if accepted is None else missing
+            raise _unexpected(response, page, f"{seen}, but its JSON has no {rule.path}", is_proof)
         state = f"{rule.path} is {printable(value, 80) or 'empty'}"
         if not accepted:
             seen = f"{seen}, but {state}, expected {rule.expected()}"
-            raise (
-                _unreadable(seen, "") if accepted is None else blocked(Cause.UNEXPECTED_BODY, seen)
-            )
-        found.append(state)
-    return ", ".join(found)
+            raise NotReady(Verdict(Cause.UNEXPECTED_BODY, seen, inconclusive=not is_proof))
+        yield state
 
 
-def _unexpected(response: Response, page: bytes | bytearray, seen: str) -> NotReady:
-    """Return the exception for a page without the expected content.
+def _unexpected(response: Response, page: bytes | bytearray, seen: str, is_proof: bool) -> NotReady:
+    """Return the exception for a page without the expected content. It shows the page's start.
 
-    Its message shows the start of the page.
+    A page that the probe cannot read is never proof that the content is gone.
     """
     for name, coding in response.headers:
         is_coding = name in ("content-encoding", "transfer-encoding")
         if is_coding and coding.lower() not in ("", "identity", "chunked"):
-            hint = (
-                f"turn off compression for this page: it is compressed ({printable(coding, 40)}), "
-                "although the request does not allow it"
-            )
-            return _unreadable(seen, hint)
+            hint = f"turn off compression for this page: it is compressed ({printable(coding, 40)})"
+            return unproven(Cause.UNEXPECTED_BODY, seen, hint)
     if b"\0" in page:
         hint = "serve this page in UTF-8: it contains null bytes, as UTF-16 and binary data do"
-        return _unreadable(seen, hint)
+        return unproven(Cause.UNEXPECTED_BODY, seen, hint)
     start = bytes(page[:120]).decode("utf-8", "replace").strip()
     begins = f"it begins with '{printable(start, 60)}'" if start else "it is empty"
-    return blocked(Cause.UNEXPECTED_BODY, f"{seen}; {begins}")
-
-
-def _unreadable(seen: str, hint: str) -> NotReady:
-    """Return the exception for a page whose content is unknown, which proves nothing."""
-    return NotReady(Verdict(Cause.UNEXPECTED_BODY, seen, hint, inconclusive=True))
+    return NotReady(Verdict(Cause.UNEXPECTED_BODY, f"{seen}; {begins}", inconclusive=not is_proof))

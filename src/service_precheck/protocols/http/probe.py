@@ -8,9 +8,8 @@ The probe sends credentials (headers, body, user, token and client certificate) 
 that the target names, even if a redirect leads to another one.
 """
 
-from __future__ import annotations
-
 import shlex
+from dataclasses import replace
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -18,6 +17,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect_unix
+from service_precheck.net.failures import amending
 from service_precheck.net.http1 import Location, Response
 from service_precheck.net.location import follow
 from service_precheck.net.stream import Stream
@@ -27,7 +27,7 @@ from service_precheck.targets import proxies
 from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls_files
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from . import errors, page
+from . import page
 from .options import OPTIONS, Redirects, Spec, check, extra_headers, is_secret, read_body
 
 Headers = list[tuple[str, str]]
@@ -43,13 +43,13 @@ _NEED_TLS_OPTIONS = (Cause.TLS_NAME, Cause.TLS_UNTRUSTED, Cause.TLS_CLIENT_CERT,
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the page has an expected status and the expected content. Raises NotReady."""
-    return check_page(target, Spec.from_target(target), attempt)
+    return check_page(target, Spec(target), attempt)
 
 
 def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
     """Check the page in `spec`, with the login and the TLS options of `target`. Raises NotReady."""
     try_tls_files(target, attempt, "http/1.1")
-    location, method = spec.location, spec.method
+    location, method = spec.location, target.text("method")
     headers, body = extra_headers(target), read_body(target)
     trusted = True
     visited: set[tuple[str, Location]] = set()
@@ -57,20 +57,18 @@ def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
         visited.add((method, location))
         same_origin = location.origin == spec.location.origin
         request = f"{method} {location.shown_path if same_origin else location}"
-        with _connect(spec, attempt, location, trusted) as connection:
+        with _connect(target, attempt, location, trusted) as connection:
             if location.scheme == "https":
                 _start_tls(target, spec, connection, location, trusted)
-            response = _request(
-                spec, connection, method, location, headers if trusted else [], body
-            )
+            response = _request(spec, connection, method, location, headers, body)
             redirect = _redirect(spec, response, location, request)
             if redirect is None:
-                logged_in = trusted and any(is_secret(name) for name, _ in headers)
+                logged_in = any(is_secret(name) for name, _ in headers)
                 return _judge(spec, connection, response, request, logged_in)
         # Once a redirect has led to another origin, send no more credentials, even if a later
         # redirect leads back. Such a detour may be an attack.
         if redirect.origin != spec.location.origin:
-            trusted = False
+            trusted, headers = False, []
             attempt.sends_login = lambda: False
         if response.status == 303 or (response.status in (301, 302) and method == "POST"):
             method = "HEAD" if method == "HEAD" else "GET"
@@ -79,20 +77,19 @@ def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
             seen = f"{request} returned {response}, but the body must not go to another origin"
             raise blocked(Cause.REDIRECT, seen, f"use {shlex.quote(str(redirect))} as the target")
         if (method, redirect) in visited:
-            raise blocked(
-                Cause.REDIRECT, f"the redirects form a loop: {request} leads back to {redirect}"
-            )
+            seen = f"the redirects form a loop: {request} leads back to {redirect}"
+            raise blocked(Cause.REDIRECT, seen)
         if len(visited) > MAX_REDIRECTS:
             seen = f"more than {MAX_REDIRECTS} redirects, the last one to {redirect}"
             raise blocked(Cause.REDIRECT, seen)
         location = redirect
 
 
-def _connect(spec: Spec, attempt: Attempt, location: Location, trusted: bool) -> Stream:
-    if spec.unix_socket:
-        return connect_unix(spec.unix_socket, attempt)
-    host, port, scheme = location.host, location.port, location.scheme
-    return proxies.connect(spec.proxy, host, port, attempt, scheme=scheme, listed=not trusted)
+def _connect(target: Target, attempt: Attempt, location: Location, trusted: bool) -> Stream:
+    if path := target.text("unix-socket"):
+        return connect_unix(path, attempt)
+    proxy, host, port = target.text("proxy"), location.host, location.port
+    return proxies.connect(proxy, host, port, attempt, scheme=location.scheme, listed=not trusted)
 
 
 def _start_tls(
@@ -113,15 +110,12 @@ def _start_tls(
 
 
 def _tls_settings(target: Target, trusted: bool) -> Settings:
+    plain = Settings(alpn=("http/1.1",), alpn_optional=True)
     if target.scheme.name != "https":
-        return Settings(alpn=("http/1.1",), alpn_optional=True)
+        return plain
     settings = tls_settings(target, "http/1.1")
-    if trusted:
-        return settings
     # The server name and the client certificate are only for the target's own origin.
-    return Settings(
-        ca=settings.ca, insecure=settings.insecure, alpn=settings.alpn, alpn_optional=True
-    )
+    return settings if trusted else replace(plain, ca=settings.ca, insecure=settings.insecure)
 
 
 def _request(
@@ -166,25 +160,18 @@ def _redirect(spec: Spec, response: Response, location: Location, request: str) 
 def _judge(
     spec: Spec, connection: Stream, response: Response, request: str, logged_in: bool
 ) -> Verdict:
-    """Return ready if the final response has an expected status and the expected content.
-
-    Raises NotReady.
-    """
+    """Return ready if the final response has an expected status and content. Raises NotReady."""
     # A proxy adds Via to the responses that it forwards (RFC 9110 section 7.6.3).
     is_doubtful = connection.proxy is not None and not response.header("via")
     if not spec.expects(response.status):
-        verdict = errors.explain(connection, response, request, spec, logged_in).verdict
+        verdict = page.explain_status(connection, response, request, spec, logged_in).verdict
         raise NotReady(verdict.replace(inconclusive=is_doubtful))
     if is_doubtful and response.status >= 400 and response.status not in (401, 404):
         seen = f"{request} returned {response}, which may come from {connection.peer} itself"
         raise blocked(Cause.UNREACHABLE, seen, "check the server, or let the proxy send Via")
     if spec.contains or spec.json:
-        try:
+        with amending(when=is_doubtful, inconclusive=True):
             found = page.check(response, request, spec)
-        except NotReady as error:
-            if is_doubtful:
-                raise NotReady(error.verdict.replace(inconclusive=True)) from error
-            raise
         return ready(f"{request} returned {response.status}, {found}")
     connection.deadline = min(connection.deadline, clock.monotonic() + DRAIN_SECONDS)
     response.read_start(MAX_DRAIN_BYTES)
