@@ -5,8 +5,6 @@ For most names in a cluster, an attempt sends only one query (see `net.dns.plan`
 usually answers it from its cache.
 """
 
-from __future__ import annotations
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.verdict import Verdict, ready
@@ -90,28 +88,22 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if record == "SRV":
         values = [value for value in values if not value.endswith(" .")]
         if not values:
-            raise blocked(
-                Cause.NO_ADDRESSES,
-                f"{found.name} has only the SRV target '.', which means that the service is not "
-                "available",
-            )
+            seen = "has only the SRV target '.', which means that the service is not available"
+            raise blocked(Cause.NO_ADDRESSES, f"{found.name} {seen}")
     minimum = int(target.number("min") or 1)
     if len(values) < minimum:
-        raise blocked(
-            Cause.TOO_FEW,
-            f"{found.name} has {len(values)} of {minimum} {_kind(record, minimum)}: "
-            f"{_listed(values)}",
-        )
+        # A name that was found has a value, so the minimum is at least 2.
+        kind = "addresses" if record in ("", "A", "AAAA") else f"{record} records"
+        seen = f"{found.name} has {len(values)} of {minimum} {kind}: {_listed(values)}"
+        raise blocked(Cause.TOO_FEW, seen)
     missing = _missing(target.texts("expect"), values, record)
     if any(":" in text for text in missing) and not record and ":" not in values[0]:
         # The name has IPv4 addresses, so the first look-up did not include IPv6.
         values += _find(target, attempt, (message.AAAA,)).values
         missing = _missing(target.texts("expect"), values, record)
     if missing:
-        raise blocked(
-            Cause.MISSING_OBJECT,
-            f"{found.name} has {_listed(values)}, but not {', '.join(missing)}",
-        )
+        seen = f"{found.name} has {_listed(values)}, but not {', '.join(missing)}"
+        raise blocked(Cause.MISSING_OBJECT, seen)
     return ready(_describe(found, values, record))
 
 
@@ -147,11 +139,6 @@ def _describe(found: Found, values: list[str], record: str) -> str:
     if record in ("", "A", "AAAA"):
         return f"resolves to {_listed(values)}{via}"
     return f"has {record} {_listed(values)}{via}"
-
-
-def _kind(record: str, count: int) -> str:
-    noun = "address" if record in ("", "A", "AAAA") else f"{record} record"
-    return noun if count == 1 else f"{noun}es" if noun == "address" else f"{noun}s"
 
 
 def _listed(values: list[str]) -> str:

@@ -4,8 +4,6 @@ The probe calls stat(2). It opens the file only to search for text or for values
 at most 1 MiB. It follows symbolic links and never waits for a pipe.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import stat
@@ -19,6 +17,7 @@ from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import json_rules
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.failures import unproven
 from service_precheck.system.files import open_nonblocking
 from service_precheck.targets.json_option import JSON
 from service_precheck.targets.target import Form, Option, Scheme, Target
@@ -28,7 +27,7 @@ from service_precheck.targets.values import DURATION, FLAG, SIZE, TEXT
 MAX_SEARCH_BYTES = 1 << 20
 # The most bytes of a file with JSON. Parsing it takes much more memory than that.
 MAX_JSON_BYTES = 65_536
-CHUNK_BYTES = 65_536
+_ABOUT_CONTENT = ("min-size", "max-age", "contains", "json")
 
 
 _OPTIONS = (
@@ -51,19 +50,14 @@ def check(target: Target) -> tuple[str, ...]:
     if target.path.startswith(("/dev/tcp/", "/dev/udp/")):
         host, _, port = target.path[9:].partition("/")
         return (f"only a shell knows this path; write {host}:{port or 'PORT'} to check a TCP port",)
-    others = [
-        name for name, _ in target.given if name in ("min-size", "max-age", "contains", "json")
-    ]
+    others = [name for name, _ in target.given if name in _ABOUT_CONTENT]
     if target.flag("absent") and others:
         return (f"#absent cannot be combined with #{others[0]}=; remove one of them",)
     return ()
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it never waits)
-    """Return ready if the file exists and meets the options.
-
-    With `absent`, return ready if nothing exists at the path.
-    """
+    """Return ready if the file exists and meets the options, or with `absent` if it is gone."""
     path = target.path
     try:
         found = os.stat(path)
@@ -76,50 +70,40 @@ def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it neve
     if target.flag("absent"):
         raise blocked(Cause.NOT_READY, f"{path} still exists")
     facts = [f"{path} exists"]
-    min_size, texts, rules = (
-        target.number("min-size"),
-        target.texts("contains"),
-        target.texts("json"),
-    )
+    min_size, max_age = target.number("min-size"), target.number("max-age")
+    texts, rules = target.texts("contains"), target.texts("json")
     if (min_size is not None or texts or rules) and not stat.S_ISREG(found.st_mode):
         raise blocked(Cause.NOT_READY, f"{path} is not a regular file")
     if min_size is not None:
         if found.st_size < min_size:
             raise blocked(Cause.NOT_READY, f"{path} has {found.st_size} of {min_size:.0f} bytes")
         facts.append(f"has {found.st_size} byte{'' if found.st_size == 1 else 's'}")
-    limit = target.number("max-age")
-    if limit is not None:
+    if max_age is not None:
         age = max(0.0, time.time() - found.st_mtime)
-        if age > limit:
-            raise blocked(
-                Cause.NOT_READY,
-                f"{path} was last changed {seconds(age)} ago, but #max-age= is {seconds(limit)}",
-            )
+        if age > max_age:
+            seen = f"{path} was last changed {seconds(age)} ago"
+            raise blocked(Cause.NOT_READY, f"{seen}, but #max-age= is {seconds(max_age)}")
         facts.append(f"was changed {seconds(age)} ago")
-    for text in texts:
-        if not _contains(path, text.encode()):
-            seen = f"{path} does not contain '{printable(text, 80)}'"
-            if found.st_size > MAX_SEARCH_BYTES:
-                raise _unreadable(f"the first 1 MiB of {seen}")
-            if any(b"\0" in piece for piece in _pieces(path, MAX_SEARCH_BYTES)):
-                hint = (
-                    "write this file in UTF-8: it contains null bytes, as UTF-16 and binary data do"
-                )
-                raise _unreadable(seen, hint)
-            raise blocked(Cause.UNEXPECTED_BODY, seen)
-        facts.append(f"contains '{printable(text, 80)}'")
+    if texts:
+        facts += _search(path, texts)
     if rules:
         facts += _compare(path, rules)
     return ready(", ".join(facts))
 
 
-def _contains(path: str, text: bytes) -> bool:
-    tail = b""
-    for piece in _pieces(path, MAX_SEARCH_BYTES):
-        if text in tail + piece:
-            return True
-        tail = (tail + piece)[1 - len(text) :] if len(text) > 1 else b""
-    return False
+def _search(path: str, texts: tuple[str, ...]) -> Iterator[str]:
+    """Check that a file contains the texts, and yield a description of each. Raises NotReady."""
+    content = _read(path, MAX_SEARCH_BYTES + 1)
+    for text in texts:
+        if content.find(text.encode(), 0, MAX_SEARCH_BYTES) < 0:
+            seen = f"{path} does not contain '{printable(text, 80)}'"
+            if len(content) > MAX_SEARCH_BYTES:
+                raise unproven(Cause.UNEXPECTED_BODY, f"the first 1 MiB of {seen}")
+            if b"\0" in content:
+                hint = "write this file in UTF-8: it contains null bytes, as UTF-16 does"
+                raise unproven(Cause.UNEXPECTED_BODY, seen, hint)
+            raise blocked(Cause.UNEXPECTED_BODY, seen)
+        yield f"contains '{printable(text, 80)}'"
 
 
 def _compare(path: str, rules: tuple[str, ...]) -> list[str]:
@@ -128,14 +112,16 @@ def _compare(path: str, rules: tuple[str, ...]) -> list[str]:
     Many files contain secrets. So the only part of the file that appears in a message is a value
     that is wrong.
     """
-    document = b"".join(_pieces(path, MAX_JSON_BYTES + 1))
+    document = bytes(_read(path, MAX_JSON_BYTES + 1))
     if len(document) > MAX_JSON_BYTES:
         seen = f"{path} is longer than {MAX_JSON_BYTES >> 10} KiB"
-        raise _unreadable(seen, "use #json= with a shorter file, or use #contains=")
+        raise unproven(Cause.UNEXPECTED_BODY, seen, "use #json= with a shorter file, or #contains=")
     try:
         values = json_rules.values(document, rules)
     except ValueError as error:
-        raise _unreadable(f"{path} is not JSON, or is not complete yet") from error
+        raise unproven(
+            Cause.UNEXPECTED_BODY, f"{path} is not JSON, or is not complete yet"
+        ) from error
     for rule, value, accepted in values:
         if accepted:
             continue
@@ -144,32 +130,26 @@ def _compare(path: str, rules: tuple[str, ...]) -> list[str]:
         else:
             state = f"{rule.path} is {printable(value, 80) or 'empty'}"
             seen = f"in {path}, {state}, expected {rule.expected()}"
-        raise _unreadable(seen) if accepted is None else blocked(Cause.UNEXPECTED_BODY, seen)
+        raise NotReady(Verdict(Cause.UNEXPECTED_BODY, seen, inconclusive=accepted is None))
     return [f"{rule.path} is {rule.expected()}" for rule, _, _ in values]
 
 
-def _pieces(path: str, max_bytes: int) -> Iterator[bytes]:
-    """Yield the first `max_bytes` bytes of a file, in pieces. Raises NotReady."""
+def _read(path: str, max_bytes: int) -> bytearray:
+    """Return the first `max_bytes` bytes of a file. Raises NotReady."""
+    content = bytearray()
     try:
         with open_nonblocking(path) as file:
-            while max_bytes and (piece := os.read(file.fileno(), min(CHUNK_BYTES, max_bytes))):
-                max_bytes -= len(piece)
-                yield piece
+            while piece := os.read(file.fileno(), min(65_536, max_bytes - len(content))):
+                content += piece
     except OSError as error:
         raise _unusable(path, error) from error
-
-
-def _unreadable(seen: str, hint: str = "") -> NotReady:
-    """Return the inconclusive exception for a file whose content is unknown."""
-    return NotReady(Verdict(Cause.UNEXPECTED_BODY, seen, hint, inconclusive=True))
+    return content
 
 
 def _unusable(path: str, error: OSError) -> NotReady:
-    hint = (
-        "give this user read permission on the file, and access to its folders"
-        if error.errno == errno.EACCES
-        else ""
-    )
+    hint = ""
+    if error.errno == errno.EACCES:
+        hint = "give this user read permission on the file, and access to its folders"
     seen = f"cannot read {path}: {os.strerror(error.errno or 0)}"
     return NotReady(Verdict(Cause.LOCAL, seen, hint, shortage=error.errno in SHORTAGES))
 

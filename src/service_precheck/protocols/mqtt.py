@@ -7,10 +7,11 @@ client that has the same ID as a new one, so each attempt has a random ID.
 import secrets
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import blocked
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import protobuf, unexpected
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
 from service_precheck.targets import credentials, security
 from service_precheck.targets.target import Form, Scheme, Target
@@ -70,12 +71,8 @@ def _string(text: str) -> bytes:
 
 
 def _read_return_code(connection: Stream) -> int:
-    try:
+    with amending(when=not connection.session, hint=_TLS_HINT):
         reply = connection.read_exactly(4, "a reply to the login")
-    except NotReady as error:
-        if connection.session:
-            raise
-        raise NotReady(error.verdict.replace(hint=_TLS_HINT)) from error
     if not reply.startswith(_CONNACK) or reply[-1] not in (0, *_REFUSALS):
         raise unexpected.explain(connection, reply, "MQTT 3.1.1", _TLS_HINT)
     return reply[-1]

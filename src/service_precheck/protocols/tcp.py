@@ -4,8 +4,6 @@ See RFC 9293, and RFC 8305 for the order of addresses. The probe opens a connect
 text in `send`, and closes the connection. This costs the server one connection.
 """
 
-from __future__ import annotations
-
 import re
 
 from service_precheck.core.causes import Cause
@@ -92,8 +90,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         # Open all connections first, so that their checks run at the same time.
         for address in attempt.addresses(target.host, IPV6_WAIT_SECONDS):
             try:
-                connection = connect_any(target.host, (address,), port, attempt)
-                connections.append(connection)
+                connections.append(connect_any(target.host, (address,), port, attempt))
             except NotReady as error:
                 obstacles.append(error.verdict)
         if obstacles:
@@ -109,47 +106,40 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 
 def _check(target: Target, connection: Stream, attempt: Attempt) -> Verdict:
-    expected = target.text("expect")
-    send = target.text("send")
-    if send:
+    if send := target.text("send"):
         connection.write(_unescaped(send))
-    if not expected:
-        settle = target.number("settle")
-        connection.check_stays_open(settle)
-        if settle is None and not connection.received and connection.is_intercepted():
-            connection.check_stays_open(MESH_SETTLE_SECONDS)
-            if not connection.received:
-                kept = f"a proxy in this pod kept it open for {seconds(MESH_SETTLE_SECONDS)}"
-                return ready(f"{connection.peer} did not refuse a connection: {kept}")
-        return ready(f"{connection.peer} accepts connections")
-    reply = b""
-    while _unescaped(expected) not in reply:
-        if len(reply) >= MAX_REPLY_BYTES:
-            raise _unexpected(
-                connection.peer, reply, expected, f"in the first {MAX_REPLY_BYTES} bytes"
-            )
-        try:
-            data = connection.read_some(MAX_REPLY_BYTES - len(reply))
-        except NotReady as error:
-            if reply and error.verdict.cause == Cause.NO_REPLY:
-                within = f"within {attempt.limit()}"
-                raise _unexpected(connection.peer, reply, expected, within) from error
+    if expected := target.text("expect"):
+        return _expect(connection, expected, attempt)
+    settle = target.number("settle")
+    connection.check_stays_open(settle)
+    if settle is None and not connection.received and connection.is_intercepted():
+        connection.check_stays_open(MESH_SETTLE_SECONDS)
+        if not connection.received:
+            kept = f"a proxy in this pod kept it open for {seconds(MESH_SETTLE_SECONDS)}"
+            return ready(f"{connection.peer} did not refuse a connection: {kept}")
+    return ready(f"{connection.peer} accepts connections")
+
+
+def _expect(connection: Stream, expected: str, attempt: Attempt) -> Verdict:
+    peer, reply = connection.peer, b""
+    when = f"in the first {MAX_REPLY_BYTES} bytes"
+    try:
+        while len(reply) < MAX_REPLY_BYTES:
+            if not (data := connection.read_some(MAX_REPLY_BYTES - len(reply))):
+                when = "before it closed the connection"
+                break
+            reply += data
+            if _unescaped(expected) in reply:
+                return ready(f'{peer} sent "{printable(expected)}"')
+    except NotReady as error:
+        if not reply or error.verdict.cause != Cause.NO_REPLY:
             raise
-        if not data and reply:
-            raise _unexpected(connection.peer, reply, expected, "before it closed the connection")
-        if not data:
-            raise blocked(
-                Cause.CLOSED_EARLY, f"{connection.peer} accepted the connection, then closed it"
-            )
-        reply += data
-    return ready(f'{connection.peer} sent "{printable(expected)}"')
-
-
-def _unexpected(peer: str, reply: bytes, expected: str, when: str) -> NotReady:
+        when = f"within {attempt.limit()}"
+    if not reply:
+        raise blocked(Cause.CLOSED_EARLY, f"{peer} accepted the connection, then closed it")
     start = printable(reply[:80].decode("utf-8", "replace"))
-    return blocked(
-        Cause.UNEXPECTED_BODY, f'{peer} sent "{start}", but not "{printable(expected)}" {when}'
-    )
+    seen = f'{peer} sent "{start}", but not "{printable(expected)}" {when}'
+    raise blocked(Cause.UNEXPECTED_BODY, seen)
 
 
 SCHEMES = (

@@ -5,8 +5,6 @@ handshake, and closes the connection without sending a request. The handshake co
 a millisecond of CPU time.
 """
 
-from __future__ import annotations
-
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import smtp
 from service_precheck.net.attempt import Attempt
@@ -34,11 +32,9 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             smtp.request_tls(connection)
         began = clock.monotonic()
         session = connection.upgrade(tls_settings(target), target.host)
-        wait = (
-            CERTIFICATE_REFUSAL_WAIT_SECONDS
-            if session.certificate_requested
-            else REFUSAL_WAIT_SECONDS
-        )
+        wait = REFUSAL_WAIT_SECONDS
+        if session.certificate_requested:
+            wait = CERTIFICATE_REFUSAL_WAIT_SECONDS
         connection.settle(max(wait, 2 * (clock.monotonic() - began)))
         if target.text("starttls"):
             smtp.leave(connection)
