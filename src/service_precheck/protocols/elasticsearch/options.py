@@ -46,9 +46,8 @@ def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     errors = [*security.check_login(target)]
     if target.query:
-        errors.append(
-            "an elasticsearch: target has no parameters; remove them, and use #tls for TLS"
-        )
+        advice = "remove them, and write #tls for TLS"
+        errors.append(f"an elasticsearch: target has no parameters; {advice}")
     if ":" in target.login_user:
         errors.append(security.COLON_IN_USER)
     logins = (target.login_user, target.text("token-file"), target.text("api-key-file"))
