@@ -56,7 +56,6 @@ _CODES = {
     "InvalidToken": _CHECK_TOKEN,
     "InvalidTokenId": _CHECK_TOKEN,
     "NoSuchBucket": (Cause.MISSING_OBJECT, ""),
-    "RequestTimeTooSkewed": (Cause.AUTH_REFUSED, "correct the clock of this machine or the server"),
     "SignatureDoesNotMatch": (
         Cause.AUTH_REFUSED,
         "check the secret key; a proxy that changes the Host header has the same effect",
@@ -215,6 +214,10 @@ def _explain(error: ServerError, client: Client, spec: Spec) -> NotReady:
     seen = f"{error.seen}: {printable(message, 200)}" if message else error.seen
     if code in _CODES:
         return error.response.blocked(_CODES[code][0], seen, _CODES[code][1])
+    if code == "RequestTimeTooSkewed":
+        date = printable(error.response.header("date"), 40)
+        hint = f"correct the clock of this machine or of the server, whose time is {date}"
+        return blocked(Cause.AUTH_REFUSED, seen, hint)
     if b"HTTP request to an HTTPS server" in error.body:
         return blocked(Cause.PROTOCOL, f"{client.peer} requires TLS: {seen}", "use s3s://")
     if 300 <= status < 400 or code == "IllegalLocationConstraintException":
