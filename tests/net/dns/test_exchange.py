@@ -232,7 +232,7 @@ def test_tcp_fails_after_a_truncated_answer(names: ScriptedDNS) -> None:
     assert "reset the connection over TCP" in verdict.seen
     names.script(NAME, Reply(truncated=True, edit=_still_truncated))
     verdict = failure(names.address).verdict
-    assert "an invalid answer over TCP (truncated)" in verdict.seen
+    assert "a truncated answer over TCP" in verdict.seen
 
 
 def _still_truncated(wire: bytes, query: Query) -> bytes:
@@ -388,7 +388,7 @@ def test_a_missing_network_interface_is_local() -> None:
     settings are wrong. So the cause is `local`."""
     verdict = failure(("fe80::1%nosuch0", 53)).verdict
     assert verdict.cause == "local"
-    assert "was not looked up" in verdict.seen
+    assert "(on this machine)" in verdict.seen
 
 
 def test_a_referral_is_not_a_denial(names: ScriptedDNS) -> None:

@@ -12,20 +12,20 @@ from __future__ import annotations
 import errno
 import os
 import socket
-from contextlib import closing
-from dataclasses import dataclass
+from contextlib import ExitStack
+from dataclasses import dataclass, field
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.verdict import Verdict
 from service_precheck.net import sockets
 from service_precheck.net.addresses import host_port
 from service_precheck.system import clock, polling
 
 from . import message
+from .config import DNS_PORT
 
 Server = tuple[str, int]
-# For each server that has failed: the cause, and a phrase to put after its address.
-Failures = dict[Server, tuple[Cause, str]]
 
 # If a server has not answered after this many seconds, also try the next one.
 HEDGE_SECONDS = 0.25
@@ -49,8 +49,8 @@ class Servers:
     """The state of the DNS servers. All queries of a gate share it."""
 
     def __init__(self) -> None:
-        self._silent_until: dict[Server, float] = {}
-        self._plain: set[Server] = set()
+        self.silent_until: dict[Server, float] = {}
+        self.without_edns: set[Server] = set()
 
     def ask(
         self,
@@ -69,157 +69,150 @@ class Servers:
         `resolver-timeout` if none answered by the deadline, and `local` if no query could be sent.
         """
         now = clock.monotonic()
-        order = sorted(servers, key=lambda server: self._silent_until.get(server, 0.0) > now)
-        failed: Failures = {}
-        if tcp:
-            for server in order:
-                # If a server does not support EDNS, it gets the query a second time, without EDNS.
-                while server not in failed:
-                    answer = self._over_tcp(name, rtype, server, servers, deadline, failed)
-                    if answer is not None and self._is_final(answer, server, failed):
-                        return answer
-            raise _no_answer(name, order, failed)
-        span = max(RESEND_SECONDS, HEDGE_SECONDS * len(order))
+        order = sorted(servers, key=lambda server: self.silent_until.get(server, 0.0) > now)
+        query = _Query(self, name, rtype, order, deadline)
+        return query.over_tcp() if tcp else query.over_udp(rounds)
+
+
+@dataclass
+class _Query:
+    """One query, from its first packet to its answer. `servers` has the best server first."""
+
+    state: Servers
+    name: str
+    rtype: int
+    servers: list[Server]
+    deadline: float
+    # For each server that has failed: the cause, and a phrase to put after its address.
+    failed: dict[Server, tuple[Cause, str]] = field(default_factory=dict)
+
+    def over_tcp(self) -> message.Answer:
+        """Try one server after the other. Raises NotReady."""
+        for server in self.servers:
+            while server not in self.failed:
+                if (answer := self._ask_over_tcp(server)) and self._is_final(answer, server):
+                    return answer
+        raise self._no_answer()
+
+    def over_udp(self, rounds: int) -> message.Answer:
+        """Try more and more servers at the same time, until one answers. Raises NotReady."""
+        now, span = clock.monotonic(), max(RESEND_SECONDS, HEDGE_SECONDS * len(self.servers))
         due = [
             (now + turn * span + index * HEDGE_SECONDS, server)
             for turn in range(rounds)
-            for index, server in enumerate(order)
+            for index, server in enumerate(self.servers)
         ]
         waiting: list[_Pending] = []
-        try:
-            while (now := clock.monotonic()) < deadline:
+        with ExitStack() as opened:
+            while (now := clock.monotonic()) < self.deadline:
                 # If no query is pending, do not wait for the next server's turn.
                 while due and (due[0][0] <= now or not waiting):
-                    server = due.pop(0)[1]
-                    if server not in failed:
-                        waiting += self._send(name, rtype, server, failed)
+                    if (server := due.pop(0)[1]) not in self.failed:
+                        waiting += self._send(server, opened)
                 if not waiting:
                     break
-                until = min(deadline, due[0][0]) if due else deadline
+                until = min(self.deadline, due[0][0]) if due else self.deadline
                 events = polling.wait([pending.sock for pending in waiting], (), until)
-                for pending in [p for p in waiting if p.sock.fileno() in events]:
-                    server = pending.server
-                    answer = self._receive(pending, name, rtype, servers, deadline, failed)
-                    if answer is None and server not in failed:
-                        continue
-                    pending.sock.close()
-                    waiting.remove(pending)
-                    if answer is None:
-                        continue
-                    if self._is_final(answer, server, failed):
-                        self._distrust([other for other in waiting if other.server != server])
-                        self._silent_until.pop(server, None)
+                for pending in [other for other in waiting if other.sock.fileno() in events]:
+                    answer, server = self._receive(pending), pending.server
+                    if answer and self._is_final(answer, server):
+                        self._distrust(waiting)
+                        self.state.silent_until.pop(server, None)
                         return answer
-                    if server not in failed:
+                    if answer or server in self.failed:
+                        pending.sock.close()
+                        waiting.remove(pending)
+                        # Unless the server has failed, it needs the query without EDNS.
                         due.insert(0, (now, server))
             self._distrust(waiting)
-        finally:
-            for pending in waiting:
-                pending.sock.close()
-        raise _no_answer(name, order, failed)
+        raise self._no_answer()
 
     def _distrust(self, waiting: list[_Pending]) -> None:
         """Move servers to the end of the order if they had enough time to answer."""
         now = clock.monotonic()
         for pending in waiting:
             if pending.sent <= now - HEDGE_SECONDS:
-                self._silent_until[pending.server] = now + DISTRUST_SECONDS
+                self.state.silent_until[pending.server] = now + DISTRUST_SECONDS
 
-    def _is_final(self, answer: message.Answer, server: Server, failed: Failures) -> bool:
+    def _is_final(self, answer: message.Answer, server: Server) -> bool:
         """Return False if the server failed, or needs the query again without EDNS."""
+        rcode, without_edns = answer.rcode, self.state.without_edns
         if answer.is_referral():
-            failed[server] = (
-                Cause.RESOLVER_FAILURE,
-                "returned only a referral to other DNS servers",
-            )
-            return False
-        if answer.rcode in (message.NOERROR, message.NXDOMAIN):
+            reply = "only a referral to other DNS servers"
+        elif rcode in (message.NOERROR, message.NXDOMAIN):
             return True
-        if answer.rcode in (message.FORMERR, message.NOTIMP) and server not in self._plain:
-            self._plain.add(server)
+        elif rcode in (message.FORMERR, message.NOTIMP) and server not in without_edns:
+            without_edns.add(server)
+            return False
         else:
-            rcodes = message.RCODES
-            rcode = rcodes[answer.rcode] if answer.rcode < len(rcodes) else f"rcode {answer.rcode}"
-            failed[server] = (Cause.RESOLVER_FAILURE, f"returned {rcode}")
+            reply = message.RCODES[rcode] if rcode < len(message.RCODES) else f"rcode {rcode}"
+        self.failed[server] = Cause.RESOLVER_FAILURE, f"returned {reply}"
         return False
 
-    def _send(self, name: str, rtype: int, server: Server, failed: Failures) -> list[_Pending]:
-        ident = int.from_bytes(os.urandom(2), "big")
-        query = message.encode_query(ident, name, rtype, server not in self._plain)
+    def _encode(self, server: Server) -> tuple[int, bytes]:
+        """Return a random id, and the query with this id."""
+        ident, edns = int.from_bytes(os.urandom(2)), server not in self.state.without_edns
+        return ident, message.encode_query(ident, self.name, self.rtype, edns)
+
+    def _send(self, server: Server, opened: ExitStack) -> list[_Pending]:
+        ident, query = self._encode(server)
         try:
-            sock = sockets.udp(*server)
-            try:
-                sock.send(query)
-            except OSError:
-                sock.close()
-                raise
+            sock = opened.enter_context(sockets.udp(*server))
+            sock.send(query)
         except OSError as error:
-            failed[server] = _explain(error)
+            self.failed[server] = _explain(error)
             return []
         return [_Pending(sock, server, ident, clock.monotonic())]
 
-    def _receive(
-        self,
-        pending: _Pending,
-        name: str,
-        rtype: int,
-        servers: tuple[Server, ...],
-        deadline: float,
-        failed: Failures,
-    ) -> message.Answer | None:
-        """Receive a packet and return the answer in it, or None if the packet is invalid.
-
-        If the server fails, add it to `failed`.
-        """
+    def _receive(self, pending: _Pending) -> message.Answer | None:
+        """Return the answer in the next packet, or None if it is invalid or the server failed."""
         try:
-            answer = message.decode(pending.sock.recv(65535), pending.ident, name, rtype)
-        except message.BadMessage:
+            answer = message.decode(pending.sock.recv(65535), pending.ident, self.name, self.rtype)
+        except (message.BadMessage, BlockingIOError):
             return None
         except OSError as error:
-            if error.errno != errno.EAGAIN:
-                failed[pending.server] = _explain(error)
+            self.failed[pending.server] = _explain(error)
             return None
-        if answer.truncated:
-            return self._over_tcp(name, rtype, pending.server, servers, deadline, failed)
-        return answer
+        return self._ask_over_tcp(pending.server) if answer.truncated else answer
 
-    def _over_tcp(
-        self,
-        name: str,
-        rtype: int,
-        server: Server,
-        servers: tuple[Server, ...],
-        deadline: float,
-        failed: Failures,
-    ) -> message.Answer | None:
-        """Send a query over TCP and return the answer, or None after adding the reason to `failed`.
-
-        If there are other servers, this waits at most 1 s.
-        """
-        if len(servers) > 1:
+    def _ask_over_tcp(self, server: Server) -> message.Answer | None:
+        """Return the answer, or None if the server failed. One of several servers gets only 1 s."""
+        deadline = self.deadline
+        if len(self.servers) > 1:
             deadline = min(deadline, clock.monotonic() + RESEND_SECONDS)
-        ident = int.from_bytes(os.urandom(2), "big")
-        query = message.encode_query(ident, name, rtype, server not in self._plain)
+        ident, query = self._encode(server)
         try:
-            with closing(sockets.start_connecting(*server)) as sock:
-                if not polling.wait((), (sock,), deadline):
-                    raise TimeoutError(errno.ETIMEDOUT, "")
-                code = sockets.connect_error(sock)
-                if code:
+            with sockets.start_connecting(*server) as sock:
+                is_done = polling.wait((), (sock,), deadline)
+                if code := sockets.connect_error(sock) if is_done else errno.ETIMEDOUT:
                     raise OSError(code, os.strerror(code))
                 # An empty send buffer always has room for one small message.
-                sockets.send(sock, len(query).to_bytes(2, "big") + query)
-                length = int.from_bytes(_read(sock, 2, deadline), "big")
-                answer = message.decode(_read(sock, length, deadline), ident, name, rtype)
-                if answer.truncated:
-                    raise message.BadMessage("truncated")
+                sockets.send(sock, len(query).to_bytes(2) + query)
+                length = int.from_bytes(_read(sock, 2, deadline))
+                answer = message.decode(_read(sock, length, deadline), ident, self.name, self.rtype)
+            if not answer.truncated:
                 return answer
+            cause, phrase = Cause.RESOLVER_FAILURE, "sent a truncated answer"
         except message.BadMessage as error:
-            failed[server] = (Cause.RESOLVER_FAILURE, f"sent an invalid answer over TCP ({error})")
+            cause, phrase = Cause.RESOLVER_FAILURE, f"sent an invalid answer ({error})"
         except OSError as error:
             cause, phrase = _explain(error)
-            failed[server] = (cause, f"{phrase} over TCP")
+        self.failed[server] = cause, f"{phrase} over TCP"
         return None
+
+    def _no_answer(self) -> NotReady:
+        silent = [shown(server) for server in self.servers if server not in self.failed]
+        problems = [f"{shown(server)} {phrase}" for server, (_, phrase) in self.failed.items()]
+        if silent:
+            problems.append(f"{' and '.join(silent)} did not answer")
+        seen = f"{self.name} could not be looked up: {', '.join(problems)}"
+        causes = {cause for cause, _ in self.failed.values()}
+        if Cause.RESOLVER_FAILURE in causes:
+            return blocked(Cause.RESOLVER_FAILURE, seen)
+        if silent or Cause.RESOLVER_TIMEOUT in causes:
+            hint = "check the DNS service, and network policies for port 53"
+            return blocked(Cause.RESOLVER_TIMEOUT, seen, hint)
+        return NotReady(Verdict(Cause.LOCAL, seen, shortage=True))
 
 
 def _read(sock: socket.socket, count: int, deadline: float) -> bytes:
@@ -245,26 +238,4 @@ def _explain(error: OSError) -> tuple[Cause, str]:
 def shown(server: Server) -> str:
     """Return a server's address. Add the port unless it is 53."""
     address, port = server
-    if port == 53:
-        return address
-    return host_port(address, port)
-
-
-def _no_answer(name: str, servers: list[Server], failed: Failures) -> NotReady:
-    silent = [shown(server) for server in servers if server not in failed]
-    problems = [f"{shown(server)} {phrase}" for server, (_, phrase) in failed.items()]
-    causes = {cause for cause, _ in failed.values()}
-    if silent:
-        problems.append(f"{' and '.join(silent)} did not answer")
-    if Cause.RESOLVER_FAILURE in causes:
-        return blocked(
-            Cause.RESOLVER_FAILURE, f"{name} could not be looked up: {', '.join(problems)}"
-        )
-    if silent or Cause.RESOLVER_TIMEOUT in causes:
-        return blocked(
-            Cause.RESOLVER_TIMEOUT,
-            f"{name} could not be looked up: {', '.join(problems)}",
-            "check the DNS service, and network policies for port 53",
-        )
-    error = blocked(Cause.LOCAL, f"{name} was not looked up: {', '.join(problems)}")
-    return NotReady(error.verdict.replace(shortage=True))
+    return address if port == DNS_PORT else host_port(address, port)
