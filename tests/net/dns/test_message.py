@@ -310,8 +310,8 @@ def test_data_of_the_wrong_length_is_refused(rtype: int, data: bytes) -> None:
         (struct.pack("!HHHHHH", 7, 0x8180, 0, 0, 0, 0), "0 questions"),
         (struct.pack("!HHHHHH", 7, 0x8183, 0, 0, 0, 0), "0 questions"),
         (struct.pack("!HHHHHH", 7, 0x8182, 2, 0, 0, 0), "2 questions"),
-        (with_question(b"")[:11], "shorter"),
-        (b"", "shorter"),
+        (with_question(b"")[:11], "incomplete"),
+        (b"", "incomplete"),
     ],
 )
 def test_a_message_that_is_not_a_response_is_refused(wire: bytes, error: str) -> None:

@@ -1,8 +1,4 @@
-"""Read `/etc/resolv.conf` and `/etc/hosts` as glibc does (resolv.conf(5), hosts(5)).
-
-Both files are read again when they change. If resolv.conf is missing or lists no server, the
-resolver uses 127.0.0.1, and error messages say so.
-"""
+"""Read `/etc/resolv.conf` and `/etc/hosts` as glibc does (resolv.conf(5), hosts(5))."""
 
 from __future__ import annotations
 
@@ -10,17 +6,14 @@ import os
 import sys
 from typing import NamedTuple
 
-from service_precheck.net.addresses import is_address
+from service_precheck.net.addresses import is_address, is_name
 from service_precheck.system.files import file_version
 
 DNS_PORT = 53
 
 
 class Config(NamedTuple):
-    """The resolver's settings.
-
-    If no server is configured, `note` explains this in error messages. Otherwise, `note` is empty.
-    """
+    """The resolver's settings. `note` is empty, unless no server is configured."""
 
     servers: tuple[tuple[str, int], ...]
     search: tuple[str, ...] = ()
@@ -61,11 +54,10 @@ class Files:
         version = file_version(self.resolv_path)
         if self._resolv is None or self._resolv[0] != version:
             text = _read(self.resolv_path)
-            environment = os.environ
             parsed = parse_resolv_conf(
                 text or "",
-                environment.get("LOCALDOMAIN"),
-                environment.get("RES_OPTIONS", ""),
+                os.environ.get("LOCALDOMAIN"),
+                os.environ.get("RES_OPTIONS", ""),
                 # The name of a Mac ends with `.local`, which no DNS server knows (RFC 6762).
                 "" if sys.platform == "darwin" else os.uname().nodename,
             )
@@ -107,16 +99,15 @@ def parse_resolv_conf(
     search: tuple[str, ...] = (domain,) if domain else ()
     options: list[str] = []
     for line in text.splitlines():
-        words = line.split("#")[0].split(";")[0].split()
-        if len(words) < 2:
-            continue
-        keyword, values = words[0], words[1:]
-        if keyword == "nameserver" and len(servers) < 3 and is_address(values[0]):
-            servers.append((values[0], DNS_PORT))
-        elif keyword in ("search", "domain"):
-            search = tuple(values if keyword == "search" else values[:1])
-        elif keyword == "options":
-            options += values
+        match line.split("#")[0].split(";")[0].split():
+            case ["nameserver", address, *_] if is_address(address):
+                servers.append((address, DNS_PORT))
+            case ["search", *domains] if domains:
+                search = tuple(domains)
+            case ["domain", domain, *_]:
+                search = (domain,)
+            case ["options", *words]:
+                options += words
     if localdomain is not None:
         search = tuple(localdomain.split())
     options += res_options.split()
@@ -127,16 +118,12 @@ def parse_resolv_conf(
             numbers[name] = int(value[:6])
     suffixes = tuple(suffix.strip(".").lower() for suffix in search)
     return Config(
-        tuple(servers),
-        tuple(s for s in suffixes if s and _can_be_name(s)),
+        tuple(servers[:3]),
+        tuple(filter(is_name, suffixes)),
         min(numbers["ndots"], 15),
         max(1, min(numbers["attempts"], 5)),
         "use-vc" in options,
     )
-
-
-def _can_be_name(name: str) -> bool:
-    return name.isascii() and len(name) < 254 and all(0 < len(x) < 64 for x in name.split("."))
 
 
 def parse_hosts(text: str) -> dict[str, tuple[str, ...]]:

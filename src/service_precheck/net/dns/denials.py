@@ -10,23 +10,21 @@ from __future__ import annotations
 
 from . import message
 
-# If a denial has a shorter lifetime than this (in seconds), do not wait for its end, but follow the
-# normal schedule.
+# Do not wait for the end of a shorter denial, but follow the normal schedule.
 SHORT_DENIAL_SECONDS = 3
 # The pauses between the three queries that show whether a lifetime counts down. They add up to more
 # than a second, because lifetimes are whole seconds.
 LEARNING_PAUSES_SECONDS = (0.3, 0.75)
 # Caches round lifetimes up or down, so we know the end of a denial only to the second.
 ROUNDING_SECONDS = 1.0
-SLACK_SECONDS = 0.1
+TOLERANCE_SECONDS = ROUNDING_SECONDS + 0.1
 # Send the next query EARLY_SECONDS seconds before a denial should end, and then one every
 # NEAR_EXPIRY_SECONDS seconds. Some caches count whole seconds of the clock. If we saw the denial
 # begin, we know its end more precisely, and EARLY_WHEN_SEEN_SECONDS is enough.
 EARLY_SECONDS = 1.0
 EARLY_WHEN_SEEN_SECONDS = 0.5
 NEAR_EXPIRY_SECONDS = 0.1
-# Never wait longer than this many seconds for a denial to expire, because somebody may flush the
-# cache.
+# The longest wait for the end of a denial, because somebody may flush the cache.
 MAX_WAIT_SECONDS = 60.0
 
 
@@ -80,10 +78,10 @@ class Denials:
         first, first_ttl = self._seen[0]
         self._seen.append((now, ttl))
         ends = [time + left for time, left in self._seen]
-        if ttl >= first_ttl and now - first > first_ttl - ROUNDING_SECONDS - SLACK_SECONDS:
+        if ttl >= first_ttl and now - first > first_ttl - TOLERANCE_SECONDS:
             # The first denial may have expired, so this one may be new.
             self._begin(now, ttl)
-        elif max(ends) - min(ends) > ROUNDING_SECONDS + SLACK_SECONDS:
+        elif max(ends) - min(ends) > TOLERANCE_SECONDS:
             # The lifetime jumps: there are several caches behind one address.
             self._unpredictable = True
         elif len(self._seen) <= len(LEARNING_PAUSES_SECONDS):
@@ -98,30 +96,20 @@ class Denials:
             self._unpredictable = True
 
     def _follow(self, now: float, ttl: int, before: float) -> None:
-        end = now + ttl
-        overdue = now - self._latest
-        if abs(end - self._end) <= ROUNDING_SECONDS + SLACK_SECONDS:
+        end, overdue = now + ttl, now - self._latest
+        is_full = ttl >= self._full - ROUNDING_SECONDS - max(0.0, overdue)
+        if abs(end - self._end) <= TOLERANCE_SECONDS:
             self._latest = max(self._latest, end)
             self._wait_for_end(now, EARLY_SECONDS)
-        elif (
-            overdue >= -ROUNDING_SECONDS - SLACK_SECONDS
-            and ttl >= self._full - ROUNDING_SECONDS - max(0.0, overdue)
-        ):
+        elif overdue >= -TOLERANCE_SECONDS and is_full:
             self._full = max(self._full, ttl)
             self._end = self._latest = end
-            self._wait_for_end(
-                now,
-                EARLY_WHEN_SEEN_SECONDS
-                if now - before <= 2 * NEAR_EXPIRY_SECONDS
-                else EARLY_SECONDS,
-            )
+            saw_start = now - before <= 2 * NEAR_EXPIRY_SECONDS
+            self._wait_for_end(now, EARLY_WHEN_SEEN_SECONDS if saw_start else EARLY_SECONDS)
         else:
-            # A single cache keeps a denial until its end, and only then stores a new one with the
-            # full lifetime. This denial does not fit, so there are several caches behind one
-            # address.
+            # A single cache stores a new denial only after the old one, and with its full lifetime.
             self._unpredictable = True
 
     def _wait_for_end(self, now: float, early: float) -> None:
-        self.useful = max(
-            now + NEAR_EXPIRY_SECONDS, min(self._latest - early, now + MAX_WAIT_SECONDS)
-        )
+        latest = min(self._latest - early, now + MAX_WAIT_SECONDS)
+        self.useful = max(now + NEAR_EXPIRY_SECONDS, latest)

@@ -22,8 +22,7 @@ MAX_UDP_BYTES = 1232
 MAX_RECORDS = 4096
 # A name has at most this many labels, so it needs no more pointers.
 MAX_POINTERS = 127
-# DNS servers block a name with one of these addresses. A connection to them would reach this
-# machine.
+# DNS servers block a name with these addresses, which would lead to this machine.
 BLOCKED_ADDRESSES = ("0.0.0.0", "::")
 
 # The id, the flags, and the numbers of questions, answers, authorities and additional records.
@@ -65,10 +64,8 @@ class Answer(NamedTuple):
 
         This is the smaller of the SOA record's TTL and its MINIMUM field (RFC 2308 section 5).
         """
-        for record in self.authority:
-            if record.rtype == SOA:
-                return min(record.ttl, record.minimum)
-        return None
+        records = (record for record in self.authority if record.rtype == SOA)
+        return next((min(record.ttl, record.minimum) for record in records), None)
 
     def is_referral(self) -> bool:
         """Return True if the server only lists other servers (RFC 2308 section 2.2)."""
@@ -83,11 +80,9 @@ class Answer(NamedTuple):
         """
         for _ in range(16):
             here = [r for r in self.answers if r.name == name and r.value not in BLOCKED_ADDRESSES]
-            found = tuple(r.value for r in here if r.rtype == rtype)
-            if found:
+            if found := tuple(r.value for r in here if r.rtype == rtype):
                 return found, name
-            alias = self.alias(name)
-            if not alias:
+            if not (alias := self.alias(name)):
                 break
             name = alias
         return (), name
@@ -134,8 +129,6 @@ def decode(wire: bytes, ident: int, name: str, rtype: int) -> Answer:
 
 
 def _decode(wire: bytes, ident: int, name: str, rtype: int) -> Answer:
-    if len(wire) < _HEADER.size:
-        raise BadMessage("shorter than a header")
     answer_id, flags, questions, answers, authorities, _ = _HEADER.unpack_from(wire)
     if answer_id != ident:
         raise BadMessage("the id of another query")
@@ -180,10 +173,10 @@ def _records(wire: bytes, at: int, count: int) -> tuple[tuple[Record, ...], int]
 
 
 def _value(wire: bytes, at: int, end: int, rtype: int) -> tuple[str | None, int]:
-    if rtype == A and end - at == 4:
-        return str(ipaddress.IPv4Address(wire[at:end])), 0
-    if rtype == AAAA and end - at == 16:
-        return str(ipaddress.IPv6Address(wire[at:end])), 0
+    if rtype in (A, AAAA):
+        if end - at != (4 if rtype == A else 16):
+            raise BadMessage("an address of the wrong length")
+        return str(ipaddress.ip_address(wire[at:end])), 0
     if rtype in (CNAME, NS):
         return _name_to(wire, at, end), 0
     if rtype == SRV:
@@ -203,8 +196,6 @@ def _value(wire: bytes, at: int, end: int, rtype: int) -> tuple[str | None, int]
         if end - at < 22:
             raise BadMessage("an SOA record that is too short")
         return "", int.from_bytes(wire[end - 4 : end])
-    if rtype in (A, AAAA):
-        raise BadMessage("an address of the wrong length")
     return None, 0
 
 
@@ -223,36 +214,26 @@ def _name(wire: bytes, at: int) -> tuple[str, int]:
     names that begin there. So the decoder follows at most `MAX_POINTERS` pointers for each name.
     """
     labels: list[str] = []
-    after = -1
-    start = at
-    size = 1
-    pointers = 0
-    while True:
-        length = wire[at]
-        if length == 0:
-            break
+    after_pointers: list[int] = []
+    start, size = at, 1
+    while length := wire[at]:
         if length >= 0xC0:
             target = (length & 0x3F) << 8 | wire[at + 1]
             if target >= start:
                 raise BadMessage("a compression pointer that does not point backwards")
-            pointers += 1
-            if pointers > MAX_POINTERS:
+            if len(after_pointers) == MAX_POINTERS:
                 raise BadMessage(f"a name with more than {MAX_POINTERS} pointers")
-            if after < 0:
-                after = at + 2
+            after_pointers.append(at + 2)
             at = start = target
             continue
         if length >= 0x40:
             raise BadMessage("a label of an unknown type")
-        raw = wire[at + 1 : at + 1 + length]
-        if len(raw) < length:
-            raise BadMessage("a label longer than the message")
-        size += length + 1
+        size += 1 + length
         if size > 255:
             raise BadMessage("a name longer than 255 bytes")
-        labels.append(_label(raw))
+        labels.append(_label(wire[at + 1 : at + 1 + length]))
         at += 1 + length
-    return ".".join(labels), at + 1 if after < 0 else after
+    return ".".join(labels), after_pointers[0] if after_pointers else at + 1
 
 
 def _label(raw: bytes) -> str:

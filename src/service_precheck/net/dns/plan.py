@@ -50,9 +50,8 @@ def plan(name: str, config: Config, absolute: bool = False) -> tuple[Candidate, 
     """Return the candidates for `name` in the order in which the C library would try them."""
     bare = name.rstrip(".").lower()
     zone = config.zone
-    if absolute or name.endswith(".") or not config.search:
-        return (Candidate(bare, "", Frequency.EACH, trusted=True),)
-    if zone and bare.endswith(f".{zone}"):
+    is_full = absolute or name.endswith(".") or (zone and bare.endswith(f".{zone}"))
+    if is_full or not config.search:
         return (Candidate(bare, "", Frequency.EACH, trusted=True),)
     possible = _cluster_suffixes(bare, zone, config.search) if zone else config.search
     candidates = [
@@ -70,11 +69,7 @@ def plan(name: str, config: Config, absolute: bool = False) -> tuple[Candidate, 
         # Only a cluster has names like this one, wherever the gate runs.
         if likely:
             return tuple(likely)
-        candidates = [
-            candidate
-            for candidate in candidates
-            if _is_cluster_domain(candidate.suffix, config.search)
-        ]
+        candidates = [other for other in candidates if _is_cluster_domain(other.suffix, config)]
     as_written = Candidate(
         bare,
         "",
@@ -87,9 +82,10 @@ def plan(name: str, config: Config, absolute: bool = False) -> tuple[Candidate, 
     return (*candidates, as_written)
 
 
-def _is_cluster_domain(suffix: str, search: tuple[str, ...]) -> bool:
+def _is_cluster_domain(suffix: str, config: Config) -> bool:
     """Return True if a search domain is `cluster.local`, or follows `svc` in another one."""
-    return suffix == "cluster.local" or any(f".{s}".endswith(f".svc.{suffix}") for s in search)
+    follows_svc = any(f".{domain}".endswith(f".svc.{suffix}") for domain in config.search)
+    return follows_svc or suffix == "cluster.local"
 
 
 def _service(name: str, namespace: str) -> str:

@@ -23,19 +23,9 @@ Values = tuple[tuple[str, ...], str]
 
 # `is_private` of `ipaddress` also covers ranges that lead to the Internet, such as tunnels and the
 # addresses that proxies invent. It also differs between versions of Python.
-_PRIVATE_NETWORKS = tuple(
-    ipaddress.ip_network(network)
-    for network in (
-        "10.0.0.0/8",
-        "100.64.0.0/10",
-        "127.0.0.0/8",
-        "169.254.0.0/16",
-        "172.16.0.0/12",
-        "192.168.0.0/16",
-        "::1/128",
-        "fc00::/7",
-        "fe80::/9",
-    )
+_PRIVATE_NETWORKS = (
+    *("10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"),
+    *("127.0.0.0/8", "::1/128", "169.254.0.0/16", "fe80::/9"),
 )
 
 
@@ -76,7 +66,7 @@ def refuse_wildcard(candidate: Candidate, rtype: int, found: Values, ask: Ask) -
     """
     domains = (candidate.name.partition(".")[2],) * 3 if candidate.suffix else ("com", "org")
     advice = f"if this server exists, write {candidate.name}. with a final dot"
-    answers = [found]
+    answers = []
     for domain in domains:
         random = f"precheck-{os.urandom(5).hex()}.{domain}"
         if len(random) > 253:
@@ -91,20 +81,14 @@ def refuse_wildcard(candidate: Candidate, rtype: int, found: Values, ask: Ask) -
         if answer is None or not answer.values(random, rtype)[0]:
             return
         answers.append(answer.values(random, rtype))
-    if _is_same(answers[0], answers[1]) or not all(
-        _is_same(answers[1], other) for other in answers[2:]
-    ):
-        where = f" under {domains[0]}" if candidate.suffix else ""
-        source = (
-            f"the search domain {candidate.suffix} has a wildcard record"
-            if candidate.suffix
-            else "the DNS server has an address for every name"
-        )
-        raise blocked(
-            Cause.WILDCARD,
-            f"{candidate.name} resolves, but so does any other name{where}",
-            f"{source}; {advice}",
-        )
+    first, *others = answers
+    if _is_same(found, first) or not all(_is_same(first, other) for other in others):
+        where, source = "", "the DNS server has an address for every name"
+        if candidate.suffix:
+            where = f" under {domains[0]}"
+            source = f"the search domain {candidate.suffix} has a wildcard record"
+        seen = f"{candidate.name} resolves, but so does any other name{where}"
+        raise blocked(Cause.WILDCARD, seen, f"{source}; {advice}")
 
 
 def _is_same(first: Values, second: Values) -> bool:
@@ -125,4 +109,4 @@ def ambiguous(name: str, service: str, addresses: tuple[str, ...], result: str =
 def is_public(address: str) -> bool:
     """Return False for an address that only a private network, a link or this machine uses."""
     parsed = ipaddress.ip_address(address)
-    return not any(parsed in network for network in _PRIVATE_NETWORKS)
+    return not any(parsed in ipaddress.ip_network(network) for network in _PRIVATE_NETWORKS)

@@ -15,10 +15,12 @@ expires (RFC 2308). All targets of a gate share what it learns:
 from __future__ import annotations
 
 import math
+import socket
 import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import zip_longest
 from typing import NamedTuple
 
@@ -27,9 +29,9 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import NO_SUCH_NAME, Verdict
 from service_precheck.net import sockets
 from service_precheck.net.addresses import is_address, is_name
-from service_precheck.system import clock
+from service_precheck.system import clock, threads
 
-from . import macos, message, public_names
+from . import message, public_names
 from .config import DNS_PORT, Config, Files
 from .denials import NEAR_EXPIRY_SECONDS, Denials
 from .exchange import HEDGE_SECONDS, Server, Servers, shown
@@ -37,15 +39,17 @@ from .plan import Candidate, Frequency, plan
 
 # The shortest pause between two queries for one name, in seconds.
 QUERY_SPACING_SECONDS = 0.025
-# The time limit for an unlikely candidate, in seconds. It keeps such a candidate from delaying the
-# others.
+# The time limit for an unlikely candidate, which must not delay the others.
 SIDE_QUERY_SECONDS = 1.0
-# The pause between two sweeps over unlikely names, in seconds.
+# The pause between two sweeps over unlikely names.
 SWEEP_INTERVAL_SECONDS = 30.0
 # The gate may use the result of an earlier look-up for at most this many seconds.
 RECENT_SECONDS = 1.0
 # Servers can list new hosts without end, so remember only this many of those names.
 MAX_LISTED_NAMES = 64
+
+_DENIED = (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES)
+_FAILED = (Cause.RESOLVER_FAILURE, Cause.RESOLVER_TIMEOUT)
 
 
 class Found(NamedTuple):
@@ -70,14 +74,6 @@ class _Doubt(NotReady):
     """Raised if a candidate has values, but they may be those of a stranger's server."""
 
 
-class _NoSuchName(NotReady):
-    """Raised if a candidate does not exist. `description` contains its name and its alias."""
-
-    def __init__(self, description: str) -> None:
-        super().__init__(Verdict(Cause.NAME_NOT_FOUND, f"{NO_SUCH_NAME}: {description}"))
-        self.description = description
-
-
 class _Name:
     """What the resolver remembers about a target's name between polls."""
 
@@ -92,11 +88,10 @@ class _Name:
         # The candidate that answered last.
         self.answered = ""
         # A name that may exist although nothing else does, and the reason why it does not count.
-        self.doubt: tuple[str, NotReady] | None = None
+        self.doubt: tuple[str, Verdict] | None = None
         # The candidates that did not exist at their last look-up.
         self.missing: set[str] = set()
-        # The last values that did not come from a wildcard, and the time until which this is
-        # certain enough.
+        # The last values that did not come from a wildcard, and when to check this again.
         self.genuine: tuple[set[str], float] = (set(), 0.0)
         self.denials: dict[tuple[str, int], Denials] = {}
 
@@ -134,10 +129,8 @@ class Resolver:
         time `since`, this counts, too. Raises NotReady: `name-not-found`, `no-addresses`,
         `wildcard`, `ambiguous-name`, `resolver-failure`, `resolver-timeout` or `local`.
         """
-        if server is None:
-            known = _of_types(rtypes, self.files.addresses(name))
-            if known:
-                return Found(name, known, name, self.files.hosts_path)
+        if server is None and (known := _of_types(rtypes, self.files.addresses(name))):
+            return Found(name, known, name, self.files.hosts_path)
         config = self.files.config() if server is None else Config((server,))
         key = name, rtypes, config.servers, absolute, wildcard
         memory = (self._listed if listed else self._names).setdefault(key, _Name())
@@ -154,12 +147,9 @@ class Resolver:
         try:
             return poll.run(since)
         except NotReady:
-            if sys.platform == "darwin" and server is None:
-                # A final dot keeps macOS from adding its own search domains.
-                dot = "." * name.lower().endswith(".svc")
-                known = _of_types(rtypes, macos.addresses(name + dot, deadline))
-                if known:
-                    return Found(name, known, name, "the settings of macOS")
+            is_mac = sys.platform == "darwin" and server is None
+            if is_mac and (known := _of_types(rtypes, _ask_macos(name, deadline))):
+                return Found(name, known, name, "the settings of macOS")
             raise
 
     def addresses(
@@ -173,12 +163,9 @@ class Resolver:
     ) -> tuple[str, ...]:
         """Return all addresses of a name, IPv6 and IPv4 in turn (RFC 8305 section 4).
 
-        `listed`, `since` and the errors are as in `find`. Returns an IP address unchanged. If the
-        name has IPv4 addresses, waits at most `hold` seconds for IPv6 addresses (RFC 8305 section
-        3).
-
-        If `sends_login()` is True, this raises `ambiguous-name` for a public address that may not
-        be the server's: a stranger could own the name.
+        If the name has IPv4 addresses, wait at most `hold` seconds for IPv6 addresses (section 3).
+        If `sends_login()` is True, raise `ambiguous-name` for a public address that a stranger
+        could own. `listed`, `since` and the other errors are as in `find`.
         """
         if is_address(name):
             return (name,)
@@ -207,7 +194,8 @@ class Resolver:
             )
         except NotReady:
             return found.values
-        return _alternate(answer.values(found.name, message.AAAA)[0], found.values)
+        pairs = zip_longest(answer.values(found.name, message.AAAA)[0], found.values)
+        return tuple(address for pair in pairs for address in pair if address)
 
 
 @dataclass
@@ -227,11 +215,10 @@ class _Poll:
     def run(self, since: float) -> Found:
         """Return the result of this look-up, or of another that counts (see `Resolver.find`)."""
         memory, began = self.memory, clock.monotonic()
-        likely = [candidate for candidate in self.candidates if candidate.when is Frequency.EACH]
+        likely = self._with(Frequency.EACH)
         due: Iterable[Candidate] = self._due()
         while True:
-            # Wait until no other thread looks up this name, but not for long: its query may be
-            # lost.
+            # Wait for another thread with this name, but not for long: its query may be lost.
             left = min(HEDGE_SECONDS, self.deadline - clock.monotonic())
             locked = memory.lock.acquire(timeout=max(0.0, left))
             try:
@@ -249,10 +236,9 @@ class _Poll:
                 now = clock.monotonic()
                 soon = min(self._useful(candidate) for candidate in likely)
                 if not now < soon <= now + NEAR_EXPIRY_SECONDS or soon >= self.deadline:
-                    verdict = self._summary(found).verdict.replace(inconclusive=self._may_exist())
+                    verdict = self._summary(found)
+                    # Others can use the result, unless this target's time limit caused it.
                     if now < self.deadline:
-                        # This target's time limit did not end the look-up, so the result counts for
-                        # others, too.
                         memory.result = now, verdict
                     raise NotReady(verdict)
             finally:
@@ -261,17 +247,12 @@ class _Poll:
             clock.sleep(soon - now)
             due = likely
 
-    def _may_exist(self) -> bool:
-        """Return True unless DNS denied all likely candidates now, and foreign ones last time."""
-        likely = {
-            candidate.name for candidate in self.candidates if candidate.when is not Frequency.SWEEP
-        }
-        foreign = {candidate.name for candidate in self.candidates if candidate.is_foreign}
-        return not (likely <= self.denied and foreign <= self.memory.missing)
+    def _with(self, *frequencies: Frequency) -> list[Candidate]:
+        return [candidate for candidate in self.candidates if candidate.when in frequencies]
 
-    def _search(self, due: Iterable[Candidate]) -> Found | list[tuple[Candidate, NotReady]]:
+    def _search(self, due: Iterable[Candidate]) -> Found | list[tuple[Candidate, Verdict]]:
         """Return the values of the first candidate that has any, or why each has none."""
-        obstacles: list[tuple[Candidate, NotReady]] = []
+        obstacles: list[tuple[Candidate, Verdict]] = []
         cluster_failed = False
         for candidate in due:
             if obstacles and clock.monotonic() >= self.deadline:
@@ -283,79 +264,66 @@ class _Poll:
             try:
                 found = self._look_up(candidate)
             except NotReady as error:
-                obstacles.append((candidate, error))
-                cause = error.verdict.cause
-                if cause in (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES):
-                    self.memory.missing.add(candidate.name)
-                if isinstance(error, _Doubt) or self._is_doubtful(candidate, cause):
-                    self.memory.doubt = candidate.name, error
-                else:
-                    if (doubt := self.memory.doubt) and doubt[0] == candidate.name:
-                        self.memory.doubt = None
-                    if cause in (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES) or not candidate.suffix:
-                        self.denied.add(candidate.name)
+                obstacles.append((candidate, error.verdict))
+                self._remember(candidate, error)
                 # A server that fails for one name may still answer for the next one, but a silent
                 # server stays silent.
-                if cause == Cause.RESOLVER_TIMEOUT:
+                if error.verdict.cause == Cause.RESOLVER_TIMEOUT:
                     break
-                if (
-                    cause == Cause.RESOLVER_FAILURE
-                    and candidate.when is Frequency.EACH
-                    and candidate.suffix
-                ):
-                    cluster_failed |= candidate.trusted
-                if cause != Cause.RESOLVER_FAILURE and self.memory.answered == candidate.name:
-                    self.memory.answered = ""
+                if error.verdict.cause == Cause.RESOLVER_FAILURE and candidate.suffix:
+                    cluster_failed |= candidate.trusted and candidate.when is Frequency.EACH
             else:
                 self.memory.answered = candidate.name
                 return found
         return obstacles
 
-    def _is_doubtful(self, candidate: Candidate, cause: Cause | None) -> bool:
-        """Return True if a candidate may exist, although `cause` prevents that it counts.
+    def _remember(self, candidate: Candidate, error: NotReady) -> None:
+        """Record what a failed look-up shows about a candidate."""
+        memory, name, cause = self.memory, candidate.name, error.verdict.cause
+        is_denied = cause in _DENIED
+        if is_denied:
+            memory.missing.add(name)
+        if isinstance(error, _Doubt) or (not is_denied and self._may_be_outside(candidate)):
+            memory.doubt = name, error.verdict
+        else:
+            if memory.doubt and memory.doubt[0] == name:
+                memory.doubt = None
+            if is_denied or not candidate.suffix:
+                self.denied.add(name)
+        if memory.answered == name and cause not in _FAILED:
+            memory.answered = ""
 
-        If DNS fails for a name outside the cluster, the cluster's denials of that name prove
-        nothing. But if the namespace exists, the name can only be that of a Service.
+    def _may_be_outside(self, candidate: Candidate) -> bool:
+        """Return True for a name as written, unless it contains a namespace that exists.
+
+        If DNS fails for such a name, the cluster's denials of that name prove nothing.
         """
-        if candidate.suffix or cause in (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES):
-            return False
         if not candidate.service:
-            return True
+            return not candidate.suffix
         namespace = candidate.service.split(".")[-2]
         return namespace != self.config.namespace and not public_names.has_namespace(
             namespace, self.config, self._ask_aside
         )
 
     def _due(self) -> Iterator[Candidate]:
-        """Yield the candidates to try now.
+        """Yield the candidates to try now, from the most likely one to the least.
 
         The candidate that answered last comes first. If it no longer exists, all others follow.
-        Usually the order is: names that the cluster can contain, the name as written, then the
-        rest.
         """
-        candidates, memory = self.candidates, self.memory
-        now = clock.monotonic()
-        known = [candidate for candidate in candidates if candidate.name == memory.answered]
+        memory, now = self.memory, clock.monotonic()
+        known = [candidate for candidate in self.candidates if candidate.name == memory.answered]
         yield from known
         lost = bool(known) and not memory.answered
         sweep = lost or memory.polls == 0 or now - memory.swept >= SWEEP_INTERVAL_SECONDS
-        fourth = lost or memory.polls % 4 == 0
+        due = self._with(Frequency.EACH)
+        # If all likely names have cached denials, this poll has time for the name as written.
+        if lost or memory.polls % 4 == 0 or all(self._useful(likely) > now for likely in due):
+            due += self._with(Frequency.FOURTH)
         memory.polls += 1
-        likely = [candidate for candidate in candidates if candidate.when is Frequency.EACH]
-        # If all likely names have cached denials, this poll skips them and queries the name as
-        # written.
-        fourth = fourth or all(self._useful(candidate) > now for candidate in likely)
-        for candidate in likely:
-            if candidate not in known:
-                yield candidate
-        for candidate in candidates:
-            if candidate.when is Frequency.FOURTH and fourth and candidate not in known:
-                yield candidate
+        yield from (candidate for candidate in due if candidate not in known)
         if sweep:
             memory.swept = now
-            for candidate in candidates:
-                if candidate.when is Frequency.SWEEP and candidate not in known:
-                    yield candidate
+            yield from (other for other in self._with(Frequency.SWEEP) if other not in known)
 
     def _useful(self, candidate: Candidate) -> float:
         """Return the `monotonic()` time from which another query for a candidate is useful."""
@@ -374,21 +342,21 @@ class _Poll:
         limit = self.deadline
         if candidate.when is not Frequency.EACH and candidate.name != self.memory.answered:
             limit = min(limit, clock.monotonic() + SIDE_QUERY_SECONDS)
-        obstacle: NotReady | None = None
         for rtype in self.rtypes:
-            try:
-                return self._look_up_type(candidate, rtype, limit)
-            except NotReady as error:
-                if error.verdict.cause != Cause.NO_ADDRESSES:
-                    raise
-                obstacle = obstacle or error
-        assert obstacle is not None
-        raise obstacle
+            denials = self.memory.denials.setdefault((candidate.name, rtype), Denials())
+            is_cached = denials.useful > clock.monotonic()
+            if not is_cached and (found := self._look_up_type(candidate, rtype, denials, limit)):
+                return found
+            if denials.last[0] == message.NXDOMAIN:
+                raise blocked(Cause.NAME_NOT_FOUND, NO_SUCH_NAME)
+        names = (name for name, rtype in message.TYPES.items() if rtype in self.rtypes)
+        wanted = "addresses" if rtype in (message.A, message.AAAA) else f"{next(names)} records"
+        raise blocked(Cause.NO_ADDRESSES, f"{self._shown(candidate)} exists, but has no {wanted}")
 
-    def _look_up_type(self, candidate: Candidate, rtype: int, limit: float) -> Found:
-        denials = self.memory.denials.setdefault((candidate.name, rtype), Denials())
-        if denials.useful > clock.monotonic():
-            raise self._denial(candidate, denials)
+    def _look_up_type(
+        self, candidate: Candidate, rtype: int, denials: Denials, limit: float
+    ) -> Found | None:
+        """Return a candidate's values of one type. If it has none, add the reply to `denials`."""
         early = self.memory.last_query + QUERY_SPACING_SECONDS - clock.monotonic()
         if early > 0:
             clock.sleep(early)
@@ -397,7 +365,10 @@ class _Poll:
         values, via = answer.values(candidate.name, rtype)
         if values:
             denials.clear()
-            owner = self._owner(candidate, answer)
+            # With its plugin `autopath`, CoreDNS itself tries the rest of the search list. It then
+            # returns an alias of another candidate, which can be outside the cluster.
+            alias = answer.alias(candidate.name)
+            owner = next((other for other in self.candidates if other.name == alias), candidate)
             if not owner.trusted:
                 self._check(owner, rtype, values, via)
             ttl = min(record.ttl for record in answer.answers)
@@ -414,17 +385,7 @@ class _Poll:
             raise blocked(Cause.RESOLVER_FAILURE, f"{candidate.name} exists, but {missing}")
         denials.last = (answer.rcode, via)
         denials.note(now, answer.denial_ttl())
-        raise self._denial(candidate, denials)
-
-    def _owner(self, candidate: Candidate, answer: message.Answer) -> Candidate:
-        """Return the candidate that has the values in an answer.
-
-        With its plugin `autopath`, CoreDNS itself tries the rest of the search list. It then
-        answers that the first candidate is an alias of another one, which can be outside the
-        cluster.
-        """
-        alias = answer.alias(candidate.name)
-        return next((other for other in self.candidates if other.name == alias), candidate)
+        return None
 
     def _query(self, name: str, rtype: int, deadline: float) -> message.Answer:
         config = self.config
@@ -432,12 +393,6 @@ class _Poll:
             return self.servers.ask(
                 name, rtype, config.servers, deadline, rounds=config.attempts, tcp=config.tcp
             )
-        except NotReady as error:
-            if not config.note:
-                raise
-            raise NotReady(
-                error.verdict.replace(seen=f"{error.verdict.seen} ({config.note})")
-            ) from error
         finally:
             self.memory.last_query = clock.monotonic()
 
@@ -459,66 +414,50 @@ class _Poll:
 
     def _ask_aside(self, name: str, rtype: int) -> message.Answer | None:
         """Return the answer to a query that must not delay the look-up for long, or None."""
+        limit = min(self.deadline, clock.monotonic() + SIDE_QUERY_SECONDS)
         try:
-            return self._query(
-                name, rtype, min(self.deadline, clock.monotonic() + SIDE_QUERY_SECONDS)
-            )
+            return self._query(name, rtype, limit)
         except NotReady:
             return None
 
-    def _denial(self, candidate: Candidate, denials: Denials) -> NotReady:
-        rcode, via = denials.last
-        alias = f"{candidate.name} (an alias for {via})" if via != candidate.name else via
-        if rcode == message.NXDOMAIN:
-            return _NoSuchName(alias)
-        return blocked(Cause.NO_ADDRESSES, f"{alias} exists, but has no {self._wanted()}")
+    def _shown(self, candidate: Candidate) -> str:
+        """Return the name of a denied candidate, and the name for which it is an alias."""
+        _, via = self.memory.denials[candidate.name, self.rtypes[0]].last
+        is_alias = via not in ("", candidate.name)
+        return f"{candidate.name} (an alias for {via})" if is_alias else candidate.name
 
-    def _wanted(self) -> str:
-        if message.A in self.rtypes or message.AAAA in self.rtypes:
-            return "addresses"
-        return next(
-            f"{name} records" for name, rtype in message.TYPES.items() if rtype in self.rtypes
-        )
+    def _summary(self, obstacles: list[tuple[Candidate, Verdict]]) -> Verdict:
+        """Return the verdict of a poll that found nothing.
 
-    def _summary(self, obstacles: list[tuple[Candidate, NotReady]]) -> NotReady:
-        """Return the most useful of the `obstacles`, or a summary if no candidate exists.
-
-        Problems with a name that exists come first, then a server that failed for a likely
-        candidate. "No such name" is reported only if all candidates are denied, and there is no
-        doubt about any of them.
+        It is conclusive if DNS denied all usual candidates now, and foreign ones last time.
         """
-        rank = (
-            Cause.WILDCARD,
-            Cause.NO_ADDRESSES,
-            Cause.RESOLVER_FAILURE,
-            Cause.RESOLVER_TIMEOUT,
-            Cause.LOCAL,
+        usual = self._with(Frequency.EACH, Frequency.FOURTH)
+        foreign = {candidate.name for candidate in self.candidates if candidate.is_foreign}
+        is_denied = all(candidate.name in self.denied for candidate in usual)
+        pause = min(map(self._useful, usual)) - clock.monotonic()
+        return self._most_useful(obstacles).replace(
+            retry_after=pause if pause > 0 else None,
+            inconclusive=not (is_denied and foreign <= self.memory.missing),
         )
+
+    def _most_useful(self, obstacles: list[tuple[Candidate, Verdict]]) -> Verdict:
+        """Return the problem of a name that exists, or else the failure for a likely candidate.
+
+        Report "no such name" only if there is no doubt about any candidate.
+        """
         likely = [pair for pair in obstacles if pair[0].when is Frequency.EACH] or obstacles
-        now = clock.monotonic()
-        useful = min(
-            self._useful(candidate)
-            for candidate in self.candidates
-            if candidate.when is not Frequency.SWEEP
-        )
-        retry_after = useful - now if useful > now else None
-        for cause in rank:
-            for _, error in obstacles if cause in rank[:2] else likely:
-                if error.verdict.cause == cause:
-                    return NotReady(error.verdict.replace(retry_after=retry_after))
-        if doubt := self.memory.doubt:
-            return NotReady(doubt[1].verdict.replace(retry_after=retry_after))
-        names = [
-            error.description if isinstance(error, _NoSuchName) else candidate.name
-            for candidate, error in likely
-        ]
-        servers = ", ".join(shown(server) for server in self.config.servers)
+        exists = (Cause.WILDCARD, Cause.NO_ADDRESSES)
+        for cause in (*exists, *_FAILED, Cause.LOCAL):
+            for _, verdict in obstacles if cause in exists else likely:
+                if verdict.cause == cause:
+                    return verdict
+        if self.memory.doubt:
+            return self.memory.doubt[1]
+        names = " or ".join(self._shown(candidate) for candidate, _ in likely)
+        servers = ", ".join(map(shown, self.config.servers))
         plural = "s" if len(self.config.servers) > 1 else ""
-        return blocked(
-            Cause.NAME_NOT_FOUND,
-            f"{NO_SUCH_NAME}: {' or '.join(names)} (DNS server{plural} {servers})",
-            retry_after=retry_after,
-        )
+        seen = f"{NO_SUCH_NAME}: {names} (DNS server{plural} {servers})"
+        return Verdict(Cause.NAME_NOT_FOUND, seen)
 
 
 def _of_types(rtypes: tuple[int, ...], addresses: tuple[str, ...]) -> tuple[str, ...]:
@@ -527,8 +466,20 @@ def _of_types(rtypes: tuple[int, ...], addresses: tuple[str, ...]) -> tuple[str,
     return tuple(address for address, rtype in types if rtype in rtypes)
 
 
-def _alternate(first: tuple[str, ...], second: tuple[str, ...]) -> tuple[str, ...]:
-    return tuple(address for pair in zip_longest(first, second) for address in pair if address)
+def _ask_macos(name: str, deadline: float) -> tuple[str, ...]:
+    """Return the addresses that other programs on this Mac get, or nothing at the deadline.
+
+    Unlike `/etc/resolv.conf`, macOS knows VPNs, `/etc/resolver` and `.local` names (RFC 6762).
+    """
+    # A final dot keeps macOS from adding its own search domains.
+    name += "." if name.lower().endswith(".svc") else ""
+    look_up = partial(socket.getaddrinfo, name, None, 0, socket.SOCK_STREAM)
+    try:
+        # Nothing can cancel this look-up, so it has a thread of its own.
+        found = threads.call(look_up, "names", deadline - clock.monotonic())
+    except (OSError, UnicodeError):
+        return ()
+    return tuple(dict.fromkeys(str(place[0]) for *_, place in found))
 
 
 def _has_ipv6() -> bool:
