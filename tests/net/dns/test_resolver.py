@@ -15,6 +15,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.dns import message
+from service_precheck.net.dns.config import Files
 from service_precheck.net.dns.denials import LEARNING_PAUSES_SECONDS, NEAR_EXPIRY_SECONDS
 from service_precheck.net.dns.exchange import Server
 from service_precheck.net.dns.resolver import Found, Resolver
@@ -531,6 +532,17 @@ def test_absolute_ignores_the_search_list(names: ScriptedDNS) -> None:
     with pytest.raises(NotReady):
         pod(names).find("db.shop", BOTH, clock.monotonic() + 5, absolute=True)
     assert [query.name for query in names.queries] == ["db.shop."]
+
+
+@pytest.mark.system
+def test_a_missing_resolv_conf_is_mentioned(tmp_path: Path, world: World) -> None:
+    """Without resolv.conf, the resolver uses the default server 127.0.0.1. If this server does not
+    answer, the verdict says why the resolver used it (fault 32)."""
+    path = tmp_path / "resolv.conf"
+    resolver = Resolver(Files(str(path), str(tmp_path / "hosts")))
+    seen = world.inside(lambda: verdict(resolver, "db.shop"))
+    assert seen.cause == "resolver-failure"
+    assert f"{path} cannot be read, so the default 127.0.0.1 was used" in seen.seen
 
 
 def test_a_closed_port(names: ScriptedDNS) -> None:

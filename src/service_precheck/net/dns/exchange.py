@@ -12,7 +12,7 @@ from __future__ import annotations
 import errno
 import os
 import socket
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import dataclass, field
 
 from service_precheck.core.causes import Cause
@@ -157,7 +157,7 @@ class _Query:
     def _send(self, server: Server, opened: ExitStack) -> list[_Pending]:
         ident, query = self._encode(server)
         try:
-            sock = opened.enter_context(sockets.udp(*server))
+            sock = opened.enter_context(closing(sockets.udp(*server)))
             sock.send(query)
         except OSError as error:
             self.failed[server] = _explain(error)
@@ -182,7 +182,7 @@ class _Query:
             deadline = min(deadline, clock.monotonic() + RESEND_SECONDS)
         ident, query = self._encode(server)
         try:
-            with sockets.start_connecting(*server) as sock:
+            with closing(sockets.start_connecting(*server)) as sock:
                 is_done = polling.wait((), (sock,), deadline)
                 if code := sockets.connect_error(sock) if is_done else errno.ETIMEDOUT:
                     raise OSError(code, os.strerror(code))

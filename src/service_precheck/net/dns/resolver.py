@@ -435,7 +435,9 @@ class _Poll:
         foreign = {candidate.name for candidate in self.candidates if candidate.is_foreign}
         is_denied = all(candidate.name in self.denied for candidate in usual)
         pause = min(map(self._useful, usual)) - clock.monotonic()
-        return self._most_useful(obstacles).replace(
+        verdict = self._most_useful(obstacles)
+        return verdict.replace(
+            seen=f"{verdict.seen} ({self.config.note})" if self.config.note else verdict.seen,
             retry_after=pause if pause > 0 else None,
             inconclusive=not (is_denied and foreign <= self.memory.missing),
         )
