@@ -7,7 +7,6 @@ of a URL. The functions in this module raise Rejected.
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from urllib.parse import quote
 
 from service_precheck.core.errors import origin
 from service_precheck.core.secrets import Secrets
@@ -57,7 +56,7 @@ def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
         raise Rejected(*problems)
     if proxies.PROXY in scheme.options:
         proxies.check_variables(target, environment, wants_tls(target))
-    return _note_libpq(target, rest, environment) if scheme.name == "postgresql" else target
+    return target
 
 
 def _load_scheme(name: str, address: str) -> Scheme:
@@ -146,13 +145,8 @@ def _check_file_path(scheme: Scheme, path: str) -> None:
 def _with_url(target: Target, authority: str, tail: str) -> Target:
     scheme = target.scheme
     login, at, where = authority.rpartition("@")
-    if scheme.name.startswith("oracle") and where.startswith("("):
-        where, tail = "", f"?dsn={quote(where + tail, safe='%?&=').replace('?', '&')}"
-    if scheme.name.startswith("mssql"):
-        # People rarely encode the spaces in `driver=ODBC Driver 18 for SQL Server`.
-        tail = re.sub(r"(?i)(?<=driver=)[\w {}.]+(?=[&;]|$)", lambda name: quote(name[0]), tail)
-        # Microsoft's tools write a comma before the port.
-        where = re.sub(r",(?=\d+$)", ":", where)
+    if scheme.has_driver:
+        where, tail = schemes.protocol("sql.jdbc").normalized(scheme.name, where, tail)
     if "," in where and scheme.form != Form.HOSTS:
         advice = "write any(A, B) with a target for each host, or all(A, B) if all must be ready"
         raise rejected(f"{scheme.name}:// takes one host", advice, where)
@@ -251,20 +245,3 @@ def _missing_secrets(target: Target, environment: Mapping[str, str]) -> Iterator
         elif name == "password-env" and not environment[variable]:
             advice += f"; to allow an empty password, write USER:$({variable})@HOST instead"
         yield Problem(message, advice, f"#{name}=", is_unset=variable not in environment)
-
-
-def _note_libpq(target: Target, rest: str, environment: Mapping[str, str]) -> Target:
-    """Return the target, with a note if libpq's variables make psql connect in another way."""
-    ignored = {}
-    port = read_port(environment.get("PGPORT", ""))
-    if port not in (None, target.port) and not re.search(r":\d+$", _split_authority(rest)[0]):
-        ignored[f"PGPORT={port}"] = f":{port} after the host"
-    mode = environment.get("PGSSLMODE")
-    has_choice = wants_tls(target) or dict(target.given).keys() & {"tls", "unix-socket"}
-    if mode in ("disable", "require", "verify-ca", "verify-full") and not has_choice:
-        ignored[f"PGSSLMODE={mode}"] = f"sslmode={mode} to the URL's parameters"
-    if not ignored:
-        return target
-    advice = f"to connect as psql does, add {' and '.join(ignored.values())}"
-    note = f"the gate ignores {' and '.join(ignored)}; {advice}"
-    return replace(target, notes=(*target.notes, note))

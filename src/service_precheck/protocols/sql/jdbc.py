@@ -113,3 +113,15 @@ def _url(scheme: str, given: dict[str, str], where: str, database: str) -> str:
     user, password = (quote(given.pop(name, ""), safe="") for name in ("user", "password"))
     where = quote(where, safe=":[]\\")
     return f"{scheme}://{user}:{password}@{where}/{quote(database)}"
+
+
+def normalized(scheme: str, where: str, tail: str) -> tuple[str, str]:
+    """Return the host of a SQLAlchemy URL, and the text after it, in the spelling of a target."""
+    if scheme.startswith("oracle") and where.startswith("("):
+        return "", f"?dsn={quote(where + tail, safe='%?&=').replace('?', '&')}"
+    if scheme.startswith("mssql"):
+        # People rarely encode the spaces in `driver=ODBC Driver 18 for SQL Server`.
+        tail = re.sub(r"(?i)(?<=driver=)[\w {}.]+(?=[&;]|$)", lambda name: quote(name[0]), tail)
+        # Microsoft's tools write a comma before the port.
+        where = re.sub(r",(?=\d+$)", ":", where)
+    return where, tail
