@@ -378,8 +378,7 @@ def test_which_scheme_a_bare_target_has() -> None:
         ("http://:a/b@h", "not encoded", "%2F"),
         ("http://u:1#b@h/x", "not encoded", "%2F"),
         ("kafka://u:1/b@h", "not encoded", "%2F"),
-        ("any(redis://:a)b@h, b)", "not encoded", "%29"),
-        ("any(redis://u:a,b@h, b)", "not encoded", "%29"),
+        ("any(redis://u:a,b@h, b)", "a comma", "%2C"),
         ("nosuch://db", "there is no scheme", "use one of dns, tcp"),
         ("exec:///bin/sh#arg=-c#arg=x${#a}", "has no such option", "%23"),
         ("a#timeout=5x", "duration", "500ms"),
@@ -754,11 +753,11 @@ def test_members_that_differ_count_separately(member: str, other: str) -> None:
         ("tcp://a,b:1", "takes one host"),
         (
             "any(seats://a,b:2, tcp://c:1)",
-            "for the hosts write %2C",
+            "for the URL write %2C",
         ),
         (
             "any(seats://a:1,b/x#timeout=5s)",
-            "for the hosts write %2C",
+            "for the URL write %2C",
         ),
     ],
 )

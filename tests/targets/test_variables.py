@@ -189,8 +189,6 @@ def test_an_unset_variable_in_an_argument_is_a_mistake() -> None:
             "$(HOTS):80",
             "the environment variable HOTS is not set ('$(HOTS):80'); did you mean $(HOST)?",
         ),
-        ("$(REL_MYSQL_SERVICE_HOST):80", "; write rel-mysql, the Service's name, because"),
-        ("db:$(DB_SERVICE_PORT)", "; write the number of the port, because Kubernetes sets"),
         ("$(EMPTY):80", "the environment variable EMPTY is not set, or empty ('$(EMPTY):80'); set"),
         (
             "$$(HOST):80",
@@ -256,16 +254,6 @@ def test_a_wrong_value_stays_secret() -> None:
     with pytest.raises(OperatorError, match="write #password-env=NAME") as caught:
         parse_all([("redis://h#user=a#password-env=hunter22!", "")], {})
     assert "hunter22" not in str(caught.value)
-
-
-def test_yaml_splits_the_hosts_of_a_target() -> None:
-    """`[etcd://a,b]` is a weaker check than `["etcd://a,b"]`. It is valid, so the log contains a
-    note."""
-    arguments = [(text, f"argument {place}") for place, text in enumerate(("etcd://a", "b", "c"))]
-    first, *others = leaves(parse_all(arguments))
-    assert first.notes[0].endswith("write both in quotes: 'etcd://a:2379,b'")
-    assert not any(target.notes for target in others)
-    assert not any(target.notes for target in leaves(parse_all([(t, "f:1") for t, _ in arguments])))
 
 
 def test_a_value_in_place_of_a_name() -> None:

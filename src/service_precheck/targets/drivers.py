@@ -15,11 +15,27 @@ from . import schemes
 from .groups import GROUP_OPTIONS, as_member
 from .logins import precedes_url
 from .problems import Problem, Rejected, rejected
-from .security import CUT_LOGIN, TLS_OPTIONS, check_unknown_tls
-from .target import cut_password, quoted, second_query, unknown_notes
+from .security import CUT_LOGIN, LOGIN, TLS_OPTIONS, check_unknown_tls
+from .target import cut_password, quoted, second_query, unknown_notes, written_login
 from .values import Wrong
 
 SQL_SERVER = ("jdbc:sqlserver://", "sqlserver://")
+# PHP's names for its drivers.
+_PDO = {"mysql": "mysql", "pgsql": "postgresql"}
+# Go's driver for MySQL has the network before the address: `app@tcp(db:3306)/shop`. golang-migrate
+# adds `mysql://`.
+_GO = ("tcp(", "unix(")
+# libpq's connection strings start with one of these: `host=db dbname=shop`.
+_LIBPQ = ("host", "hostaddr", "port", "dbname", "user", "password", "sslmode", "application_name")
+# These characters would end the host.
+_ENCODED = {ord(mark): f"%{ord(mark):02X}" for mark in "#/?@"}
+# The client's own certificate. It does not decide whether the client checks that of the server.
+_IDENTITY = {"cert", "cert-key", "alpn"}
+# Some schemes use `key` for a key in the data.
+_ABOUT_TLS = {"tls", "cert-key", *(option.name for option in TLS_OPTIONS)} - {"key"}
+# Starts an escape in a connection string, where a % alone is ordinary text. Users write `%24` for a
+# `$` there.
+_ESCAPE = "%$%"
 
 
 @dataclass(repr=False)
@@ -35,10 +51,8 @@ class Address:
     query: parameters that the scheme reads itself, as in the URL.
     default_login: the user and the password that the driver takes if the URL lacks them.
     path_needs_user: True if the gate cannot check the path without a login.
-    needs: options that the target needs if the URL is not enough, each with the mistake if it is
-        missing.
-    unknown: the parameters that may change what the driver requires, but that the gate does not
-        know.
+    needs: options that the user must add, each with the mistake if it is missing.
+    unknown: the parameters that the gate does not know. They may change what the driver requires.
     notes: sentences for the start of the log.
     """
 
@@ -97,11 +111,6 @@ def literal(text: str) -> str:
         part.replace("%", "%25").replace("%2523", "%23").replace("%2524", "%24")
         for part in text.split(_ESCAPE)
     )
-
-
-# Starts an escape in a connection string, where a % alone is ordinary text. Users write `%24` for a
-# `$` there.
-_ESCAPE = "%$%"
 
 
 def as_value(text: str) -> str:
@@ -177,18 +186,13 @@ def translate(text: str) -> tuple[str, list[str]]:
     if missing:
         raise Rejected(*(Problem(*split_advice(sentence)) for sentence in missing))
     if driver and address.path and address.path_needs_user and names.isdisjoint(("user", "table")):
-        # Many applications pass the login separately, so their URLs do not contain it. A table
-        # needs the database.
-        address.notes.insert(
-            0,
-            "the URL contains no login, so the gate checks neither the login nor the database; "
-            "to check both, add #user=NAME#password-env=VARIABLE",
-        )
+        # Many applications pass the login separately. A table needs the database.
+        note = "the URL contains no login, so the gate checks neither the login nor the database"
+        address.notes.insert(0, f"{note}; to check both, add {LOGIN}")
         address.path = ""
     if not names.isdisjoint(("table", "query")):
-        address.options = (
-            _without_conflicts(address.options, address.for_queries) + address.for_queries
-        )
+        kept = _without_conflicts(address.options, address.for_queries)
+        address.options = kept + address.for_queries
     return _written(name, address, given), [*address.notes, *unknown_notes(address.unknown, url)]
 
 
@@ -202,11 +206,9 @@ def _driver(url: str) -> tuple[str, str, str]:
     if start.startswith(("jdbc:", "r2dbc:", "r2dbcs:")) and url.count(":") > 1:
         driver, name, rest = f"{url}::".split(":", 2)
         inner, _, after = rest.partition(":")
-        if (
-            schemes.canonical(name) not in schemes.DRIVERS
-            and schemes.canonical(inner) in schemes.DRIVERS
-        ):
-            # Some drivers wrap another one, as in `jdbc:p6spy:postgresql://db/shop`.
+        # Some drivers wrap another one, as in `jdbc:p6spy:postgresql://db/shop`.
+        is_wrapper = schemes.canonical(name) not in schemes.DRIVERS
+        if is_wrapper and schemes.canonical(inner) in schemes.DRIVERS:
             name, rest = inner, after
         return f"{driver}:{name}", schemes.canonical(name), rest[:-2]
     if separator:
@@ -228,25 +230,9 @@ def _driver(url: str) -> tuple[str, str, str]:
     return "", "", ""
 
 
-# PHP's names for its drivers.
-_PDO = {"mysql": "mysql", "pgsql": "postgresql"}
-# Go's driver for MySQL has the network before the address: `app@tcp(db:3306)/shop`. golang-migrate
-# adds `mysql://`.
-_GO = ("tcp(", "unix(")
-# libpq's connection strings start with one of these: `host=db dbname=shop`.
-_LIBPQ = ("host", "hostaddr", "port", "dbname", "user", "password", "sslmode", "application_name")
-
-
-# These characters would end the host.
-_ENCODED = {ord(mark): f"%{ord(mark):02X}" for mark in "#/?@"}
-
-
 def _written(scheme: str, address: Address, given: list[str]) -> str:
     """Return an address as a target, or as a group of targets. `given` contains further options."""
-    login = quoted(address.user, b":/?@$")
-    if address.password:
-        login += f":{quoted(address.password, b':/?@$')}"
-    start = f"{scheme.partition('+')[0]}://{login}{'@' if login else ''}"
+    start = f"{scheme.partition('+')[0]}://{written_login(address.user, address.password)}"
     path = f"/{quoted(address.path, b'/?@ $')}" if address.path or address.query else ""
     if address.query:
         path += f"?{address.query}"
@@ -264,12 +250,6 @@ def _written(scheme: str, address: Address, given: list[str]) -> str:
     else:
         group = f"{address.group}({', '.join(members)})"
     return "#".join((group, *of_group))
-
-
-# The client's own certificate. It does not decide whether the client checks that of the server.
-_IDENTITY = {"cert", "cert-key", "alpn"}
-# Some schemes use `key` for a key in the data.
-_ABOUT_TLS = {"tls", "cert-key", *(option.name for option in TLS_OPTIONS)} - {"key"}
 
 
 def _without_conflicts(options: list[str], given: list[str]) -> list[str]:

@@ -8,7 +8,6 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
-from itertools import pairwise
 
 from service_precheck.core.errors import Mistake, MistakeKind, OperatorError
 
@@ -18,7 +17,7 @@ from .groups import GROUP_START, Group, GroupKind, Node, leaves, map_leaves
 from .masking import secrets_in
 from .patterns import reject_bare_percent
 from .problems import Rejected, rejected
-from .target import MAX_TARGET_LENGTH, Form, Target
+from .target import MAX_TARGET_LENGTH, Target
 from .target_reader import read_target
 
 MAX_TARGETS = 10_000
@@ -44,11 +43,11 @@ def parse_all(
     `$(DB_HOST):5432`, come from `environment`. If the targets will be `probed`, the variables with
     their passwords must be set there, too.
     """
-    members: list[tuple[Node, str]] = []
+    members: list[Node] = []
     mistakes: list[Mistake] = []
     for text, place in texts:
         try:
-            members.append((_read_argument(text, environment or {}, probed=probed), place))
+            members.append(_read_argument(text, environment or {}, probed=probed))
         except Rejected as error:
             shown = text if len(text) <= MAX_TARGET_LENGTH else ""
             mistakes += (found.to_mistake(shown, place) for found in error.problems[:MAX_MISTAKES])
@@ -61,7 +60,7 @@ def parse_all(
             break
     if mistakes:
         raise OperatorError(tuple(mistakes))
-    return Group(GroupKind.ALL, len(members), _with_distinct_names(_note_split_hosts(members)))
+    return Group(GroupKind.ALL, len(members), _with_distinct_names(members))
 
 
 def _read_argument(argument: str, environment: Mapping[str, str], *, probed: bool) -> Node:
@@ -80,8 +79,6 @@ def _read_argument(argument: str, environment: Mapping[str, str], *, probed: boo
         # Kubernetes or a shell may have put a variable here, which the application gets untrimmed.
         advice = f"remove it, or write >- in YAML; {variables.ECHO_ADDS_LINE_BREAK}"
         raise rejected("the target ends with a line break", advice, "\n")
-    if not secrets:
-        return node
     return map_leaves(node, lambda leaf: replace(leaf, secrets=(*leaf.secrets, *secrets)))
 
 
@@ -131,8 +128,6 @@ def _read_url(text: str, environment: Mapping[str, str] | None) -> Node:
         node = _read(translation, environment, translate=False)
     else:
         node = read_target(text, environment)
-    if not notes and not driver_notes:
-        return node
     first = next(leaves(node))
     noted = replace(first, notes=(*notes, *driver_notes, *first.notes))
     return map_leaves(node, lambda leaf: noted if leaf is first else leaf)
@@ -156,26 +151,6 @@ def _with_distinct_names(members: list[Node]) -> tuple[Node, ...]:
         return replace(leaf, apart=apart) if apart else leaf
 
     return tuple(map_leaves(member, set_apart) for member in members)
-
-
-def _note_split_hosts(members: list[tuple[Node, str]]) -> list[Node]:
-    """Return the nodes, with a note where YAML may have split hosts, as in `[etcd://a,b]`."""
-    nodes = [node for node, _ in members]
-    for index, ((first, _), (second, place)) in enumerate(pairwise(members)):
-        if (
-            place.startswith("argument")
-            and isinstance(first, Target)
-            and isinstance(second, Target)
-            and second.bare
-            and first.scheme.form == Form.HOSTS
-            and not (first.more or first.given)
-        ):
-            note = (
-                f"if {second.where()} is another host of this target, write both in quotes: "
-                f"'{first.scheme.name}://{first.where()},{second.where()}'"
-            )
-            nodes[index] = replace(first, notes=(*first.notes, note))
-    return nodes
 
 
 def lines(text: str, source: str) -> Iterator[tuple[str, str]]:

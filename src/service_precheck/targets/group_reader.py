@@ -3,7 +3,6 @@
 import re
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from urllib.parse import unquote
 
 from service_precheck.core.errors import MistakeKind
 from service_precheck.net.addresses import one_spelling
@@ -11,7 +10,7 @@ from service_precheck.net.addresses import one_spelling
 from .groups import GROUP_START, Group, GroupKind, Node, from_member
 from .option_reader import read_options
 from .problems import Problem, Rejected, rejected
-from .target import COMMON, OUTERMOST, Form, Target
+from .target import COMMON, OUTERMOST, Target
 
 MAX_DEPTH = 32
 
@@ -88,37 +87,18 @@ class GroupReader:
             advice = "add one, or remove the comma"
             raise rejected("a member of the group is missing", advice, self._rest)
         self._rest = self._rest.lstrip()
-        self._check_password(text)
-        self._check_body(text)
         try:
             node = self._read_target(from_member(text))
         except Rejected:
             # The member may be invalid only because a comma has cut it.
-            self._check_comma(text, has_hosts=False)
+            self._check_comma(text)
             raise
         if isinstance(node, Group):
             return node
-        self._check_comma(text, has_hosts=node.scheme.form == Form.HOSTS)
+        self._check_comma(text)
         return _negated(node, text) if negated and can_be_gone(node) else node
 
-    def _check_password(self, member: str) -> None:
-        """Reject a `,` or `)` after a member if it seems to belong to its password."""
-        is_cut = re.fullmatch(r"[^:@/#\[]*:(?!\d+$)[^@/#\[]*", member.partition("://")[2])
-        before, at, _ = self._rest.partition("@")
-        if is_cut and at and " " not in before and "://" not in before:
-            message = "the password contains a , or ) that is not encoded"
-            raise rejected(message, "write %2C or %29, or use #password-file=PATH", member)
-
-    def _check_body(self, member: str) -> None:
-        """Reject a `,` or `)` after a member if it has cut the JSON in `#body=`."""
-        option = unquote(member.rpartition("#")[2])
-        outline = re.sub(r'"(?:[^"\\]|\\.)*"?', "", option)
-        is_open = sum(map(outline.count, "{[")) > sum(map(outline.count, "}]"))
-        if is_open and option.startswith(("body={", "body=[")):
-            message = "a , or ) ends this member of the group inside its #body="
-            raise rejected(message, "write %2C or %29, or use #body-file=PATH", self._rest)
-
-    def _check_comma(self, member: str, *, has_hosts: bool) -> None:
+    def _check_comma(self, member: str) -> None:
         """Reject a comma after a member if it may belong to the member, not to the group."""
         after = _first_member(self._rest[1:])
         if not re.match(",[^ ,)]", self._rest) or "(" in after:
@@ -127,7 +107,7 @@ class GroupReader:
         if "://" in after and "://" not in member.partition("://")[2].rpartition("#")[2]:
             return
         if "#" in member or "://" in member:
-            part = "option" if "#" in member else "hosts" if has_hosts else "URL"
+            part = "option" if "#" in member else "URL"
             message = f"a comma can end a member of the group, or belong to its {part}"
             advice = f"for a member add a space after it; for the {part} write %2C"
             raise rejected(message, advice, self._rest)
@@ -148,11 +128,11 @@ def _negated(target: Target, text: str) -> Target:
     scheme, flag = target.scheme, target.scheme.not_implies
     count = len({(name, repr(value)) for name, value in target.given if name in scheme.objects})
     if count > 1:
-        raise rejected(
-            f"the target names {count} objects, so not() would be ready as soon as one is gone",
-            "write one target for each object, and put them in not(any(A, B))",
-            text,
+        message = (
+            f"the target names {count} objects, so not() would be ready as soon as one is gone"
         )
+        advice = "write one target for each object, and put them in not(any(A, B))"
+        raise rejected(message, advice, text)
     if (target.number("successes") or 1) > 1:
         message = "#successes has no effect in not(), where one proof is enough"
         raise rejected(message, "remove #successes", text)
@@ -179,12 +159,8 @@ def _check_group(group: Group, text: str) -> None:
     if group.kind == GroupKind.NOT:
         _check_not(group.members, text)
     if group.kind in (GroupKind.QUORUM, GroupKind.ATLEAST) and (twice := repeated(group.members)):
-        what, advice = f"member {twice}", "replace one of the two, or remove it"
-        member = group.members[twice - 1]
-        if isinstance(member, Target) and member.scheme.databases:
-            what = f"the server of {what}"
-            advice = "name each server once, and put its databases in one all(...)"
-        message = f"{group.kind}() contains {what} twice, so it would count twice"
+        message = f"{group.kind}() contains member {twice} twice, so it would count twice"
+        advice = "name each server once, and put several of its databases in one all(...)"
         raise rejected(message, advice, text)
 
 

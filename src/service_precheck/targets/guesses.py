@@ -5,7 +5,6 @@ Nothing here decides whether a text is valid. Messages repeat only words that re
 
 import re
 from collections.abc import Mapping
-from dataclasses import replace
 
 from service_precheck.core.errors import MistakeKind, closest
 
@@ -106,10 +105,8 @@ def several_urls(scheme: Scheme) -> Problem:
 
 
 def _habit(text: str) -> Problem | None:
-    for pattern, message, advice in _HABITS:
-        if re.match(pattern, text):
-            return Problem(message, advice)
-    return None
+    matches = (Problem(message, fix) for start, message, fix in _HABITS if re.match(start, text))
+    return next(matches, None)
 
 
 def without_scheme(address: str) -> Problem | None:
@@ -145,30 +142,25 @@ def unknown_scheme(address: str) -> Problem:
     if start and (problem := _habit(start)):
         return problem
     name = start.lower().removeprefix("jdbc:")
-    message = (
-        f"there is no scheme {start!r}" if start in mask(address) else "there is no such scheme"
-    )
+    is_shown = start in mask(address)
+    message = f"there is no scheme {start!r}" if is_shown else "there is no such scheme"
     if name in services.SPECIAL:
         return Problem(message, services.SPECIAL[name])
-    # In `redshift+psycopg2://`, the second word names a driver.
-    service = name if name in services.WITHOUT_SCHEME else name.partition("+")[0]
-    for_sql = f". For a SQLAlchemy dialect, {INSTALL_DIALECT}"
-    if service in services.WITHOUT_SCHEME:
-        problem = services.suggest(message, service, address)
-        is_sql = service in ("cockroachdb", "redshift") and name == start.lower()
-        return replace(problem, remark=problem.remark + for_sql) if is_sql else problem
+    for service in (name, name.partition("+")[0]):
+        if service in services.WITHOUT_SCHEME:
+            return services.suggest(message, service, rest)
     if re.fullmatch(_KINDS, name):
         return Problem(message, f"write kube://{name}/NAME", corrected=f"kube://{name}/{rest}")
     names = schemes.names()
     swapped = next((known for known in names if sorted(known) == sorted(name)), "")
     meant = services.RENAMED.get(name) or swapped or closest(name, (*names, *schemes.ALIASES), 0.78)
     if meant := schemes.canonical(meant) or closest(name, dialects.KNOWN, 0.9):
-        remark = services.caveat(services.NOT_IMPLIED.get(name, ""))
-        advice = f"did you mean {meant}://?"
-        return Problem(message, advice, corrected=f"{meant}://{rest}", remark=remark)
-    return Problem(
-        message, f"write HOST:PORT{services.ONLY_PORT}, or use one of {', '.join(names)}{for_sql}"
+        return Problem(message, f"did you mean {meant}://?", corrected=f"{meant}://{rest}")
+    advice = (
+        "write HOST:PORT to check only the port (this does not check TLS, a login or a database), "
+        f"or use one of {', '.join(names)}. For a SQLAlchemy dialect, {INSTALL_DIALECT}"
     )
+    return Problem(message, advice)
 
 
 def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None) -> Problem:

@@ -1,9 +1,4 @@
-"""Probe a target that has several hosts.
-
-Each gets a part of the time, and the target gets one verdict.
-
-Use `first` if one host is enough, and `every` if all of them must be ready.
-"""
+"""Probe a target that has several hosts. Each gets a part of the time, and all get one verdict."""
 
 from __future__ import annotations
 
@@ -17,19 +12,31 @@ from service_precheck.net.attempt import Attempt
 from .target import NOBODY, Target
 
 T = TypeVar("T")
+# Probes one host and port.
+Probe = Callable[[str, int, Attempt], T]
 
 
-def _each_host(target: Target, attempt: Attempt) -> Iterator[tuple[str, int, Attempt]]:
-    """Yield each host with its port and an attempt that has a fair part of the remaining time."""
+def _results(
+    target: Target, attempt: Attempt, probe: Probe[T], priority: Sequence[str], final: Sequence[str]
+) -> Iterator[T]:
+    """Yield the result of each host that is ready. In the end, raise NotReady for the others."""
     attempt.several_hosts = len(target.hosts) > 1
+    obstacles = []
     for done, (host, port) in enumerate(target.hosts):
-        yield host, port, attempt.share(len(target.hosts) - done)
+        try:
+            yield probe(host, port, attempt.share(len(target.hosts) - done))
+        except NotReady as error:
+            if error.verdict.cause in final:
+                raise
+            obstacles.append(error.verdict)
+    if obstacles:
+        raise combine(obstacles, priority)
 
 
 def first(
     target: Target,
     attempt: Attempt,
-    probe: Callable[[str, int, Attempt], T],
+    probe: Probe[T],
     *,
     priority: Sequence[str] = (),
     final: Sequence[str] = (),
@@ -39,41 +46,19 @@ def first(
     If no host is ready, raise NotReady with a verdict that combines those of all hosts. A cause in
     `final` ends the search, because every other host would report the same cause.
     """
-    obstacles = []
-    for host, port, share in _each_host(target, attempt):
-        try:
-            return probe(host, port, share)
-        except NotReady as error:
-            if error.verdict.cause in final:
-                raise
-            obstacles.append(error.verdict)
-    raise combine(obstacles, priority)
+    return next(_results(target, attempt, probe, priority, final))
 
 
 def every(
     target: Target,
     attempt: Attempt,
-    probe: Callable[[str, int, Attempt], T],
+    probe: Probe[T],
     *,
     priority: Sequence[str] = (),
     final: Sequence[str] = (),
 ) -> list[T]:
-    """Return the results of `probe` for all hosts.
-
-    If some hosts are not ready, raise NotReady with a verdict that combines theirs. `final` is as
-    in `first`.
-    """
-    results, obstacles = [], []
-    for host, port, share in _each_host(target, attempt):
-        try:
-            results.append(probe(host, port, share))
-        except NotReady as error:
-            if error.verdict.cause in final:
-                raise
-            obstacles.append(error.verdict)
-    if obstacles:
-        raise combine(obstacles, priority)
-    return results
+    """Return the results of `probe` for all hosts, which must all be ready. See `first`."""
+    return list(_results(target, attempt, probe, priority, final))
 
 
 def combine(

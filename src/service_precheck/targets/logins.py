@@ -24,10 +24,7 @@ def precedes_url(text: str, marks: str = ",;| ") -> bool:
 
 
 def check_unambiguous(text: str) -> tuple[str, ...]:
-    """Raise Rejected if a URL's login may end elsewhere.
-
-    Return notes if only some drivers differ.
-    """
+    """Raise Rejected if a URL's login may end elsewhere. Return notes if some drivers differ."""
     start, separator, rest = text.partition("://")
     url = rest.partition("#")[0]
     authority = url.partition("/")[0].partition("?")[0]
@@ -62,19 +59,12 @@ def check_unambiguous(text: str) -> tuple[str, ...]:
         return (f"{drivers} the password at its first @; write %40 in a password",)
     if name == "mongodb" and "+" in login:
         # The URL does not name its driver, and percent-encoding gives a + no special meaning.
-        note = (
-            "PyMongo reads a + in the login as a space, but the gate does not; "
-            "write %2B for a plus sign, or %20 for a space"
-        )
-        return (note,)
+        return ("unlike the gate, PyMongo reads a + in the login as a space; write %2B or %20",)
     return ()
 
 
 def _login_for_sqlalchemy(url: str) -> str:
-    """Return the login as SQLAlchemy reads it.
-
-    Only an `@` ends a password, and the user may contain one.
-    """
+    """Return the login for SQLAlchemy: any `@` ends a password, but the user may contain one."""
     user, colon, rest = url.partition(":")
     if colon and "/" not in user and "@" in rest:
         return f"{user}:{rest.partition('@')[0]}"

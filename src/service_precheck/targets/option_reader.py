@@ -1,22 +1,14 @@
 """Read the options of a target or a group: `#name=value`."""
 
 import re
+from contextlib import suppress
 from itertools import pairwise
 from urllib.parse import unquote
 
 from .groups import GROUP_OPTIONS
 from .guesses import unknown_option
 from .problems import Problem, Rejected, rejected
-from .target import (
-    COMMON,
-    ON_LOST,
-    OPTIONAL,
-    Given,
-    Option,
-    Scheme,
-    password_start,
-    swallows_target,
-)
+from .target import COMMON, Given, Option, Scheme, password_start, swallows_target
 from .values import FLAG, Wrong
 
 
@@ -38,9 +30,8 @@ def read_options(texts: list[str], scheme: Scheme | None) -> Given:
             )
         elif not table[name].many and name in dict(given):
             both = "" if table[name] in COMMON else ", or write two targets to check both"
-            problems.append(
-                Problem(f"#{name} appears twice", f"keep one of them{both}", f"#{text}")
-            )
+            advice = f"keep one of them{both}"
+            problems.append(Problem(f"#{name} appears twice", advice, f"#{text}"))
         else:
             try:
                 given += ((name, value) for value in _read_values(table[name], text))
@@ -48,7 +39,7 @@ def read_options(texts: list[str], scheme: Scheme | None) -> Given:
                 problems += error.problems
     if problems:
         raise Rejected(*problems)
-    if (OPTIONAL.name, True) in given and (ON_LOST.name, "leave") in given:
+    if ("optional", True) in given and ("on-lost", "leave") in given:
         raise rejected(
             "#optional and #on-lost=leave contradict each other",
             "remove #on-lost=leave if the application works without this target, or else #optional",
@@ -80,9 +71,6 @@ def decode(text: str) -> str:
         raise rejected(message, "encode a percent sign as %25", text)
     if "%00" in text:
         raise rejected("the text contains a NUL character", "remove %00", text)
-    try:
+    with suppress(UnicodeDecodeError):
         return unquote(text, errors="strict")
-    except UnicodeDecodeError:
-        raise rejected(
-            "the percent-encoded text is not UTF-8", "encode it as UTF-8", text
-        ) from None
+    raise rejected("the percent-encoded text is not UTF-8", "encode it as UTF-8", text)

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from .groups import GROUP_START
 from .problems import rejected
 
 _OPERATORS = frozenset(("like", "ilike", "similar"))
+# An escape of an ASCII character, or a % before a variable. The parser already rejects a single
+# byte above 7F. `quoted` encodes @, as in `'%25%40example.com'`.
+_ESCAPE = re.compile(r"%((?!40[^\W\d_])[0-7][0-9A-Fa-f]|\$\()")
 
 
 def reject_bare_percent(text: str) -> None:
@@ -19,7 +23,7 @@ def reject_bare_percent(text: str) -> None:
             continue
         # `quoted` writes `$(` in this way.
         patterns = _patterns(option.replace("$%28", ""))
-        if any(_is_bare(rest, needed) for pattern in patterns for rest in pattern.split("%")[1:]):
+        if any(code.upper() not in needed for code in _ESCAPE.findall(" ".join(patterns))):
             message = "a % in a LIKE pattern would be decoded together with the next two characters"
             advice = "write %25 for the wildcard %; write a space or another character as it is"
             raise rejected(message, advice, f"#{option}")
@@ -33,19 +37,7 @@ def _patterns(query: str) -> Iterator[str]:
         for before, string in zip(parts[::2], parts[1::2], strict=False):
             # A doubled quote continues a string, and so does `||`.
             if before.strip() not in ("", "||"):
-                is_pattern = not _OPERATORS.isdisjoint(
-                    before.lower().replace("(", " ").split()[-2:]
-                )
+                words = before.lower().replace("(", " ").split()
+                is_pattern = not _OPERATORS.isdisjoint(words[-2:])
             if is_pattern:
                 yield string
-
-
-def _is_bare(rest: str, needed: tuple[str, ...]) -> bool:
-    """Return True if the % before `rest` is probably a wildcard, but may pass as an escape."""
-    code = rest[:2].upper()
-    if code == "40":
-        # `quoted` encodes @, as in `'%25%40example.com'`.
-        return not rest[2:3].isalpha()
-    # A single byte above 7F is not UTF-8, so the parser already rejects it.
-    is_ascii = len(code) == 2 and code[0] in "01234567" and code[1] in "0123456789ABCDEF"
-    return code == "$(" or (is_ascii and code not in needed)

@@ -88,10 +88,7 @@ ENTRY_POINTS = "service_precheck.schemes"
 
 
 class Unusable(Exception):
-    """Raised when the installed package that adds a scheme does not load.
-
-    The text states the reason.
-    """
+    """Raised with the reason if the installed package that adds a scheme does not load."""
 
 
 def canonical(name: str) -> str:
@@ -126,8 +123,7 @@ def built_in(name: str) -> Scheme | None:
     name = canonical(name)
     if name not in BUILT_IN:
         return None
-    module = protocol(BUILT_IN[name])
-    schemes: tuple[Scheme, ...] = module.SCHEMES
+    schemes: tuple[Scheme, ...] = protocol(BUILT_IN[name]).SCHEMES
     return next(scheme for scheme in schemes if scheme.name == name)
 
 
@@ -149,13 +145,12 @@ def _entry_points(group: str = ENTRY_POINTS) -> tuple[EntryPoint, ...]:
 
 
 def _from_entry_points(name: str) -> Scheme | None:
-    for entry in _entry_points():
-        if entry.name == name:
-            try:
-                found = entry.load()
-            except Exception as error:
-                raise Unusable(f"{type(error).__name__}: {error}") from error
-            if not isinstance(found, Scheme):
-                raise Unusable(f"{entry.value} is not a Scheme")
-            return found
-    return None
+    if not (entry := next((entry for entry in _entry_points() if entry.name == name), None)):
+        return None
+    try:
+        found = entry.load()
+    except Exception as error:
+        raise Unusable(f"{type(error).__name__}: {error}") from error
+    if not isinstance(found, Scheme):
+        raise Unusable(f"{entry.value} is not a Scheme")
+    return found

@@ -6,6 +6,8 @@ Each protocol has its own way to send a login.
 from __future__ import annotations
 
 import base64
+import re
+from contextlib import suppress
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
@@ -21,18 +23,14 @@ from . import proxies
 from .target import Option, Scheme, Target, enclosed
 from .values import COUNT, FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, choice
 
-# The values of these HTTP headers are not secret. If they were masked, the same words would
-# disappear from all messages.
+# The values of these headers are not secret. A mask would remove their words from all messages.
 HARMLESS_HEADERS = frozenset(
     ("accept", "accept-language", "cache-control", "content-type", "host", "range", "user-agent")
 )
 
 
 def _has(target: Target, table: tuple[Option, ...]) -> bool:
-    """Return True if the scheme has the whole table.
-
-    A scheme that takes only some rows checks them itself.
-    """
+    """Return True if the scheme has the whole table. With only some rows, it checks them itself."""
     return all(target.scheme.option(row.name) is row for row in table)
 
 
@@ -158,10 +156,9 @@ def check_login(
     passwords = [name for name in ("password-file", "password-env") if target.text(name)]
     if len(passwords) + bool(target.password) > 1:
         messages.append("the target has more than one password; keep one of them")
-    if passwords and not user and not password_alone:
-        messages.append(f"#{passwords[0]}= needs a user; add #user=NAME")
-    if target.password and not user and not password_alone:
-        messages.append("the password needs a user; add #user=NAME")
+    if (passwords or target.password) and not user and not password_alone:
+        what = f"#{passwords[0]}=" if passwords else "the password"
+        messages.append(f"{what} needs a user; add #user=NAME")
     if user and not (passwords or target.password or user_alone):
         messages.append(USER_ALONE)
     if "@" in target.path and target.scheme.name in ("postgresql", "mongodb"):
@@ -180,11 +177,10 @@ def check_login(
 def check_needs_login(
     target: Target, names: tuple[str, ...], path: str, *, certificate: bool = False
 ) -> tuple[str, ...]:
-    """Return the mistakes in a target that has no login, but has options or a path that need one.
+    """Return a mistake for each option in `names` that the target has, if it has no login.
 
-    `names` lists the options that need a login. `path` describes an object in the target's path
-    that needs a login, such as "a database". It is "" if there is no such object. A client
-    `certificate` counts as a login.
+    `path` describes an object in the target's path that needs a login, too, such as "a database".
+    A client `certificate` counts as a login.
     """
     if target.login_user or target.password or certificate:
         return ()
@@ -196,13 +192,8 @@ def check_needs_login(
 
 def check_data_key(target: Target) -> tuple[str, ...]:
     """Return a mistake if `#key=` seems to name the certificate's key."""
-    key = target.text("key")
-    if (
-        target.text("cert")
-        and not target.text("cert-key")
-        and key.startswith("/")
-        and key.endswith((".key", ".pem"))
-    ):
+    is_file = re.fullmatch(r"/.*\.(key|pem)", target.text("key"))
+    if is_file and target.text("cert") and not target.text("cert-key"):
         advice = "write #cert-key= instead of #key=, or write both if you do mean the data"
         return (f"#key= names a key in the data, not the certificate's key; {advice}",)
     return ()
@@ -213,43 +204,20 @@ def _cert_key(target: Target) -> str:
     return "key" if target.scheme.option("cert-key") is None else "cert-key"
 
 
-def _check_tls(target: Target) -> tuple[str, ...]:
-    """Return what is wrong with the TLS options of a target."""
-    messages = []
-    if target.text(_cert_key(target)) and not target.text("cert"):
-        messages.append(f"#{_cert_key(target)}= needs a certificate; add #cert=PATH")
-    if target.flag("insecure") and target.text("ca"):
-        messages.append(
-            "#insecure accepts any certificate, so #ca= has no effect; remove one of them"
-        )
-    name = target.text("server-name")
-    if not (name.isascii() and name.isprintable()) or name.startswith(".") or len(name) > 253:
-        messages.append("#server-name= is neither a name nor an address; use the name in ASCII")
-    if any(not text.isascii() or len(text) > 255 for text in target.texts("alpn")):
-        messages.append("#alpn= takes at most 255 bytes of ASCII; use a name like h2")
-    if several := next((text for text in target.texts("alpn") if "," in text), ""):
-        options = "".join(f"#alpn={name.strip()}" for name in several.split(","))
-        messages.append(f"#alpn= takes one protocol; write {options}")
-    return tuple(messages)
-
-
 def tls_settings(target: Target, alpn: str = "") -> Settings:
-    """Return the TLS settings of a target.
-
-    `alpn` is the protocol to offer if the target has no `#alpn=`.
-    """
+    """Return the TLS settings of a target. `alpn` is the protocol to offer without `#alpn=`."""
     named, days = target.texts("alpn"), target.number("min-days")
     return Settings(
-        target.text("ca"),
-        target.text("server-name"),
-        None if days is None else int(days),
-        named or ((alpn,) if alpn else ()),
-        target.text("cert"),
-        target.text(_cert_key(target)),
-        target.flag("insecure"),
-        not named,
-        target.scheme.common_name,
-        _cert_key(target),
+        ca=target.text("ca"),
+        server_name=target.text("server-name"),
+        min_days=None if days is None else int(days),
+        alpn=named or ((alpn,) if alpn else ()),
+        cert=target.text("cert"),
+        key=target.text(_cert_key(target)),
+        insecure=target.flag("insecure"),
+        alpn_optional=not named,
+        common_name=target.scheme.common_name,
+        key_option=_cert_key(target),
     )
 
 
@@ -303,21 +271,15 @@ def connect(
 
 
 def start_tls(connection: Stream, target: Target, host: str, alpn: str = "") -> None:
-    """Start TLS with the target's settings.
-
-    Raises NotReady, with a hint if the port may not speak TLS.
-
-    Many servers read the first bytes of TLS as a length that is too large, and close the
-    connection. Others wait for that many bytes.
-    """
+    """Start TLS with the target's settings. Raises NotReady, with a hint if the port lacks TLS."""
     try:
         connection.upgrade(tls_settings(target, alpn), host)
     except NotReady as error:
-        verdict = error.verdict
-        plain = target.scheme.plain
+        verdict, plain = error.verdict, target.scheme.plain
         remedy = f"use {plain}://" if plain else "remove #tls and the other TLS options"
         if verdict.cause == Cause.TLS_PLAINTEXT:
             raise NotReady(verdict.replace(hint=remedy)) from error
+        # Many servers read the first bytes of TLS as a large length, and then close or wait.
         if verdict.cause in (Cause.CLOSED_EARLY, Cause.NO_REPLY) and not verdict.hint:
             hint = f"if this port does not speak TLS, {remedy}"
             raise NotReady(verdict.replace(hint=hint)) from error
@@ -325,9 +287,7 @@ def start_tls(connection: Stream, target: Target, host: str, alpn: str = "") -> 
 
 
 def try_tls_files(target: Target, attempt: Attempt, alpn: str = "") -> None:
-    """Check that the TLS files of a target are usable, before anything connects.
-
-    Raises NotReady (`local`).
+    """Raise NotReady (`local`) if the TLS files of a target are unusable, without connecting.
 
     `alpn` is the argument for `connect`, which then need not read the files again.
     """
@@ -371,25 +331,29 @@ def check_unknown_tls(scheme: Scheme, unknown: list[tuple[str, str]]) -> tuple[s
 
 
 def check_tls_choice(target: Target) -> tuple[str, ...]:
-    """Return what is wrong with the TLS options of a target, including `#tls`.
-
-    The parser calls this.
-    """
-    given = [value for name, value in target.given if name == "tls"]
-    if given and given[0] in (False, "off", "prefer") and wants_tls(target):
+    """Return what is wrong with the TLS options of a target, including `#tls`."""
+    mode = dict(target.given).get("tls")
+    if mode in (False, "off", "prefer") and wants_tls(target):
         other = "#aws-iam" if ("aws-iam", True) in target.given else "another TLS option"
-        if given[0] == "prefer":
+        if mode == "prefer":
             message = f"#tls=prefer does not check the certificate, but {other} does"
             return (f"{message}; remove #tls=prefer",)
         return (f"#tls= turns TLS off, but {other} needs it; remove one of them",)
-    return _check_tls(target)
+    messages = []
+    if target.text(_cert_key(target)) and not target.text("cert"):
+        messages.append(f"#{_cert_key(target)}= needs a certificate; add #cert=PATH")
+    if target.flag("insecure") and target.text("ca"):
+        messages.append("#insecure accepts any certificate, so #ca= has no effect; remove one")
+    name = target.text("server-name")
+    if not (name.isascii() and name.isprintable()) or name.startswith(".") or len(name) > 253:
+        messages.append("#server-name= is neither a name nor an address; use the name in ASCII")
+    if any(not text.isascii() or len(text) > 255 or "," in text for text in target.texts("alpn")):
+        messages.append("#alpn= takes one short name in ASCII; write #alpn=h2#alpn=http/1.1")
+    return tuple(messages)
 
 
 def mask_header(value: str) -> str:
-    """Mask the value of a header, and the parts of it that a server may repeat alone.
-
-    Return the value.
-    """
+    """Mask the value of a header, and the parts that a server may repeat alone. Return it."""
     keep_secret(value)
     scheme, _, last = value.rpartition(" ")
     keep_secret(last)
@@ -399,11 +363,8 @@ def mask_header(value: str) -> str:
     for part in enclosed(value):
         keep_secret(part)
     if scheme.strip().lower() == "basic":
-        try:
-            login = base64.b64decode(f"{last}==").decode("utf-8", "replace")
-        except ValueError:
-            return value
-        # The user may be a token.
-        for part in login.split(":", 1):
-            keep_secret(part)
+        with suppress(ValueError):
+            # The user may be a token.
+            for part in base64.b64decode(f"{last}==").decode("utf-8", "replace").split(":", 1):
+                keep_secret(part)
     return value

@@ -52,22 +52,15 @@ class Option:
             object.__setattr__(self, "default", ())
 
     def read(self, text: str) -> tuple[object, ...]:
-        """Return the values in a text. Raises Wrong.
-
-        If the option may be repeated and accepts only certain words, one text may list several:
-        `200|404`.
-        """
+        """Return the values in a text, which may list choices: `200|404`. Raises Wrong."""
         if self.many and "|" in self.kind.shape:
             return tuple(self.kind.read(word.strip()) for word in re.split("[,|]", text))
         return (self.kind.read(text),)
 
     def default_text(self) -> str:
         """Return the default as it is written in a target, or "" if there is none."""
-        if self.default is None or self.default == ():
-            return ""
-        if self.many and isinstance(self.default, tuple):
-            return ", ".join(self.kind.write(value) for value in self.default)
-        return self.kind.write(self.default)
+        defaults = self.default if self.many and isinstance(self.default, tuple) else [self.default]
+        return ", ".join(self.kind.write(value) for value in defaults if value is not None)
 
     def shown(self, value: object) -> str:
         """Return a value as text, with its secrets masked."""
@@ -111,10 +104,7 @@ COMMON = (
 
 
 def is_usual_name(text: str) -> bool:
-    """Return True if a text looks like the name of a variable.
-
-    Any other text may be the secret itself.
-    """
+    """Return True if a text looks like the name of a variable, and not like the secret itself."""
     return text.isidentifier() and (text.isupper() or text.islower())
 
 
@@ -224,11 +214,8 @@ class Scheme:
         It has the options of this scheme except `tls`, and those in `options` that this scheme
         lacks. `changes` replaces other fields, such as `port`.
         """
-        # Compare by identity: two different options with one name are a mistake, which a test
-        # reports.
-        unique = {
-            id(option): option for option in (*self.options, *options) if option.name != "tls"
-        }
+        # Two different options with one name are a mistake, which a test reports.
+        unique = {id(row): row for row in (*self.options, *options) if row.name != "tls"}
         fields: dict[str, Any] = {
             "proves": f"the server has a trusted TLS certificate; {self.proves}",
             "options": tuple(unique.values()),
@@ -292,22 +279,14 @@ class Target:
 
     def values(self, name: str) -> tuple[object, ...]:
         """Return the values of an option that may be repeated, or its default."""
-        given = tuple(value for option, value in self.given if option == name)
-        if given:
-            return given
-        option = self.scheme.option(name)
-        assert option is not None
-        assert isinstance(option.default, tuple)
-        return option.default
+        values = tuple(value for option, value in self.given if option == name) or self.option(name)
+        assert isinstance(values, tuple)
+        return values
 
     def option(self, name: str) -> object:
         """Return the value of an option, or its default."""
-        for option, value in reversed(self.given):
-            if option == name:
-                return value
-        row = self.scheme.option(name)
-        assert row is not None, f"{self.scheme.name}:// declares no option #{name}"
-        return row.default
+        given = dict(self.given)
+        return given[name] if name in given else self._row(name).default
 
     def text(self, name: str) -> str:
         """Return the value of a text option, or "" if it is not given."""
@@ -319,10 +298,7 @@ class Target:
         return tuple(value for value in self.values(name) if isinstance(value, str))
 
     def number(self, name: str) -> float | None:
-        """Return the value of a numeric option, or None if it is not given.
-
-        Durations are in seconds, and sizes in bytes.
-        """
+        """Return the value of a numeric option (in seconds or bytes), or None without one."""
         value = self.option(name)
         return value if isinstance(value, int | float) else None
 
@@ -332,10 +308,7 @@ class Target:
 
     @property
     def parameters(self) -> tuple[tuple[str, str], ...]:
-        """The names and decoded values of the parameters in the URL's query.
-
-        Names may be repeated.
-        """
+        """The names and decoded values of the URL's parameters. Names may be repeated."""
         pairs = (pair.partition("=") for pair in self.query.split("&") if pair)
         return tuple((name, percent_decoded(value)) for name, _, value in pairs)
 
@@ -351,18 +324,12 @@ class Target:
         )
 
     def has_password(self) -> bool:
-        """Return True if the target names a password.
-
-        A user without a password may be a token, a secret.
-        """
+        """Return True if the target names a password. A user without one may be a token."""
         named = any(name.startswith("password-") for name, _ in self.given)
         return bool(self.password) or named or ("aws-iam", True) in self.given
 
     def where(self) -> str:
-        """Return `host:port`, or only the host if there is no port.
-
-        Commas separate several hosts.
-        """
+        """Return `host:port`, or only the host if it has no port. Commas separate several hosts."""
         alone = f"[{self.host}]" if ":" in self.host else self.host
         return ",".join(host_port(*place) for place in self.hosts) or alone
 
@@ -393,29 +360,29 @@ class Target:
         """Return the target as text that can be parsed again. It contains the secrets."""
         return self._spell(masked=False) + self._spell_options(False, self.given)
 
+    def _row(self, name: str) -> Option:
+        row = self.scheme.option(name)
+        assert row is not None, f"{self.scheme.name}:// declares no option #{name}"
+        return row
+
     def _spell(self, masked: bool) -> str:
         where = self.where()
         if self.bare:
             return where
         if self.scheme.form in (Form.PATH, Form.OBJECT):
             return f"{self.scheme.name}://{quoted(self.path, IN_PATH + b'$')}"
-        user = quoted(self.user, b":/?@$")
-        password = quoted(self.password, b":/?@$")
+        user, password = self.user, self.password
         if masked:
             password = "***" if password else ""
             user = user if self.has_password() or not user else "***"
-        if password:
-            user += f":{password}"
-        at = "@" if user else ""
+        login = written_login(user, password)
         query = masked_query(self.query, self.scheme.query) if masked else self.query
-        mark = "?" if query else ""
-        return f"{self.scheme.name}://{user}{at}{where}{self.path}{mark}{query}"
+        return f"{self.scheme.name}://{login}{where}{self.path}{query and '?'}{query}"
 
     def _spell_options(self, masked: bool, given: Given) -> str:
         spelled = ""
         for name, value in given:
-            option = self.scheme.option(name)
-            assert option is not None
+            option = self._row(name)
             text = quoted(option.shown(value) if masked else option.kind.write(value))
             if swallows_target(f"{name}={text}", spelled.rpartition("#")[2]):
                 text = text.replace(" ", "%20")
@@ -424,12 +391,9 @@ class Target:
 
 
 def swallows_target(option: str, previous: str) -> bool:
-    """Return True if the text of an option may contain the next target.
+    """Return True if the text of an option, which follows `previous`, may contain the next target.
 
-    `previous` is the option before it.
-
-    A folded text in YAML joins its lines with spaces. The gate would open without the targets in
-    such a value.
+    A folded text in YAML joins its lines with spaces. The gate would open without such a target.
     """
     name, _, value = option.partition("=")
     if name == "query" or (previous.startswith("arg=-") and previous.endswith("c")):
@@ -513,8 +477,6 @@ def masked_query(query: str, harmless: Collection[str] = ()) -> str:
     The parameters in `harmless` keep their values if the values are single words or paths. A part
     without `=` counts as a value, and so does a part that only ends with `=`, as base64 does.
     """
-    if not query:
-        return ""
     shown = []
     for pair in query.split("&"):
         key, equals, value = pair.partition("=")
@@ -560,3 +522,9 @@ def quoted(text: str, also: bytes = b"") -> str:
     """
     spelled = quote(text, bytes(_PLAIN.difference(also)), errors="surrogateescape")
     return re.sub("^ | $", "%20", spelled).replace("$(", "$%28")
+
+
+def written_login(user: str, password: str) -> str:
+    """Return `USER:PASSWORD@` as it is written in a URL, without the parts that are empty."""
+    user, password = quoted(user, b":/?@$"), quoted(password, b":/?@$")
+    return f"{user}:{password}@" if password else user and f"{user}@"

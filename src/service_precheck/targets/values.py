@@ -13,11 +13,9 @@ class Wrong(ValueError):
 
 @dataclass(frozen=True)
 class Kind:
-    """A kind of value.
+    """A kind of value. `shape` shows in the help what to write.
 
     `read` converts text to a value or raises Wrong, and `write` does the opposite.
-
-    `shape` shows in the help what to write.
     """
 
     shape: str
@@ -83,11 +81,9 @@ def _size(text: str) -> int:
 
 
 def _flag(text: str) -> bool:
-    if text in ("", "true"):
-        return True
-    if text == "false":
-        return False
-    raise Wrong(f"{text!r} is neither true nor false; use true or false")
+    if text not in ("", "true", "false"):
+        raise Wrong(f"{text!r} is neither true nor false; use true or false")
+    return text != "false"
 
 
 def _text(text: str) -> str:
@@ -108,22 +104,11 @@ def _link(text: str) -> str:
     return text
 
 
-def _is_unlike_path(text: str) -> bool:
-    """Return True if a text looks like a secret or a header, not like a path.
-
-    `/...` and `./...` are paths.
-    """
-    first = text.partition("/")[0]
-    words = "".join(" " if c in "._-~,)" else c for c in first).split()
-    return " " in first or not all(w.isalnum() and (len(w) < 20 or w.isalpha()) for w in words)
-
-
 def read_secret_path(text: str) -> str:
-    """Return the path of a file with a secret.
-
-    Raises Wrong if the text may be the secret itself.
-    """
-    if _is_unlike_path(text):
+    """Return the path of a file with a secret. Raises Wrong if it may be the secret or a header."""
+    first = text.partition("/")[0]
+    words = re.sub("[-._~,)]", " ", first).split()
+    if " " in first or not all(w.isalnum() and (len(w) < 20 or w.isalpha()) for w in words):
         advice = "put the secret into a file, and write its path, starting with / or ./"
         raise Wrong(f"the value does not look like a path; {advice}")
     return _text(text)
@@ -149,10 +134,6 @@ def choice(*values: str) -> Kind:
     return Kind("|".join(values), read)
 
 
-def _write_flag(value: object) -> str:
-    return "true" if value else "false"
-
-
 TEXT = Kind("TEXT", _text)
 # A text without line breaks or other control characters, which a probe can send as part of a line.
 LINE = Kind("TEXT", _line)
@@ -161,7 +142,7 @@ PATH = Kind("PATH", _text)
 SECRET_PATH = Kind("PATH", read_secret_path)
 # The name of an environment variable. The variable must be set before the first probe.
 VARIABLE = Kind("NAME", _text)
-FLAG = Kind("true|false", _flag, _write_flag)
+FLAG = Kind("true|false", _flag, lambda value: "true" if value else "false")
 NUMBER = Kind("N", _count(1))
 COUNT = Kind("N", _count(0))
 SIZE = Kind("BYTES", _size)

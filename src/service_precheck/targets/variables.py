@@ -25,6 +25,8 @@ from .target import IN_PATH, MAX_TARGET_LENGTH, Form, password_start, quoted
 ECHO_ADDS_LINE_BREAK = "`echo | base64` adds a line break to a Secret, so use `printf %s`"
 # Kubernetes allows these names. `$(ls -A /x)` is not a variable.
 _VARIABLE = re.compile(r"\$\(([A-Za-z_.-][A-Za-z0-9_.-]*)\)")
+# The start of a TCP target that ends inside an option with backslash escapes.
+_IN_BYTES = re.compile(r"(?:(?i:tcp)://|(?![^#]*://))(?:[^#]*+#)++(?:send|expect)=[^#]*")
 # These characters would end a user's name, a password or a parameter, so they are encoded there.
 _IN_LOGIN = b"+:/?@ $"
 _IN_QUERY = b"&=+;/:?@ $"
@@ -71,12 +73,17 @@ def _expand(text: str, environment: Mapping[str, str]) -> tuple[str, list[Proble
 
 def _encode(value: str, before: str, after: str) -> str:
     """Return a value as it must be written between these parts of a target."""
-    if _has_escapes(before):
+    if _IN_BYTES.fullmatch(before):
         value = value.replace("\\", "\\\\")
     if _is_in_string(before, after):
         return as_value(value)
-    special = _special_characters(before, after)
-    return _in_address(value, before) if special is None else quoted(value, special)
+    if (special := _special_characters(before, after)) is not None:
+        return quoted(value, special)
+    value = value.strip()
+    if ":" in value and is_address(value) and not before.endswith("["):
+        return f"[{value}]"
+    # A # in a URL belongs to its password, because options cannot come from a variable.
+    return value.replace("#", "%23").replace("$", "%24")
 
 
 def _check_variable(
@@ -96,7 +103,9 @@ def _check_variable(
         message = "this option takes the name of a variable, not its value"
         return Problem(message, f"write {shown} without $( )", part)
     if name not in environment:
-        advice = _for_missing(name, environment, is_secret=shown != name)
+        advice = "set it in the container's env, or export it in your shell script"
+        if near := " or ".join(f"$({known})" for known in similar(name, environment, "_")):
+            advice = f"did you mean {near}?"
         if _ends_in_argument(before):
             advice += f" (if it is not a variable, write %24({shown}))"
         return Problem(f"{subject} is not set", advice, part, is_unset=True)
@@ -197,14 +206,6 @@ def _ends_in_argument(text: str) -> bool:
     return text.rpartition("#")[2].startswith("arg=")
 
 
-def _has_escapes(text: str) -> bool:
-    """Return True if the start of a target ends inside an option with backslash escapes."""
-    front, *options = text.split("#")
-    name, separator, _ = front.lower().partition("://")
-    is_tcp = not separator or schemes.canonical(name) == "tcp"
-    return is_tcp and bool(options) and options[-1].startswith(("send=", "expect="))
-
-
 def _special_characters(before: str, after: str) -> bytes | None:
     """Return what to encode in a value at this place, besides what `quoted` always encodes.
 
@@ -216,8 +217,7 @@ def _special_characters(before: str, after: str) -> bytes | None:
     if _is_in_string(before, after) or ("?" in before and before.startswith("jdbc:mariadb:")):
         # These drivers decode nothing, so an encoded password would be a wrong one.
         return None
-    end = min((place for place in map(after.find, "/?#,") if place >= 0), default=len(after))
-    if "@" in after[:end]:
+    if re.match("[^/?#,]*@", after):
         return _IN_LOGIN
     if "?" in before:
         return _IN_QUERY
@@ -250,26 +250,3 @@ def _may_be_empty(before: str, after: str) -> bool:
         return not (before.endswith("#arg=") and after[:1] in ("", "#"))
     in_login = before.endswith(":") and after.startswith("@")
     return "#" not in before and (in_login or before.endswith(("?password=", "&password=")))
-
-
-def _in_address(value: str, before: str) -> str:
-    value = value.strip()
-    if ":" in value and is_address(value) and not before.endswith("["):
-        return f"[{value}]"
-    # A # in a URL belongs to its password, because options cannot come from a variable.
-    return value.replace("#", "%23").replace("$", "%24")
-
-
-def _for_missing(name: str, environment: Mapping[str, str], *, is_secret: bool) -> str:
-    """Return the advice for a variable that is not set."""
-    service, _, field = name.rpartition("_SERVICE_")
-    if service and not is_secret and (field == "HOST" or field.partition("_")[0] == "PORT"):
-        host = service.lower().replace("_", "-")
-        advice = f"{host}, the Service's name" if field == "HOST" else "the number of the port"
-        return (
-            f"write {advice}, because Kubernetes sets this variable only if the Service is older "
-            "than the pod"
-        )
-    near = " or ".join(f"$({known})" for known in similar(name, environment, "_"))
-    advice = "set it in the container's env, or export it in your shell script"
-    return f"did you mean {near}?" if near else advice

@@ -149,7 +149,7 @@ def test_a_connection_string_in_a_variable() -> None:
             "does not name its protocol",
         ),
         ("Server=tcp:db,1433;Initial Catalog=x;Password=hunter22", "does not name its protocol"),
-        ("cockroachdb://root@db:26257/x", "write 'http://HOST:8080/health?ready=1'"),
+        ("cockroachdb://root@db:26257/x", "For a SQLAlchemy dialect"),
     ],
 )
 def test_mistakes(url: str, message: str) -> None:
