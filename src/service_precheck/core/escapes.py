@@ -1,15 +1,22 @@
-"""Decode the escapes of JSON, shells, URLs and HTML, so that no secret can hide behind them.
+r"""Decode the escapes of JSON, shells, URLs and HTML, so that no secret can hide behind them.
 
-Unlike the standard decoders, this one keeps track of where each character came from.
+Unlike the standard decoders, this one keeps track of where each character came from. A single
+byte, as in `\xc2`, `\302` or `%c2`, counts as Latin-1, which `redaction` also looks for.
 """
 
-from __future__ import annotations
-
+import re
 from collections.abc import Iterator
+from contextlib import suppress
 from html.entities import html5
-from string import hexdigits
 
 _IN_JSON = dict(zip("\"'\\/bfnrt", "\"'\\/\b\f\n\r\t", strict=True))
+_HEX = "[0-9a-fA-F]"
+_BACKSLASH = re.compile(
+    rf"\\(?:u([dD][89abAB]{_HEX}{{2}})\\u([dD][c-fC-F]{_HEX}{{2}})"  # a surrogate pair
+    rf"|(x{_HEX}{{2}}|u{_HEX}{{4}})|([0-7]{{3}})|([\"'\\/bfnrt]))"
+)
+_PERCENT = re.compile(f"(?:%{_HEX}{{2}}){{1,4}}")
+_REFERENCE = re.compile(rf"&(?:#[xX]({_HEX}{{1,8}})|#(\d{{1,9}})|(\w{{1,10}}));")
 
 
 def decoded(text: str, mark: str) -> str:
@@ -23,8 +30,7 @@ def decoded(text: str, mark: str) -> str:
 
 
 def spread(flags: bytearray, text: str, mark: str) -> bytearray:
-    """Return a flag for each character of `text`, given a flag for each one of
-    `decoded(text, mark)`."""
+    """Return a flag for each character of `text`, given one for each of `decoded(text, mark)`."""
     result = bytearray()
     used = 0
     for at, end, _ in _escapes(text, mark):
@@ -36,67 +42,43 @@ def spread(flags: bytearray, text: str, mark: str) -> bytearray:
 
 def _escapes(text: str, mark: str) -> Iterator[tuple[int, int, str]]:
     """Yield the start, the end and the character of each valid escape that starts with `mark`."""
-    read = {"\\": _read_json, "%": _read_percent, "&": _read_html}[mark]
+    pattern, read = _READERS[mark]
     end = 0
-    while (at := text.find(mark, end)) >= 0:
-        # No escape has more than 12 characters.
-        length, character = read(text[at : at + 12])
-        end = at + (length or 1)
-        if length:
-            yield at, end, character
+    while found := pattern.search(text, end):
+        length, character = read(found)
+        end = found.start() + length
+        if len(character) == 1:
+            yield found.start(), end, character
 
 
-def _hex(text: str, at: int, count: int) -> int:
-    """Return the number that `count` hexadecimal digits at a position spell, or -1."""
-    digits = text[at : at + count]
-    return int(digits, 16) if len(digits) == count > 0 and not digits.strip(hexdigits) else -1
+def _read_backslash(found: re.Match[str]) -> tuple[int, str]:
+    high, low, hexadecimal, octal, letter = found.groups("")
+    if high:
+        return len(found[0]), bytes.fromhex(high + low).decode("utf-16-be")
+    if letter:
+        return len(found[0]), _IN_JSON[letter]
+    return len(found[0]), chr(int(octal, 8) if octal else int(hexadecimal[1:], 16))
 
 
-def _read_json(text: str) -> tuple[int, str]:
-    """Return the length and the character of the escape at the start of `text`.
-
-    The length is 0 without one.
-    """
-    if text[1:2] in _IN_JSON:
-        return 2, _IN_JSON[text[1]]
-    # Python and shells write a byte as `\xc2` or `\302`. It counts as Latin-1, which `redaction`
-    # also looks for.
-    if text[1:2] == "x" and (code := _hex(text, 2, 2)) >= 0:
-        return 4, chr(code)
-    if len(text) >= 4 and not text[1:4].strip("01234567"):
-        return 4, chr(int(text[1:4], 8))
-    if text[1:2] != "u" or (code := _hex(text, 2, 4)) < 0:
-        return 0, ""
-    if 0xD800 <= code < 0xDC00 and text[6:8] == "\\u" and 0xDC00 <= _hex(text, 8, 4) < 0xE000:
-        return 12, bytes.fromhex(text[2:6] + text[8:12]).decode("utf-16-be")
-    return 6, chr(code)
+def _read_percent(found: re.Match[str]) -> tuple[int, str]:
+    raw = bytes.fromhex(found[0].replace("%", ""))
+    count = 1 + (raw[0] >= 0xC0) + (raw[0] >= 0xE0) + (raw[0] >= 0xF0)
+    with suppress(UnicodeDecodeError):
+        return 3 * count, raw[:count].decode()
+    return 3, chr(raw[0])
 
 
-def _read_percent(text: str) -> tuple[int, str]:
-    """Do the same as `_read_json` for percent-encoding.
-
-    A byte that is not UTF-8 counts as Latin-1.
-    """
-    first = _hex(text, 1, 2)
-    if first < 0:
-        return 0, ""
-    count = 1 + (first >= 0xC0) + (first >= 0xE0) + (first >= 0xF0)
-    if count > 1 and text[: 3 * count : 3] == "%" * count:
-        try:
-            return 3 * count, bytes(_hex(text, 3 * n + 1, 2) for n in range(count)).decode()
-        except ValueError:
-            pass
-    return 3, chr(first)
+def _read_reference(found: re.Match[str]) -> tuple[int, str]:
+    hexadecimal, decimal, name = found.groups("")
+    if name:
+        return len(found[0]), html5.get(f"{name};", "")
+    code = int(decimal) if decimal else int(hexadecimal, 16)
+    return len(found[0]), chr(code) if code < 0x110000 else ""
 
 
-def _read_html(text: str) -> tuple[int, str]:
-    """Do the same as `_read_json` for HTML's character references."""
-    name, semicolon, _ = text[1:].partition(";")
-    code = -1
-    if len(named := html5.get(f"{name};", "")) == 1:
-        code = ord(named)
-    elif name.startswith(("#x", "#X")):
-        code = _hex(name, 2, len(name) - 2)
-    elif name.startswith("#") and name[1:].isdecimal():
-        code = int(name[1:])
-    return (len(name) + 2, chr(code)) if semicolon and 0 <= code < 0x110000 else (0, "")
+# Each function returns the length and the character of the escape at the start of a match.
+_READERS = {
+    "\\": (_BACKSLASH, _read_backslash),
+    "%": (_PERCENT, _read_percent),
+    "&": (_REFERENCE, _read_reference),
+}
