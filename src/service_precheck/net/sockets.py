@@ -6,7 +6,7 @@ import errno
 import os
 import socket
 import sys
-from contextlib import closing
+from contextlib import closing, suppress
 from socket import AF_INET, AF_INET6
 
 from service_precheck.core.causes import Cause
@@ -15,8 +15,9 @@ from service_precheck.system import polling
 
 from .addresses import endpoint
 
-# From linux/in.h and linux/in6.h.
-_IP_RECVERR, _IPV6_RECVERR = 11, 25
+# IP_RECVERR and IPV6_RECVERR. Without them, Linux does not report ICMP messages about unreachable
+# hosts. macOS always does.
+_RECEIVE_ERRORS = {AF_INET: (socket.IPPROTO_IP, 11), AF_INET6: (socket.IPPROTO_IPV6, 25)}
 if sys.platform == "darwin":
     _KEEP_IDLE = socket.TCP_KEEPALIVE
 elif sys.platform != "win32":
@@ -28,67 +29,53 @@ def send(sock: socket.socket, data: bytes | memoryview) -> int:
     return sock.send(data, getattr(socket, "MSG_NOSIGNAL", 0))
 
 
-def new_socket(family: int, kind: int) -> socket.socket:
-    """Return a new non-blocking socket."""
-    sock = socket.socket(family, kind)
-    sock.setblocking(False)
-    return sock
-
-
 def start_connecting(address: str, port: int) -> socket.socket:
     """Return a TCP socket that is connecting to `address`. Raises OSError if that fails at once."""
     where = endpoint(address, port)
-    sock = new_socket(AF_INET if len(where) == 2 else AF_INET6, socket.SOCK_STREAM)
-    return _connecting(sock, where)
+    family = AF_INET if len(where) == 2 else AF_INET6
+    return _connecting(family, socket.SOCK_STREAM, where, (socket.IPPROTO_TCP, socket.TCP_NODELAY))
 
 
 def start_connecting_unix(path: str) -> socket.socket:
-    """Return a socket that is connecting to a Unix socket.
-
-    A `path` that starts with `@` is a name in the abstract namespace.
-    """
+    """Return a socket that is connecting to a Unix socket. `@` starts an abstract name."""
     name = os.fsencode("\0" + path[1:] if path.startswith("@") else path)
-    return _connecting(new_socket(socket.AF_UNIX, socket.SOCK_STREAM), name)
+    return _connecting(socket.AF_UNIX, socket.SOCK_STREAM, name, None)
 
 
-def _connecting(sock: socket.socket, where: bytes | tuple[object, ...]) -> socket.socket:
+def udp(address: str, port: int) -> socket.socket:
+    """Return a UDP socket with a random port that receives only from one server. Raises OSError."""
+    where = endpoint(address, port)
+    family = AF_INET if len(where) == 2 else AF_INET6
+    option = None if sys.platform == "darwin" else _RECEIVE_ERRORS[family]
+    return _connecting(family, socket.SOCK_DGRAM, where, option)
+
+
+def _connecting(
+    family: int, kind: int, where: bytes | tuple[object, ...], option: tuple[int, int] | None
+) -> socket.socket:
+    """Return a non-blocking socket that has started to connect. `option` is a level and a flag."""
+    sock = socket.socket(family, kind)
     try:
+        sock.setblocking(False)
         # Do this first. Once the peer has refused the connection, macOS rejects all options.
-        if sock.family != socket.AF_UNIX:
-            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        code = sock.connect_ex(where)
+        if option:
+            sock.setsockopt(*option, 1)
+        if (code := sock.connect_ex(where)) not in (0, errno.EINPROGRESS):
+            raise OSError(code, os.strerror(code))
     except BaseException:
         sock.close()
         raise
-    if code not in (0, errno.EINPROGRESS):
-        sock.close()
-        raise OSError(code, os.strerror(code))
     return sock
 
 
-def keep_alive(sock: socket.socket, idle: int, interval: int, count: int) -> None:
-    """Have the kernel close the connection to a peer that is gone.
-
-    After `idle` seconds of silence, the kernel sends a keep-alive probe every `interval` seconds.
-    If the peer answers none of `count` probes, it counts as gone.
-
-    See tcp(7). Unix sockets do not need this, because the kernel always reports when the peer is
-    gone.
-    """
-    if sock.family == socket.AF_UNIX:
-        return
-    try:
+def keep_alive(sock: socket.socket) -> None:
+    """Have the kernel close a TCP connection after 25 s without any sign of the peer (tcp(7))."""
+    # Unix sockets reject these options. So does macOS after the peer has closed the connection.
+    with suppress(OSError):
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        for option, value in (
-            (_KEEP_IDLE, idle),
-            (socket.TCP_KEEPINTVL, interval),
-            (socket.TCP_KEEPCNT, count),
-        ):
-            sock.setsockopt(socket.IPPROTO_TCP, option, value)
-    except OSError:
-        # On macOS, this means that the peer has closed the connection. The next read will report
-        # that.
-        return
+        sock.setsockopt(socket.IPPROTO_TCP, _KEEP_IDLE, 10)
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 5)
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPCNT, 3)
 
 
 def connect_error(sock: socket.socket) -> int:
@@ -108,44 +95,13 @@ def is_local(address: str) -> bool:
         return peer.startswith("127.") or peer == sock.getsockname()[0]
 
 
-def udp(address: str, port: int) -> socket.socket:
-    """Return a UDP socket connected to one server, so that the kernel drops packets from others.
-
-    The kernel chooses a random source port. Raises OSError.
-    """
-    where = endpoint(address, port)
-    sock = new_socket(AF_INET if len(where) == 2 else AF_INET6, socket.SOCK_DGRAM)
-    try:
-        if sys.platform != "darwin":
-            # Without this option, Linux does not report ICMP messages about unreachable hosts.
-            # macOS always does.
-            if len(where) == 2:
-                sock.setsockopt(socket.IPPROTO_IP, _IP_RECVERR, 1)
-            else:
-                sock.setsockopt(socket.IPPROTO_IPV6, _IPV6_RECVERR, 1)
-        sock.connect(where)
-    except BaseException:
-        sock.close()
-        raise
-    return sock
-
-
 def readable(sock: socket.socket, deadline: float) -> bool:
     """Wait for data, an error or the end of the connection. Return False at the deadline."""
     return bool(polling.wait((sock,), (), deadline))
 
 
 # These errors are about this machine, not about the dependency.
-_LOCAL = frozenset(
-    (
-        *SHORTAGES,
-        errno.EADDRNOTAVAIL,
-        errno.EAFNOSUPPORT,
-        errno.EAGAIN,
-        errno.ENODEV,
-        errno.ENXIO,
-    )
-)
+_LOCAL = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT, errno.EAGAIN, errno.ENODEV, errno.ENXIO)
 _CAUSES = {
     errno.ECONNREFUSED: (Cause.REFUSED, "refused the connection"),
     errno.ETIMEDOUT: (Cause.CONNECT_TIMEOUT, "did not answer"),
@@ -160,15 +116,12 @@ _CAUSES = {
     errno.ENETUNREACH: (Cause.UNREACHABLE, "cannot be reached (no route to its network)"),
     errno.EACCES: (Cause.UNREACHABLE, "cannot be reached (administratively prohibited)"),
     errno.EPERM: (Cause.UNREACHABLE, "cannot be reached (blocked by this machine's firewall)"),
-    errno.EHOSTDOWN: (Cause.UNREACHABLE, "cannot be reached (the host is down)"),
-    errno.ENETDOWN: (Cause.UNREACHABLE, "cannot be reached (the network is down)"),
-    errno.EPROTO: (Cause.UNREACHABLE, "cannot be reached (the host does not support the protocol)"),
     errno.ENOPROTOOPT: (Cause.REFUSED, "refused the connection (protocol unreachable)"),
 }
 
 
 def explain_errno(code: int) -> tuple[Cause, str]:
     """Return the cause of a network error, and a phrase to put after the peer's address."""
-    if code in _LOCAL:
+    if code in _LOCAL or code in SHORTAGES:
         return Cause.LOCAL, f"was not probed: {os.strerror(code)} (on this machine)"
     return _CAUSES.get(code) or (Cause.UNREACHABLE, f"cannot be reached ({os.strerror(code)})")

@@ -7,7 +7,6 @@ operating system into causes, so that a probe contains only its protocol.
 
 from __future__ import annotations
 
-import errno
 import os
 import socket
 from contextlib import suppress
@@ -138,10 +137,7 @@ class Stream:
         return self._taken(most)
 
     def read_exactly(self, count: int, what: str = "") -> bytes:
-        """Return `count` bytes. If the connection ends first, the cause is `closed-early`.
-
-        `what` is the name of these bytes in messages.
-        """
+        """Return `count` bytes, which messages call `what`. Too few cause `closed-early`."""
         while len(self._buffer) < count:
             self._fill(what or f"{count} bytes")
         return self._taken(count)
@@ -157,15 +153,13 @@ class Stream:
         The cause is `protocol` if the first `most` bytes do not contain `mark`, and
         `closed-early` if the connection ends first.
         """
-        searched = 0
+        searched, what = 0, what or repr(mark)
         while (at := self._buffer.find(mark, searched, most)) < 0:
             if len(self._buffer) >= most:
-                what = what or f"{mark!r}"
-                raise blocked(
-                    Cause.PROTOCOL, f"{self.peer} sent {most} bytes without the end of {what}"
-                )
+                seen = f"{self.peer} sent {most} bytes without the end of {what}"
+                raise blocked(Cause.PROTOCOL, seen)
             searched = max(0, len(self._buffer) - len(mark) + 1)
-            self._fill(what or f"{mark!r}")
+            self._fill(what)
         return self._taken(at + len(mark))
 
     def check_stays_open(self, duration: float | None = None) -> None:
@@ -208,19 +202,16 @@ class Stream:
         if self._accepted_before is None:
             return False
         try:
-            if self._sock.getpeername()[0] == self._sock.getsockname()[0]:
-                # The server itself runs on this machine.
-                return False
+            is_remote = self._sock.getpeername()[0] != self._sock.getsockname()[0]
         except OSError:
             # The peer has just reset the connection.
             return False
-        if self._accepted_before == mesh.tcp_counters().accepted:
-            return False
-        return mesh.has_accepted(self._sock)
+        may_be_proxy = is_remote and self._accepted_before != mesh.tcp_counters().accepted
+        return may_be_proxy and mesh.has_accepted(self._sock)
 
     def keep_alive(self) -> None:
         """Have the kernel close the connection after 25 s of silence (RFC 9293 section 3.8.4)."""
-        sockets.keep_alive(self._sock, 10, 5, 3)
+        sockets.keep_alive(self._sock)
 
     def settle(self, duration: float) -> None:
         """Raise `closed-early` if the peer ends the connection within `duration` seconds.
@@ -234,7 +225,7 @@ class Stream:
             return
         until = min(clock.monotonic() + duration, self.deadline)
         how = "closed"
-        data = None if self._tls is None else self._plain()
+        data = self._plain()
         try:
             while data is None and not (self._tls is not None and self._tls.confirmed):
                 if not sockets.readable(self._sock, until):
@@ -245,24 +236,15 @@ class Stream:
                 raise
             data, how = b"", "reset"
         if data == b"":
-            raise blocked(
-                Cause.CLOSED_EARLY,
-                f"{self.peer} accepted the connection, then {how} it",
-                PROXY_HINT,
-            )
+            seen = f"{self.peer} accepted the connection, then {how} it"
+            raise blocked(Cause.CLOSED_EARLY, seen, PROXY_HINT)
         self._buffer += data or b""
 
     def upgrade(self, settings: Settings, host: str) -> Session:
-        """Start TLS and describe the session. Raises NotReady with a `tls-` cause.
-
-        Data that arrived before the handshake is not protected. In this case, the cause is
-        `protocol`.
-        """
+        """Start TLS and describe the session. Data before the handshake causes `protocol`."""
         if self._buffer:
-            raise blocked(
-                Cause.PROTOCOL,
-                f"{self.peer} sent {len(self._buffer)} bytes before the TLS handshake",
-            )
+            seen = f"{self.peer} sent {len(self._buffer)} bytes before the TLS handshake"
+            raise blocked(Cause.PROTOCOL, seen)
         channel = self.tls_client(settings, host)
         try:
             while not channel.shake_hands():
@@ -296,30 +278,24 @@ class Stream:
         return data
 
     def _fill(self, wanted: str) -> None:
-        data = self._receive(wanted)
-        if not data:
+        if not (data := self._receive(wanted)):
             after = f"after {len(self._buffer)} bytes, " if self._buffer else ""
-            raise blocked(
-                Cause.CLOSED_EARLY,
-                f"{self.peer} closed the connection {after}before it sent {wanted}",
-            )
+            seen = f"{self.peer} closed the connection {after}before it sent {wanted}"
+            raise blocked(Cause.CLOSED_EARLY, seen)
         self._buffer += data
 
     def _receive(self, wanted: str = _REPLY) -> bytes:
         """Return the next data for the reader, or b"" at the end of the connection."""
         if self.ended:
             return b""
-        data = None if self._tls is None else self._plain()
+        data = self._plain()
         while data is None:
             data = self._step(wanted)
         self.ended = not data
         return data
 
     def _step(self, wanted: str = _REPLY) -> bytes | None:
-        """Read from the socket once. Return data for the reader, or None if more bytes are needed.
-
-        At the end of the connection, return b"".
-        """
+        """Read from the socket once. Return as `_receive` does, or None if TLS needs more bytes."""
         data = self._recv(wanted)
         if self._tls is None:
             return data
@@ -327,17 +303,16 @@ class Stream:
         return self._plain()
 
     def _plain(self) -> bytes | None:
-        assert self._tls is not None
+        """Return the data that TLS has already received, or None if there is none."""
+        if self._tls is None:
+            return None
         data = self._tls.read(CHUNK_BYTES)
         # TLS may have a reply of its own to send.
         self._send(self._tls.take())
         return data
 
     def _recv(self, wanted: str) -> bytes:
-        """Return the next bytes from the socket. One deadline covers all reads.
-
-        `wanted` names the awaited data in the message about a time-out.
-        """
+        """Return the next bytes from the socket. `wanted` names them if the deadline passes."""
         while clock.monotonic() < self.deadline:
             try:
                 data = self._sock.recv(CHUNK_BYTES)
@@ -352,20 +327,13 @@ class Stream:
                     self.attempt.mysql_servers.append(self.peer)
                 self.received = self.received or bool(data)
                 return data
-        limit = self.attempt.limit()
-        raise blocked(
-            Cause.NO_REPLY,
-            f"{self.peer} replied at first, but did not send {wanted} within {limit}"
-            if self.received
-            else f"{self.peer} accepted the connection, then sent nothing for {limit}",
-        )
+        what = "accepted the connection, then sent nothing for"
+        if self.received:
+            what = f"replied at first, but did not send {wanted} within"
+        raise blocked(Cause.NO_REPLY, f"{self.peer} {what} {self.attempt.limit()}")
 
     def _next_wakeup(self) -> float:
-        """Return the time until which to wait for data.
-
-        A watch waits only until it must check again whether the gate still needs it. If the gate no
-        longer needs the watch, this method raises Cancelled.
-        """
+        """Return when to stop waiting for data. Raises Cancelled if nobody needs this watch."""
         if self.attempt.cancelled is None:
             return self.deadline
         if self.attempt.cancelled():
@@ -377,32 +345,25 @@ class Stream:
         while view:
             try:
                 view = view[sockets.send(self._sock, view) :]
-            except OSError as error:
-                if error.errno != errno.EAGAIN:
-                    self._read_last_reply(error)
-                    return
+            except BlockingIOError:
                 if not polling.wait((), (self._sock,), self.deadline):
-                    raise blocked(
-                        Cause.NO_REPLY,
-                        f"{self.peer} did not read the whole request within {self.attempt.limit()}",
-                    ) from error
+                    seen = f"{self.peer} did not read the whole request within"
+                    raise blocked(Cause.NO_REPLY, f"{seen} {self.attempt.limit()}") from None
+            except OSError as error:
+                self._read_last_reply(error)
+                return
 
     def _read_last_reply(self, error: OSError) -> None:
-        """Read what the peer sent before it closed the connection: it often contains the reason.
-
-        Raises NotReady if there is nothing to read.
-        """
-        try:
+        """Read what the peer sent before it hung up, often the reason, or else raise NotReady."""
+        data = b""
+        with suppress(OSError):
             data = self._sock.recv(CHUNK_BYTES)
-        except OSError:
-            data = b""
         if not data:
             raise self._failure(error) from error
-        if self._tls is None:
-            self._buffer += data
-            return
-        self._tls.feed(data)
-        self._buffer += self._tls.read(CHUNK_BYTES) or b""
+        if self._tls is not None:
+            self._tls.feed(data)
+            data = self._tls.read(CHUNK_BYTES) or b""
+        self._buffer += data
 
     def _failure(self, error: OSError) -> NotReady:
         cause, phrase = sockets.explain_errno(error.errno or 0)
@@ -419,8 +380,7 @@ def _explained(error: NotReady, tls: TlsClient | None) -> NotReady:
 def mask_host(error: NotReady, host: str) -> NotReady:
     """Return an error about a host, without any secret that a server has put into the host's name.
 
-    A message may contain the name in lower case, or only some of its labels. So mask all of the
-    text.
+    A message may contain the name in lower case, or only some of its labels, so this masks it all.
     """
     shown, lower = printable(host), host.lower()
     if shown == host and printable(lower) == lower:
