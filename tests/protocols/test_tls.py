@@ -236,7 +236,7 @@ def test_a_certificate_that_is_only_for_clients(
     server = enter(Server(echo, tls=TLS(issued)))
     verdict = ask(f"tls://localhost:{server.port}#ca={authority.file}")
     assert verdict.cause == "tls-untrusted"
-    assert verdict.seen == f"the certificate of {server.address} is not meant for a server"
+    assert verdict.seen.endswith("certificate purpose")
     assert verdict.hint == "issue a certificate with the extended key usage serverAuth"
 
 

@@ -7,6 +7,7 @@ certificates, including those in SSL_CERT_FILE and SSL_CERT_DIR. TLS 1.2 is the 
 from __future__ import annotations
 
 import os
+import re
 import ssl
 import sys
 import sysconfig
@@ -44,18 +45,10 @@ _MAC_ROOTS = "/etc/ssl/cert.pem"
 # without this list, so that the system's policy applies.
 _HAS_PYTHON_CIPHERS = sysconfig.get_config_var("PY_SSL_DEFAULT_CIPHERS") == 1
 
-# Alerts of a server that requires a client certificate and got none, or a bad one (RFC 8446 section
-# 6.2).
-_CLIENT_CERTIFICATE_ALERTS = (
-    "access denied",
-    "bad certificate",
-    "certificate expired",
-    "certificate required",
-    "certificate revoked",
-    "certificate unknown",
-    "handshake failure",
-    "unknown ca",
-    "unsupported certificate",
+# Alerts about a missing or bad client certificate (RFC 8446 section 6.2).
+_CLIENT_CERTIFICATE_ALERT = re.compile(
+    "alert (access denied|handshake failure|unknown ca|(bad|unsupported) certificate"
+    "|certificate (expired|required|revoked|unknown))$"
 )
 
 _PLAINTEXT_HINT = "connect without TLS, or use the server's TLS port"
@@ -126,10 +119,7 @@ class TlsClient:
         return self._outgoing.read()
 
     def shake_hands(self) -> bool:
-        """Continue the handshake with the bytes received so far.
-
-        Return True when it is complete.
-        """
+        """Continue the handshake with the bytes received so far. Return True if it is complete."""
         try:
             self._ssl_object.do_handshake()
         except ssl.SSLWantReadError:
@@ -140,25 +130,20 @@ class TlsClient:
         return True
 
     def session(self) -> Session:
-        """Describe the session after the handshake.
-
-        Raises NotReady if it does not meet the settings.
-        """
+        """Describe the session after the handshake. Raises NotReady if it fails the settings."""
         chosen = self._ssl_object.selected_alpn_protocol() or ""
         offered = self._settings.alpn
         if offered and chosen not in offered and not self._settings.alpn_optional:
             raise self._no_common_protocol()
         days = self._days_left()
         self._check_min_days(days)
-        sent = self._ssl_object.sent_chain()
+        sent = (certificate.public_bytes() for certificate in self._ssl_object.sent_chain())
         return Session(
             version=self._ssl_object.version() or "",
             alpn=chosen,
             name=self._name,
             days=days,
-            chain=tuple(
-                ssl.PEM_cert_to_DER_cert(certificate.public_bytes()) for certificate in sent
-            ),
+            chain=tuple(map(ssl.PEM_cert_to_DER_cert, sent)),
             certificate_requested=self._ssl_object.certificate_requested,
         )
 
@@ -188,9 +173,7 @@ class TlsClient:
             return None
         if self._settings.cert:
             seen = f"{self._peer} closed the connection after it received the client certificate"
-            hint = (
-                "check that the certificate has not expired, and that the server trusts its issuer"
-            )
+            hint = "check the certificate's expiry date, and that the server trusts its issuer"
         else:
             seen = f"{self._peer} asked for a client certificate, then closed the connection"
             hint = f"if it requires one, add #cert=PATH and #{self._settings.key_option}=PATH"
@@ -211,10 +194,8 @@ class TlsClient:
 
     def _days_left(self) -> int | None:
         """Return the whole days until the first certificate expires, or None if that is unknown."""
-        if self._settings.insecure:
-            chain = self._ssl_object.sent_chain()[:1]
-        else:
-            chain = self._ssl_object.verified_chain()
+        tls = self._ssl_object
+        chain = tls.sent_chain()[:1] if self._settings.insecure else tls.verified_chain()
         try:
             dates = [certificate.get_info()["notAfter"] for certificate in chain]
             expiry = min(map(ssl.cert_time_to_seconds, dates))
@@ -252,71 +233,54 @@ class TlsClient:
 
     def _explain(self, error: OSError) -> NotReady:
         """Return the exception for an error from OpenSSL."""
-        peer = self._peer
+        peer, reason = self._peer, _reason(error)
         if isinstance(error, ssl.SSLCertVerificationError):
-            return self._explain_certificate(error.verify_code, error.verify_message)
+            cause, problem, hint = self._certificate_problem(error)
+            return blocked(cause, f"the certificate of {peer} {problem}", hint)
         if isinstance(error, ssl.SSLEOFError | ssl.SSLZeroReturnError | ssl.SSLSyscallError):
-            return blocked(
-                Cause.CLOSED_EARLY, f"{peer} closed the connection during the TLS handshake"
-            )
-        reason = _reason(error)
-        if self._ssl_object.certificate_requested and reason.endswith(_CLIENT_CERTIFICATE_ALERTS):
-            alert = reason.partition("alert ")[2]
+            seen = f"{peer} closed the connection during the TLS handshake"
+            return blocked(Cause.CLOSED_EARLY, seen)
+        alert = _CLIENT_CERTIFICATE_ALERT.search(reason)
+        if alert and self._ssl_object.certificate_requested:
             if self._settings.cert:
-                return blocked(
-                    Cause.TLS_CLIENT_CERT, f"{peer} refused the client certificate: {alert}"
-                )
+                seen = f"{peer} refused the client certificate: {alert[1]}"
+                return blocked(Cause.TLS_CLIENT_CERT, seen)
             hint = f"add #cert=PATH and #{self._settings.key_option}=PATH"
-            return blocked(
-                Cause.TLS_CLIENT_CERT, f"{peer} requires a client certificate ({alert})", hint
-            )
+            seen = f"{peer} requires a client certificate ({alert[1]})"
+            return blocked(Cause.TLS_CLIENT_CERT, seen, hint)
         if reason.endswith(("protocol version", "unsupported protocol")):
             return blocked(Cause.UNSUPPORTED, f"{peer} does not support TLS 1.2 or later")
         if reason.endswith("unrecognized name"):
+            seen = f"{peer} does not know the name {printable(self._name)}"
             hint = "set the name that the server expects with #server-name=NAME"
-            return blocked(
-                Cause.TLS_NAME, f"{peer} does not know the name {printable(self._name)}", hint
-            )
+            return blocked(Cause.TLS_NAME, seen, hint)
         if reason.endswith("no application protocol"):
             return self._no_common_protocol()
         if reason in ("wrong version number", "packet length too long", "record layer failure"):
             return blocked(Cause.TLS_PLAINTEXT, f"{peer} does not speak TLS", _PLAINTEXT_HINT)
         return blocked(Cause.PROTOCOL, f"TLS with {peer} failed: {reason}")
 
-    def _explain_certificate(self, code: int, message: str) -> NotReady:
-        peer = self._peer
+    def _certificate_problem(self, error: ssl.SSLCertVerificationError) -> tuple[Cause, str, str]:
+        """Return the cause, a phrase about the server's certificate, and a hint."""
+        code, name = error.verify_code, printable(self._name)
         if code == _EXPIRED:
-            return blocked(Cause.TLS_EXPIRED, f"the certificate of {peer} has expired")
+            return Cause.TLS_EXPIRED, "has expired", ""
         if code == _NOT_YET_VALID:
-            hint = "check the clocks of both machines"
-            return blocked(Cause.TLS_EXPIRED, f"the certificate of {peer} is not valid yet", hint)
-        if code == _INVALID_PURPOSE:
-            hint = "issue a certificate with the extended key usage serverAuth"
-            return blocked(
-                Cause.TLS_UNTRUSTED, f"the certificate of {peer} is not meant for a server", hint
-            )
+            return Cause.TLS_EXPIRED, "is not valid yet", "check the clocks of both machines"
         if code in (_HOST_MISMATCH, _ADDRESS_MISMATCH):
             # OpenSSL never compares an address with the common name.
             requires_san = code == _ADDRESS_MISMATCH or not self._settings.common_name
             if requires_san and self._lacks_alternative_names():
-                seen = f"the certificate of {peer} has no subject alternative names (SAN)"
-                hint = (
-                    f"issue a certificate with the SAN {printable(self._name)}; "
-                    "the common name does not count"
-                )
-                return blocked(Cause.TLS_NAME, seen, hint)
+                hint = f"issue a certificate with the SAN {name}; the common name does not count"
+                return Cause.TLS_NAME, "has no subject alternative names (SAN)", hint
             hint = "use a name from the certificate as the host, or add #server-name=NAME"
-            return blocked(
-                Cause.TLS_NAME,
-                f"the certificate of {peer} is not for {printable(self._name)}",
-                hint,
-            )
+            return Cause.TLS_NAME, f"is not for {name}", hint
         hint = "if you trust its issuer, add the issuer's certificate with #ca=PATH"
-        if ".rds." in self._name:
+        if code == _INVALID_PURPOSE:
+            hint = "issue a certificate with the extended key usage serverAuth"
+        elif ".rds." in name:
             hint = "add #ca=PATH with RDS's CA bundle, global-bundle.pem"
-        return blocked(
-            Cause.TLS_UNTRUSTED, f"the certificate of {peer} is not trusted: {message}", hint
-        )
+        return Cause.TLS_UNTRUSTED, f"is not trusted: {error.verify_message}", hint
 
 
 class Contexts:
