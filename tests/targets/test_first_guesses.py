@@ -68,7 +68,7 @@ rabbit://app:secret@mq                  did you mean amqp://?
 mongo://m                               mongodb://m
 PLAINTEXT://kafka:9092                  kafka://kafka:9092
 neo4j://graph:7687                      http://graph:7474/
-smtp://mail:587                         tcp://mail:587#expect=220
+smtp://mail:587                         tls://mail:587#starttls=smtp
 bolt://a,b                              http://HOST:7474/
 postgresql://db/shop                    add #user=NAME#password-env=VARIABLE
 grpc://h:1/my.Service                   #service=NAME

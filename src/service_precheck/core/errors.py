@@ -1,16 +1,14 @@
 """Errors, sorted by who can fix them.
 
-The operator fixes an `OperatorError`. This error lists all mistakes in the input, and ends the gate
-with exit status 2 before the first probe. `NotReady` is about a dependency. It becomes a verdict,
-and the gate retries. Any other exception is a defect in service-precheck or in a scheme from
-another package, and the gate prints a traceback. If the exception ended an attempt, it also becomes
-a verdict, and the gate retries. If it kept a scheme from another package from reading a target, it
-is listed as a mistake in the input.
+An `OperatorError` lists all mistakes in the input, and ends the gate before the first probe.
+`NotReady` is about a dependency, so the gate retries. Any other exception is a defect in
+service-precheck or in a scheme from another package.
 """
 
 from __future__ import annotations
 
 import errno
+import re
 import shlex
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
@@ -22,14 +20,14 @@ from .causes import Cause
 from .text import escaped
 from .verdict import Verdict
 
+# Most targets contain a #, which starts a comment only at the start of a word.
+_PLAIN_WORD = re.compile(r"(?!#)[\w@%+=:,./#-]+", re.ASCII)
+
 
 class Masked(str):
-    """A text without secrets.
+    """A text without secrets. A `Mistake` requires one, so mypy finds callers that do not mask.
 
-    A `Mistake` quotes only such a text, so mypy finds a caller that forgets to mask.
-
-    `targets.masking.mask` returns one for any input. Create one yourself only if the text cannot
-    contain a secret.
+    `targets.masking.mask` returns one for any input.
     """
 
     __slots__ = ()
@@ -85,19 +83,13 @@ class Mistake:
 
 
 def split_advice(text: str, mark: str = "; ") -> tuple[str, str]:
-    """Split a text like "what is wrong; what to write instead" at the last `mark`.
-
-    If the text does not contain `mark`, the advice is empty.
-    """
+    """Split "what is wrong; what to write instead" at the last `mark`. Advice is optional."""
     problem, _, advice = text.rpartition(mark)
     return (problem, advice) if problem else (text, "")
 
 
 class PrecheckError(Exception):
-    """The base of all errors that this package raises.
-
-    `exit_status` is the status with which the gate exits in the same case.
-    """
+    """The base of all our errors. In the same case, the gate exits with `exit_status`."""
 
     exit_status = 1
 
@@ -147,23 +139,13 @@ def origin(error: BaseException, code: object = None) -> str:
 
 
 def suggestion(*arguments: str) -> str:
-    """Return the advice to write these arguments.
-
-    Each one that a shell would change is in single quotes.
-    """
-    # Most targets contain a #, which starts a comment only at the start of a word.
-    plain = {word: word[:1] + word[1:].replace("#", "") for word in arguments}
-    words = (
-        word if shlex.quote(plain[word]) == plain[word] else shlex.quote(word) for word in arguments
-    )
+    """Return the advice to write these arguments, in quotes if a shell would change them."""
+    words = (word if _PLAIN_WORD.fullmatch(word) else shlex.quote(word) for word in arguments)
     return f"write {' '.join(words)}"
 
 
 def closest(name: str, known: Iterable[str], likeness: float = 0.6) -> str:
-    """Return the known name that is most similar to `name`, or "" if none is.
-
-    The case does not matter.
-    """
+    """Return the known name that is most similar to `name` in any case, or "" if none is."""
     names = {candidate.lower(): candidate for candidate in known}
     near = get_close_matches(name[:80].lower(), names, 1, likeness)
     return names[near[0]] if near else ""

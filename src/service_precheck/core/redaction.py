@@ -25,8 +25,7 @@ MIN_CUT_LENGTH = 4
 MIN_PART_LENGTH = 8
 
 # The first characters of the escapes in JSON, URLs and HTML. A text may have passed through several
-# encoders, so up to MAX_LAYERS of them are undone, in every order. This bounds the number of passes
-# over a text.
+# encoders, so this module undoes up to MAX_LAYERS of them, in every order.
 _MARKS = "\\%&"
 MAX_LAYERS = 3
 
@@ -65,8 +64,7 @@ def _spaced(text: str) -> str:
 
 
 def _decodings(text: str) -> Iterator[tuple[str, str]]:
-    """Yield the mark of each kind of escape that `text` contains, and the text with these escapes
-    decoded."""
+    """Yield the mark of each kind of escape in `text`, and the text with these decoded."""
     for mark in _MARKS:
         if mark in text and (plain := decoded(text, mark)) != text:
             yield mark, plain
@@ -77,8 +75,7 @@ def _find_in_layers(
 ) -> bytearray:
     """Return 1 for each character of `text` that must be masked, and 0 for all others.
 
-    `seen` contains the decoded texts that were searched already, each with its number of further
-    layers.
+    `seen` contains the decoded texts that were searched already, with their further layers.
     """
     flags = _find(_spaced(text), forms, public)
     for mark, plain in _decodings(text) if layers else ():
@@ -142,8 +139,7 @@ def _flag_starts(flags: bytearray, text: str, form: str, public: str) -> None:
 
 
 def _is_part(text: str, at: int, end: int, public: str) -> bool:
-    """Return True if a text between two positions is probably the start of a secret, and not a
-    usual word."""
+    """Return True if a text between two positions is a secret's start, not a usual word."""
     part = text[at:end]
     if _is_public(part, public):
         return False

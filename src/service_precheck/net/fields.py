@@ -1,7 +1,4 @@
-"""Write and read the fields of binary messages: integers in network byte order, strings and arrays.
-
-The protocols of Kafka and Cassandra use these fields.
-"""
+"""The fields of Kafka's and Cassandra's messages: big-endian integers, strings and arrays."""
 
 from __future__ import annotations
 
@@ -11,10 +8,7 @@ MAX_ELEMENTS = 40_000
 
 
 class Reader:
-    """Reads the values of a message, one after the other.
-
-    Raises ValueError if the message is invalid.
-    """
+    """Reads the values of a message, one after the other. Raises ValueError if it is invalid."""
 
     def __init__(self, data: bytes) -> None:
         self._data = data
@@ -33,10 +27,7 @@ class Reader:
         return self.take(max(0, self.integer(4)))
 
     def array(self) -> range:
-        """Read the length of an array, and return the indexes of its elements.
-
-        The caller reads one element in each step. A null array has no elements.
-        """
+        """Read the length of an array, and return its indexes. The caller reads the elements."""
         count = self.integer(4)
         # Each element has at least one byte, so there cannot be more elements than bytes.
         if count > len(self._data) - self._offset:

@@ -1,10 +1,6 @@
-"""A gRPC client, which makes one unary call at a time on a connection.
+"""A gRPC client, which makes one unary call at a time. `protobuf` encodes the messages.
 
-See "gRPC over HTTP/2" (grpc/grpc, doc/PROTOCOL-HTTP2.md). doc/statuscodes.md defines the meaning of
-each gRPC status. doc/http-grpc-status-mapping.md defines which gRPC status an HTTP status stands
-for.
-
-This module handles messages as bytes. `protobuf` encodes and decodes them.
+See PROTOCOL-HTTP2.md, statuscodes.md and http-grpc-status-mapping.md in grpc/grpc/doc.
 """
 
 from __future__ import annotations
@@ -58,8 +54,7 @@ _CAUSES = {
     Status.UNAUTHENTICATED: Cause.AUTH_REQUIRED,
 }
 _BEHIND_PROXY = "a proxy replied; check the service behind it"
-# Some HTTP errors come without a gRPC status. For each of them, this table contains the gRPC status
-# that it corresponds to, and a hint. An HTTP status that is missing here has the cause `protocol`.
+# The gRPC status and the hint for an HTTP error without a gRPC status. Others cause `protocol`.
 _HTTP_ERRORS = {
     401: (Status.UNAUTHENTICATED, ""),
     403: (Status.PERMISSION_DENIED, ""),
@@ -74,10 +69,7 @@ MAX_SHOWN_CHARACTERS = 300
 
 
 class StatusError(NotReady):
-    """Raised if a call fails.
-
-    `code` is the number of its gRPC status, and `message` the server's text.
-    """
+    """Raised if a call fails, with the number of its gRPC status and the server's message."""
 
     def __init__(self, verdict: Verdict, code: int, message: str) -> None:
         super().__init__(verdict)
@@ -93,13 +85,7 @@ class Client:
     """
 
     def __init__(
-        self,
-        stream: Stream,
-        host: str,
-        port: int,
-        *,
-        authority: str = "",
-        hint: str = "",
+        self, stream: Stream, host: str, port: int, *, authority: str = "", hint: str = ""
     ) -> None:
         self.peer = stream.peer
         self._stream = stream
@@ -151,20 +137,14 @@ class Client:
         self._connection.goodbye()
 
     def _message(self, response: http2.Response) -> bytes:
-        """Return the message in a response.
-
-        Raises NotReady if the call failed or the response is invalid.
-        """
+        """Return the message in a response. Raises NotReady if it is an error, or invalid."""
         status = response.fields.get("grpc-status", "")
         content_type = response.fields.get("content-type", "")
         if response.status != 200 and not status:
             raise self._not_grpc(response.status)
         if not content_type.startswith("application/grpc"):
-            kind = (
-                f"of type '{printable(content_type, 60)}'"
-                if content_type
-                else "without a content type"
-            )
+            shown = printable(content_type, 60)
+            kind = f"of type '{shown}'" if shown else "without a content type"
             raise self._invalid(f"a reply {kind}, expected application/grpc")
         if not (status.isascii() and status.isdecimal() and len(status) < 4):
             raise self._invalid("a reply without a gRPC status")

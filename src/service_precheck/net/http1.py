@@ -63,9 +63,7 @@ class Location:
     @property
     def authority(self) -> str:
         """The value of the Host header: the host, and the port unless it is the default."""
-        bare = plain_host(self.host)
-        host = f"[{bare}]" if ":" in bare else bare
-        return host if PORTS.get(self.scheme) == self.port else f"{host}:{self.port}"
+        return self.tunnel.removesuffix(f":{PORTS.get(self.scheme)}")
 
     @property
     def headers(self) -> list[tuple[str, str]]:
@@ -146,8 +144,7 @@ class Response:
 
     def retry_after(self) -> float | None:
         """Return the seconds to wait before a retry (RFC 9110 section 10.2.3), or None."""
-        text = self.header("retry-after")
-        if not text:
+        if not (text := self.header("retry-after")):
             return None
         if text.isdecimal():
             wait = float(text)
@@ -286,8 +283,7 @@ class _Exchange:
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
         self._h11 = h11.Connection(h11.CLIENT, max_incomplete_event_size=2 * MAX_HEAD_BYTES)
-        # The bytes that have arrived since the start of the response, or the last piece of its
-        # body.
+        # The bytes since the start of the response, or since the last piece of its body.
         self._head_bytes = 0
 
     @property
@@ -350,9 +346,8 @@ class _Exchange:
                 seen = f"{self.stream.peer} closed the connection before it sent {awaited}"
                 raise blocked(Cause.CLOSED_EARLY, seen) from None
             reason = re.sub(r"bytearray\(b(.*)\)", r"\1", str(error), count=1)
-            raise self._invalid(
-                f"invalid HTTP: {printable(reason, MAX_SHOWN_CHARACTERS)}"
-            ) from None
+            shown = printable(reason, MAX_SHOWN_CHARACTERS)
+            raise self._invalid(f"invalid HTTP: {shown}") from None
         if isinstance(event, h11.Data):
             self._head_bytes = 0
         return event

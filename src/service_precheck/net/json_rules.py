@@ -5,6 +5,8 @@ Paths and comparisons may also be written as in jq, JSONPath and kubectl.
 
 from __future__ import annotations
 
+import math
+import operator
 import re
 
 from service_precheck.system import threads
@@ -14,15 +16,14 @@ from . import json
 _QUOTES = ("'", '"')
 # Longer signs come first, because the first one that matches counts.
 _SIGNS = ("==", "!=", "<=", ">=", "=", "!", "<", ">")
-# Operators of other languages, which can be in a text only if it has quotes. Base64 may end with
-# `==`.
-_OPERATORS = ("&&", " ==", " !=")
+_COMPARISONS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
+# A text needs quotes to contain these operators of other languages. Without them, a rule with `!`
+# would always be met. Base64 may end with `==`.
+_OPERATOR = re.compile(r"^[=~!(]|&&| [=!]=")
 _END_OF_NAME = re.compile(r"(?<!\\)\.|[\[:=!<>]")
-# Characters that other tools use for wildcards, filters, pipes and sums. In quotes, they are part
-# of a name.
+# Other tools use these for wildcards, filters, pipes and sums, so a name needs quotes for them.
 _SPECIAL = "|*+%?(){},'\" "
-# A parsed document can take up 40 times as much memory as its text. So only one thread at a time
-# parses one.
+# A parsed document can be 40 times as large as its text, so only one thread parses at a time.
 _parsing = threads.ModuleLock()
 
 
@@ -52,12 +53,10 @@ class Rule:
         sign = {"": "=" if rest else "", "==": "=", "!": "!="}.get(written, written)
         texts, bare = _read_texts(comparison.removeprefix(written).strip()) if sign else ((), ())
         if written in ("==", "!=") and not _is_constant(texts, bare):
-            advice = (
-                "put a text in quotes, write PATH:A|B for A or B, PATH.length:0 for an empty list"
-            )
             raise ValueError(
                 f"{written} needs one number, word or text without escapes, not an expression; "
-                f"{advice}, or repeat the option for each condition"
+                "put a text in quotes, write PATH:A|B for A or B, PATH.length:0 for an empty list, "
+                "or repeat the option for each condition"
             )
         if sign[:1] in ("<", ">") and (len(texts) > 1 or _number(texts[0]) is None):
             literal = f'for a text that starts with {sign[0]}, write {path}:"{comparison}"'
@@ -107,20 +106,14 @@ class Rule:
                 return is_equal
             # Null differs from every text, so this shows nothing about the state.
             return None if value is None and not is_equal else not is_equal
-        # Some servers return numbers as texts. Two texts such as 1.9 and 1.10 may be versions, not
-        # numbers.
+        # Some servers return numbers as texts. But texts such as 1.9 and 1.10 may be versions.
         is_whole = isinstance(value, str) and value.removeprefix("-").isdecimal()
         number = _number(str(value)) if is_whole else value
         limit = _number(self.texts[0])
         assert limit is not None
-        if isinstance(number, bool) or not isinstance(number, int | float):
+        if isinstance(number, bool) or not isinstance(number, int | float) or math.isnan(number):
             return None
-        if number == limit:
-            return "=" in self.sign
-        if number < limit or number > limit:
-            return (number < limit) == (self.sign[0] == "<")
-        # The value is NaN.
-        return None
+        return _COMPARISONS[self.sign](number, limit)
 
     def expected(self) -> str:
         """Return what the rule allows, as a part of a sentence."""
@@ -208,10 +201,7 @@ def _read_path(text: str) -> tuple[tuple[str | int, ...], str]:
 
 
 def _read_name(text: str) -> tuple[str, str]:
-    """Return the name at the start of a text, and the text after it.
-
-    A dot after a backslash belongs to the name.
-    """
+    """Return the name at the start of a text, and the rest. A backslash escapes a dot."""
     if text.startswith(_QUOTES):
         name, quote, rest = text[1:].partition(text[0])
         if not quote:
@@ -230,10 +220,7 @@ def _read_name(text: str) -> tuple[str, str]:
 
 
 def _read_texts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """Return the texts between the `|` in a text, and those without quotes.
-
-    In quotes, all characters are literal.
-    """
+    """Return the texts between the `|` in a text, and those that have no quotes."""
     texts, bare = [], []
     while True:
         if text.startswith(_QUOTES):
@@ -245,13 +232,10 @@ def _read_texts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
         else:
             literal, more, text = text.partition("|")
             literal = literal.rstrip()
-            # As a text, such an operator would differ from every value. A rule with `!` would then
-            # always be met.
-            if literal.startswith(tuple("=~!(")) or any(map(literal.__contains__, _OPERATORS)):
+            if _OPERATOR.search(literal):
+                problem = f"{literal!r} contains an operator that is not supported"
                 advice = "write A|B for A or B, !A|B for neither, or put the text in quotes"
-                raise ValueError(
-                    f"{literal!r} contains an operator that is not supported; {advice}"
-                )
+                raise ValueError(f"{problem}; {advice}")
             bare.append(literal)
         texts.append(literal)
         text = text.lstrip()
@@ -260,10 +244,7 @@ def _read_texts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
 
 
 def _is_constant(texts: tuple[str, ...], bare: tuple[str, ...]) -> bool:
-    """Return True for one number, word or text in quotes.
-
-    In jq, anything else would be an expression.
-    """
+    """Return True for one number, word or text in quotes. In jq, all else is an expression."""
     text = texts[0]
     if len(texts) > 1 or "\\" in text:
         return False

@@ -10,10 +10,7 @@ import unicodedata
 
 
 def prepared(text: str) -> str:
-    """Return `text` normalized (RFC 4013 section 2).
-
-    Raises ValueError if SASLprep does not allow it.
-    """
+    """Return `text` normalized (section 2). Raises ValueError if SASLprep does not allow it."""
     mapped = "".join(
         " " if stringprep.in_table_c12(c) else c for c in text if not stringprep.in_table_b1(c)
     )

@@ -69,13 +69,9 @@ class Scram:
         if iterations > MAX_ITERATIONS:
             more = "more than " if len(digits) > 20 else ""
             seen = f"{self.peer} requires {more}{iterations} iterations in the SCRAM login"
-            hint = (
-                "lower the server's iteration count, then set the password of the gate's account "
-                "again"
-            )
-            raise blocked(
-                Cause.UNSUPPORTED, f"{seen}, but the gate allows at most {MAX_ITERATIONS}", hint
-            )
+            seen += f", but the gate allows at most {MAX_ITERATIONS}"
+            hint = "lower the server's iteration count, then set the account's password again"
+            raise blocked(Cause.UNSUPPORTED, seen, hint)
         try:
             salted = _salted_password(self._digest, self._password, salt, iterations)
         except ValueError as error:
@@ -93,16 +89,11 @@ class Scram:
         return without_proof + b",p=" + b64encode(proof)
 
     def verify(self, server_final: bytes) -> None:
-        """Check that the server knows the password too.
-
-        Raises NotReady (`auth-refused`, `protocol`).
-        """
+        """Check that the server knows the password. Raises NotReady."""
         fields = _fields(server_final)
         if b"e" in fields:
-            reason = fields[b"e"].decode("utf-8", "replace")
-            raise blocked(
-                Cause.AUTH_REFUSED, f"{self.peer} refused the login: {printable(reason, 200)}"
-            )
+            reason = printable(fields[b"e"].decode("utf-8", "replace"), 200)
+            raise blocked(Cause.AUTH_REFUSED, f"{self.peer} refused the login: {reason}")
         signature = fields.get(b"v")
         if not signature or not hmac.compare_digest(signature, b64encode(self._signature)):
             raise self._invalid("no valid proof that it knows the password")

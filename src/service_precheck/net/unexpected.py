@@ -11,8 +11,7 @@ from service_precheck.system import clock
 
 from .stream import Stream
 
-# An error message shows at most MAX_SHOWN_BYTES characters of the reply. The gate waits at most
-# READ_TIMEOUT_SECONDS seconds for these characters.
+# A message shows this much of the reply, if it arrives within this time.
 MAX_SHOWN_BYTES = 60
 READ_TIMEOUT_SECONDS = 0.2
 
@@ -31,8 +30,7 @@ def explain(stream: Stream, start: bytes, name: str, tls: str = "") -> NotReady:
             and (more := stream.read_some(MAX_SHOWN_BYTES))
         ):
             start += more
-    # TLS: an alert or a handshake message, then a version that begins with 3 (RFC 8446 section
-    # 5.1).
+    # TLS: an alert or a handshake message, and the major version (RFC 8446 section 5.1).
     if start[:2] in (b"\x15\x03", b"\x16\x03"):
         return blocked(Cause.PROTOCOL, f"{stream.peer} replied in TLS to a plain-text request", tls)
     # HTTP/2: a server begins with a SETTINGS frame (RFC 9113 section 4.1).

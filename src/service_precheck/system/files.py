@@ -16,8 +16,7 @@ from service_precheck.core.secrets import keep_secret
 
 from .environment import secret_problem
 
-# The most bytes that a file with one secret may have. Even the token of a large directory has only
-# a few KiB.
+# Even the token of a large directory has only a few KiB.
 MAX_SECRET_BYTES = 65_536
 
 
@@ -55,10 +54,7 @@ def read_bytes(path: str, max_bytes: int) -> bytes:
         with open_nonblocking(path) as file:
             status = os.fstat(file.fileno())
             if stat.S_ISFIFO(status.st_mode):
-                hint = (
-                    "each attempt reads the file again, so use a regular file or an environment "
-                    "variable"
-                )
+                hint = "each attempt reads it again, so use a regular file or a variable"
                 raise blocked(Cause.LOCAL, f"{path} is a pipe, which can be read only once", hint)
             # Allocate no more memory than the file needs. Files in /proc do not report a size.
             raw = os.read(file.fileno(), min(max(MAX_SECRET_BYTES, status.st_size), max_bytes) + 1)

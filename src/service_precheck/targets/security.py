@@ -348,7 +348,7 @@ def check_tls_choice(target: Target) -> tuple[str, ...]:
     if not (name.isascii() and name.isprintable()) or name.startswith(".") or len(name) > 253:
         messages.append("#server-name= is neither a name nor an address; use the name in ASCII")
     if any(not text.isascii() or len(text) > 255 or "," in text for text in target.texts("alpn")):
-        messages.append("#alpn= takes one short name in ASCII; write #alpn=h2#alpn=http/1.1")
+        messages.append("#alpn= takes one ASCII name (255 bytes); write #alpn=h2#alpn=http/1.1")
     return tuple(messages)
 
 

@@ -64,7 +64,7 @@ SPECIAL = {
 
 def suggest(message: str, service: str, rest: str) -> Problem:
     """Return a problem whose advice is the target for a service. `rest` follows the URL's `://`."""
-    form, usual = WITHOUT_SCHEME[service]
+    form, usual = WITHOUT_SCHEME["smtp+tls" if service == "smtp" and ":587" in rest else service]
     example = form.format(f"HOST:{usual}" if usual else "HOST")
     corrected = ""
     if found := re.fullmatch(r"([\w.-]+|\[.*\])(?::(\d+))?(?:[/?].*)?", rest):

@@ -31,10 +31,7 @@ class Keys:
 
 
 def sign(keys: Keys, region: str, method: str, location: Location) -> Headers:
-    """Return the headers that sign a request without a body.
-
-    They must be sent with the same Host header.
-    """
+    """Return the headers that sign a request without a body. It needs the same Host header."""
     now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
     headers = {"host": location.authority, "x-amz-content-sha256": _NO_BODY, "x-amz-date": now}
     if keys.token:
