@@ -1,7 +1,5 @@
 """Make text and durations safe and easy to read."""
 
-from __future__ import annotations
-
 from urllib.parse import unquote
 
 

@@ -1,7 +1,5 @@
 """Host names, IP addresses and ports."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

@@ -1,7 +1,5 @@
 """The fields of Kafka's and Cassandra's messages: big-endian integers, strings and arrays."""
 
-from __future__ import annotations
-
 # The most elements of an array, such as the partitions of a Kafka topic. An element can take up a
 # hundred times as much memory as it has bytes.
 MAX_ELEMENTS = 40_000

@@ -3,8 +3,6 @@
 See PROTOCOL-HTTP2.md, statuscodes.md and http-grpc-status-mapping.md in grpc/grpc/doc.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from urllib.parse import unquote
 

@@ -3,8 +3,6 @@
 Paths and comparisons may also be written as in jq, JSONPath and kubectl.
 """
 
-from __future__ import annotations
-
 import math
 import operator
 import re

@@ -9,8 +9,6 @@ reasons for such a change, so the other functions make sure. They need no privil
 no address but the target's.
 """
 
-from __future__ import annotations
-
 import errno
 import socket
 from collections.abc import Iterable

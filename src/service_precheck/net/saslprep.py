@@ -3,8 +3,6 @@
 Characters that are newer than Unicode 3.2 are not allowed.
 """
 
-from __future__ import annotations
-
 import stringprep
 import unicodedata
 

@@ -5,8 +5,6 @@ Kafka. It does not support channel binding. Each protocol transports the four me
 way. Decision 20 explains why we do not use scramp.
 """
 
-from __future__ import annotations
-
 import binascii
 import hashlib
 import hmac

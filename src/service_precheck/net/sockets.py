@@ -1,7 +1,5 @@
 """Non-blocking sockets, and the causes that their errors mean."""
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

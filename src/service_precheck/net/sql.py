@@ -1,7 +1,5 @@
 """Decide whether the result of a user's SQL query means "ready", for all SQL schemes."""
 
-from __future__ import annotations
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 

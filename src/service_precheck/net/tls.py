@@ -4,8 +4,6 @@ OpenSSL verifies the chain and the host name (RFC 5280, RFC 6125). It also finds
 certificates, including those in SSL_CERT_FILE and SSL_CERT_DIR. TLS 1.2 is the oldest version.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import ssl

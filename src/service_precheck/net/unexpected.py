@@ -1,7 +1,5 @@
 """Explain a reply that is not in the expected protocol."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from service_precheck.core.causes import Cause

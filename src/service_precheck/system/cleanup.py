@@ -3,8 +3,6 @@
 `atexit` alone is not enough, because the gate ends with `os._exit` or `os.execve`.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

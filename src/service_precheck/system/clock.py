@@ -1,7 +1,5 @@
 """The clock for all deadlines. Tests replace it with a simulated one."""
 
-from __future__ import annotations
-
 import time
 
 # Returns the seconds since an arbitrary moment. Changes of the date have no effect on it.

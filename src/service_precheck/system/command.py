@@ -8,8 +8,6 @@ Inside an application, the child process is a supervisor, which does all this fo
 `supervisor`.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Environment variables."""
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

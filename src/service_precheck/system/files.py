@@ -4,8 +4,6 @@ Nothing is cached, because secrets rotate. If a value is missing or unusable, al
 NotReady (`local`), because somebody may still provide the value.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import stat

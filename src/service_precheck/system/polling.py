@@ -3,8 +3,6 @@
 This uses poll(2), because epoll and kqueue need a descriptor of their own, and none may be free.
 """
 
-from __future__ import annotations
-
 import selectors
 from collections.abc import Iterable
 from typing import Protocol

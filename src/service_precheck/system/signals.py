@@ -5,8 +5,6 @@ handler ends the process at once, whatever other threads do. The exit status is 
 signal's number.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

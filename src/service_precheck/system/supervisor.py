@@ -13,8 +13,6 @@ the application shuts down the socket, the parent process changes, or the time i
 The script can import only the standard library.
 """
 
-from __future__ import annotations
-
 import os
 import select
 import signal

@@ -4,8 +4,6 @@
 stuck on a file system that hangs.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import queue

@@ -4,8 +4,6 @@ The commands in `cli` read their own arguments with it, and `stack` those of the
 It prints nothing, opens no file, and collects the mistakes instead of stopping at the first one.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 from collections.abc import Mapping, Sequence

@@ -3,8 +3,6 @@
 Secrets are read again for each attempt, because they rotate.
 """
 
-from __future__ import annotations
-
 import base64
 
 from service_precheck.core.secrets import keep_secret

@@ -4,8 +4,6 @@ The module `urls` of a protocol knows how its drivers read them, and returns an 
 module writes it as a target.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from service_precheck.core.errors import split_advice

@@ -1,7 +1,5 @@
 """Probe a target that has several hosts. Each gets a part of the time, and all get one verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 

@@ -4,8 +4,6 @@ For the gate, the login ends at the last `@` before the first `/`, `?` or `#`. S
 elsewhere, and so may the author of a password that is not encoded.
 """
 
-from __future__ import annotations
-
 from . import schemes
 from .problems import rejected
 from .security import ENCODE_LOGIN, UNENCODED_LOGIN

@@ -1,7 +1,5 @@
 """Find a percent sign in a LIKE pattern that the parser would decode, as in `LIKE '%20240101'`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

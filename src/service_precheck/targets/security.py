@@ -3,8 +3,6 @@
 Each protocol has its own way to send a login.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The kinds of values that options take. Each kind reads a value from text and writes it back."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass

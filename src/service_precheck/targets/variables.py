@@ -6,8 +6,6 @@ can contain a host, a list of hosts, or the start of a URL. Everywhere else, a v
 its place.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 

@@ -5,8 +5,6 @@ secret key never leaves the gate. Each signature is valid only for one request, 
 minutes.
 """
 
-from __future__ import annotations
-
 import hmac
 import time
 from dataclasses import dataclass, field

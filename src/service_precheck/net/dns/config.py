@@ -1,7 +1,5 @@
 """Read `/etc/resolv.conf` and `/etc/hosts` as glibc does (resolv.conf(5), hosts(5))."""
 
-from __future__ import annotations
-
 import os
 import sys
 from typing import NamedTuple

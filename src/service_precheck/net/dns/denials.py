@@ -6,8 +6,6 @@ counts down. If it does, a cache keeps the denial. No query can get a new answer
 second of the lifetime. From then on, the resolver sends a query every 100 ms.
 """
 
-from __future__ import annotations
-
 from . import message
 
 # Do not wait for the end of a shorter denial, but follow the normal schedule.

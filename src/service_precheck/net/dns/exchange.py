@@ -7,8 +7,6 @@ server before it tries the next one. We wait 250 ms, and for the next 30 s we pr
 servers.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

@@ -5,8 +5,6 @@ attacker may send answers, so the decoder checks every length and limits every l
 decode a message, it raises `BadMessage` and nothing else.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 import struct

@@ -9,8 +9,6 @@ If the cluster does not know a name, its DNS server looks the name up on the Int
 own `mysql.dev` there, so the answer for a name as written may be about a stranger's server.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ This matters only for names outside the cluster. In these functions, `ask` looks
 type of record. It returns None if there is no answer in time.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import os
 from collections.abc import Callable

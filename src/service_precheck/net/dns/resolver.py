@@ -12,8 +12,6 @@ expires (RFC 2308). All targets of a gate share what it learns:
   another server in the meantime, so they never prove that a target is ready (see `net.connect`).
 """
 
-from __future__ import annotations
-
 import math
 import socket
 import sys
