@@ -111,7 +111,7 @@ class Rule:
         assert limit is not None
         if isinstance(number, bool) or not isinstance(number, int | float) or math.isnan(number):
             return None
-        return _COMPARISONS[self.sign](number, limit)
+        return bool(_COMPARISONS[self.sign](number, limit))
 
     def expected(self) -> str:
         """Return what the rule allows, as a part of a sentence."""
