@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from urllib.parse import unquote
 
 from service_precheck.core.errors import MistakeKind
 from service_precheck.net.addresses import one_spelling
@@ -87,6 +88,7 @@ class GroupReader:
             advice = "add one, or remove the comma"
             raise rejected("a member of the group is missing", advice, self._rest)
         self._rest = self._rest.lstrip()
+        self._check_body(text)
         try:
             node = self._read_target(from_member(text))
         except Rejected:
@@ -97,6 +99,15 @@ class GroupReader:
             return node
         self._check_comma(text)
         return _negated(node, text) if negated and can_be_gone(node) else node
+
+    def _check_body(self, member: str) -> None:
+        """Reject a `,` or `)` after a member if it has cut the JSON in `#body=`."""
+        option = unquote(member.rpartition("#")[2])
+        outline = re.sub(r'"(?:[^"\\]|\\.)*"?', "", option)
+        is_open = sum(map(outline.count, "{[")) > sum(map(outline.count, "}]"))
+        if is_open and option.startswith(("body={", "body=[")):
+            message = "a , or ) ends this member of the group inside its #body="
+            raise rejected(message, "write %2C or %29, or use #body-file=PATH", self._rest)
 
     def _check_comma(self, member: str) -> None:
         """Reject a comma after a member if it may belong to the member, not to the group."""
