@@ -80,10 +80,6 @@ _PROSE = re.compile(
     r"|should|supplied|to|too|value|variable|was|will|with|wrong)\W*$",
     re.IGNORECASE,
 )
-# In a command, these options often take a password. A number after `-w` is a time limit.
-_OPTION = re.compile(
-    rf"""((?<![^\s"'])(?:-[aPp]|-w(?! ?\d\d?\b)|-u(?= ?\S+:)|--auth=?) ?)(?:{_VALUE})\S*"""
-)
 
 
 def masked(line: str, known: Iterable[str] = ()) -> str:
@@ -119,15 +115,6 @@ def without_values(line: str) -> str:
     for pattern in _SECRETS:
         line = pattern.sub(r"\1***", line)
     return _QUERY.sub(r"\1***", _ASSIGNED.sub(_assigned, line))
-
-
-def command_line(words: Iterable[str]) -> str:
-    """Return a command in one line, without the values of options that may be passwords.
-
-    It still needs `masked`.
-    """
-    line = " ".join(f'"{word}"' if " " in word else word for word in words)
-    return _OPTION.sub(r"\1***", re.sub(r"\s*\n\s*", " ", line))
 
 
 def _assigned(found: re.Match[str]) -> str:

@@ -13,7 +13,6 @@ from tests.stack.why.test_situations import (
     first_line,
     waiting_for_api,
     with_log,
-    with_loop,
 )
 
 TRACEBACK = 'Traceback (most recent call last):\n  File "/app/main.py", line 9\n    connect()\n'
@@ -161,12 +160,6 @@ def test_a_refusal_from_before_the_server_was_ready() -> None:
     assert first_line(snapshot, "worker").startswith(DEAF[:-1])
     snapshot.logs |= {f"{key} --since-time": "" for key in snapshot.logs}
     assert "the readiness probe of worker fails" in first_line(snapshot, "worker")
-
-
-def test_a_cluster_ip_in_last_words() -> None:
-    """The answer names the Service behind an address that it quotes."""
-    text = with_ready_server("error: ADDRESS has closed the stream").text("worker")
-    assert "(10.96.97.4 is the service mq)" in text
 
 
 def test_other_causes_after_an_unexplained_crash() -> None:
@@ -417,16 +410,6 @@ def test_a_failing_probe_blames_nobody() -> None:
     )
 
 
-@pytest.mark.parametrize("is_over", [False, True])
-def test_a_full_disk(is_over: bool) -> None:
-    """The first line mentions a full disk, unless the application has gone on."""
-    snapshot = Snapshot.of("65")
-    log = "error writing '/data/wal': No space left on device\n" + "listening\n" * is_over
-    with_log(snapshot, "api", log)
-    assert ("No space left on device" in first_line(snapshot, "web")) != is_over
-    assert ("a disk may be full" in snapshot.text("web")) != is_over
-
-
 @pytest.mark.parametrize(
     ("option", "was_ready", "end", "is_cause"),
     [
@@ -542,44 +525,26 @@ def test_a_monitor_whose_application_is_down(args: list[str]) -> None:
     assert "readiness probe of web fails" in first_line(monitoring(log, *args), "web")
 
 
-def beside_a_monitor(line: str, *, ready: bool = True) -> Snapshot:
+def beside_a_monitor(line: str) -> Snapshot:
     """Return a stack in which a monitor reports this line about `app`, a container without a probe
     in its pod."""
     snapshot = monitoring(f"self: {line}", "http://127.0.0.1:8000/#name=self#on-lost=leave")
     pod = snapshot.manifest("Pod", "web")
-    variables = [{"configMapRef": {"name": "settings"}}]
-    pod["spec"]["containers"].append(
-        {"name": "app", "ports": [{"containerPort": 8000}], "envFrom": variables}
-    )
+    pod["spec"]["containers"].append({"name": "app", "ports": [{"containerPort": 8000}]})
     statuses = pod["status"]["containerStatuses"]
-    statuses.append({**statuses[0], "name": "app", "ready": ready})
+    statuses.append({**statuses[0], "name": "app", "ready": True})
     return snapshot
 
 
 REFUSED_LOCALLY = "127.0.0.1:8000 refused the connection [refused]"
 
 
-@pytest.mark.parametrize(
-    ("line", "reason"),
-    [
-        (REFUSED_LOCALLY, "it runs, but refuses connections to its port 8000 at 127.0.0.1"),
-        ("GET / returned 500 [unexpected-status]", "self returns the wrong status"),
-    ],
-)
-def test_a_monitor_whose_application_has_no_probe(line: str, reason: str) -> None:
-    """Such a container is ready and has no step of its own, so the monitor's line must lead to
-    it."""
+@pytest.mark.parametrize("line", [REFUSED_LOCALLY, "GET / returned 500 [unexpected-status]"])
+def test_a_monitor_whose_application_has_no_probe(line: str) -> None:
+    """Such a container is ready and has no step of its own, so the answer quotes the monitor."""
     snapshot = beside_a_monitor(line)
-    assert first_line(snapshot, "web") == f"web is not up: {reason}."
-    (finding,) = snapshot.answer("web").findings
-    assert " -c app" in finding.cause.command
-    assert ("configmap/settings" in str(finding.cause.advice)) == (line == REFUSED_LOCALLY)
-
-
-def test_a_monitor_whose_application_is_not_ready() -> None:
-    """The application's container has its own step, so the monitor's line adds no cause."""
-    snapshot = beside_a_monitor(REFUSED_LOCALLY, ready=False)
-    assert "refuses connections" not in snapshot.text("web")
+    assert first_line(snapshot, "web").endswith("the readiness probe of web fails at /readyz.")
+    assert f"down: self: {line}" in snapshot.text("web")
 
 
 def test_a_monitor_whose_application_is_starting() -> None:
@@ -623,16 +588,3 @@ def test_only_an_init_container_must_drop_the_port_of_its_peers() -> None:
     snapshot = Snapshot.of("71")
     snapshot.manifest("Pod", "zk-0")["spec"]["initContainers"][0]["args"] = ["zk-1.zk:2888"]
     assert "without a port" in snapshot.text("zk")
-
-
-@pytest.mark.parametrize(
-    ("line", "is_quoted"), [("waiting", False), ("Terminated", False), ("bad address 'api'", True)]
-)
-def test_a_diagnosis_quotes_only_the_errors_of_a_loop(line: str, is_quoted: bool) -> None:
-    """The loop's other lines add nothing to a cause that the cluster shows."""
-    script = "until nc -z api 80; do sleep 3; done"
-    snapshot = with_loop(waiting_for_api("api:80: unused"), "web", script, f"{line}\n")
-    snapshot.manifest("Pod", "web")["spec"]["dnsPolicy"] = "Default"
-    text = snapshot.text("web")
-    assert "dnsPolicy: Default" in text
-    assert (line in text) == is_quoted

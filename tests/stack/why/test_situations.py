@@ -163,27 +163,6 @@ def test_provisioners(reason: str, age: int, answer: str) -> None:
     assert first_line(snapshot, "shop") == answer
 
 
-def test_a_claim_without_a_class() -> None:
-    """Nothing provisions a volume for this claim, so the answer leads to the volumes that exist."""
-    snapshot = Snapshot.of("01")
-    message = "no persistent volumes available for this claim and no storage class is set"
-    snapshot.manifest("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
-    assert "Next: kubectl get pv    # if a volume is Released " in snapshot.text("shop")
-
-
-def test_a_volume_of_another_claim() -> None:
-    """A retained volume still refers to its deleted claim.
-
-    Only the volume shows whether it is Released.
-    """
-    snapshot = Snapshot.of("01")
-    message = 'volume "disk-1" already bound to a different claim.'
-    snapshot.manifest("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
-    text = snapshot.text("shop")
-    assert text.startswith("shop is not up: the volume disk-1 is reserved for another claim, ")
-    assert "Next: kubectl get pv disk-1    # if it is Released " in text
-
-
 @pytest.mark.parametrize(("runs", "is_up"), [(1, False), (60, True)])
 def test_between_two_crashes(runs: int, is_up: bool) -> None:
     """Without a readiness probe, a pod is ready between two crashes.
@@ -230,7 +209,7 @@ def many(snapshot: Snapshot, name: str, count: int) -> None:
         snapshot.logs |= {key.replace(f"/{name}-", f"/copy{n}-"): log for n in range(count)}
 
 
-@pytest.mark.parametrize(("stack", "name", "logs"), [("04", "web", 0), ("83", "web", 2)])
+@pytest.mark.parametrize(("stack", "name", "logs"), [("04", "web", 0), ("83", "web", 1)])
 def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
     """The number of requests does not grow with the number of gates that wait for the same
     thing."""
@@ -292,7 +271,10 @@ def test_secrets_in_events() -> None:
             "dial tcp: lookup rabitmq: no such host",
             "there is no service rabitmq, but there is rabbitmq",
         ),
-        ("cannot connect to rabbitmq:5673", "the service rabbitmq has no port 5673, only 5672"),
+        (
+            "cannot connect to rabbitmq:5673",
+            "the service rabbitmq has no port 5673, only 5672 (main)",
+        ),
     ],
 )
 def test_last_words_that_name_a_host(log: str, answer: str) -> None:
@@ -486,30 +468,16 @@ def test_a_wait_for_localhost() -> None:
 ALIAS = {"hostAliases": [{"ip": "10.96.250.17", "hostnames": ["api", "old"]}]}
 SILENT = "api:80: 10.96.250.17:80 did not answer within 3 s [connect-timeout]"
 UNKNOWN = "api:80: no such name: api (DNS server 10.0.0.2) [name-not-found]"
-READY = "the service api is ready at ADDRESS, but web"
-UNRESOLVED = "the service api is ready, but web"
+MISSED = "the service api exists, but web"
 
 
 @pytest.mark.parametrize(
     ("spec", "line", "answer"),
     [
-        (ALIAS, SILENT, f"{READY} maps api to 10.96.250.17 in its hostAliases"),
-        ({}, SILENT, f"{READY} resolves api to 10.96.250.17"),
-        (
-            {"dnsPolicy": "Default"},
-            UNKNOWN,
-            f"{UNRESOLVED} has dnsPolicy: Default, so it uses the node",
-        ),
-        (
-            {"dnsPolicy": "None", "dnsConfig": {"nameservers": ["10.96.0.53"]}},
-            "api:80: no [resolver-timeout]",
-            (
-                f"{UNRESOLVED} has dnsPolicy: None with the name server 10.96.0.53, "
-                "and cannot resolve api"
-            ),
-        ),
-        ({"hostNetwork": True}, UNKNOWN, f"{UNRESOLVED} has hostNetwork without dnsPolicy"),
-        ({"dnsConfig": {"searches": ["x"]}}, UNKNOWN, f"{UNRESOLVED} has its own dnsConfig"),
+        (ALIAS, SILENT, f"{MISSED} maps api to 10.96.250.17 in its hostAliases"),
+        ({"dnsPolicy": "Default"}, UNKNOWN, f"{MISSED} has dnsPolicy: Default"),
+        ({"dnsPolicy": "None"}, "api:80: no [resolver-timeout]", f"{MISSED} has dnsPolicy: None"),
+        ({"hostNetwork": True}, UNKNOWN, f"{MISSED} has hostNetwork without dnsPolicy"),
         (ALIAS, SILENT.replace("api", "old"), "old:80, which hostAliases maps to 10.96.250.17,"),
         # These settings are not the reason.
         ({"dnsConfig": {"searches": ["x"]}}, "api:80: no [resolver-timeout]", "the cluster's DNS"),
@@ -563,36 +531,6 @@ def test_a_closed_port_may_open_soon(refused: bool) -> None:
     assert ("if you have just fixed something, ask again" in snapshot.text("web")) == refused
 
 
-@pytest.mark.parametrize("is_set", [True, False])
-@pytest.mark.parametrize("error", ["Read-only file system", "Permission denied"])
-def test_a_read_only_root(is_set: bool, error: str) -> None:
-    """The advice names `readOnlyRootFilesystem` only if both the spec and the log point to it."""
-    snapshot = Snapshot.of("09")
-    (container,) = snapshot.manifest("Pod", "search")["spec"]["containers"]
-    container["securityContext"] = {"readOnlyRootFilesystem": is_set}
-    snapshot.logs |= {key: f"mkdir: /data: {error}\n" for key in snapshot.logs if "/search" in key}
-    is_named = "readOnlyRootFilesystem: true" in snapshot.text("web")
-    assert is_named == (is_set and error.startswith("Read-only"))
-
-
-@pytest.mark.parametrize(
-    ("line", "advice"),
-    [
-        ("exec /start.sh: no such file or directory", "CRLF"),
-        ("exec /app: exec format error", "architecture"),
-        ("open /app.conf: no such file or directory", ""),
-        ("fork/exec /helper: no such file or directory", ""),
-        ("starting\nexec /helper: no such file or directory", ""),
-    ],
-)
-def test_a_file_that_the_kernel_cannot_run(line: str, advice: str) -> None:
-    """The runtime's message gets advice. Similar messages of an application do not."""
-    snapshot = Snapshot.of("09")
-    snapshot.logs |= {key: f"{line}\n" for key in snapshot.logs if "/search" in key}
-    answer = snapshot.text("web")
-    assert "".join(word for word in ("CRLF", "architecture") if word in answer) == advice
-
-
 @pytest.mark.parametrize(
     ("spec", "advice"),
     [
@@ -600,17 +538,7 @@ def test_a_file_that_the_kernel_cannot_run(line: str, advice: str) -> None:
         ({"dnsPolicy": "Default"}, "set dnsPolicy: ClusterFirst"),
         ({"dnsPolicy": "Default", "hostNetwork": True}, "set dnsPolicy: ClusterFirstWithHostNet"),
         ({"hostNetwork": True}, "set dnsPolicy: ClusterFirstWithHostNet"),
-        (
-            {"dnsPolicy": "None"},
-            "set dnsPolicy: ClusterFirst, or check the nameservers and searches of dnsConfig",
-        ),
-        (
-            {"dnsPolicy": "None", "hostNetwork": True},
-            (
-                "set dnsPolicy: ClusterFirstWithHostNet, or check the nameservers and searches of "
-                "dnsConfig"
-            ),
-        ),
+        ({"dnsPolicy": "None"}, "set dnsPolicy: ClusterFirst"),
     ],
 )
 def test_the_advice_for_a_lookup(spec: Json, advice: str) -> None:
@@ -633,44 +561,16 @@ def test_the_log_of_a_container_that_a_probe_kills() -> None:
     assert sum(request.startswith("logs reports") for request in snapshot.requests) == 1
 
 
-@pytest.mark.parametrize("limit", ["", "24Mi", "160Mi"])
-def test_the_advice_for_a_memory_limit(limit: str) -> None:
-    """If the template has a new limit already, `why` does not ask for it again."""
+def test_a_container_that_runs_out_of_memory() -> None:
+    """The answer shows the limit."""
     snapshot = Snapshot.of("09")
     pod = snapshot.manifest("Pod", "search")
     pod["spec"]["containers"][0]["resources"] = {"limits": {"memory": "24Mi"}}
     (status,) = pod["status"]["containerStatuses"]
     for state in (status["state"], status["lastState"]):
         state.get("terminated", {})["reason"] = "OOMKilled"
-    template = snapshot.manifest("Deployment", "search")["spec"]["template"]
-    template["spec"]["containers"][0]["resources"] = {"limits": {"memory": limit} if limit else {}}
-    answer = snapshot.text("web")
-    assert ("raise the memory limit" in answer) == (limit != "160Mi")
-    assert ("sets a limit of 160Mi" in answer) == (limit == "160Mi")
-
-
-@pytest.mark.parametrize(
-    ("note", "is_default"),
-    [
-        ("memory limit for container {}", True),
-        ("cpu, memory limit for container {}; cpu limit for container other", True),
-        ("memory request for container {0}; cpu limit for container {0}", False),
-        ("memory limit for container {}-helper", False),
-    ],
-)
-def test_a_memory_limit_from_a_limit_range(note: str, *, is_default: bool) -> None:
-    """The advice explains a limit that the template does not contain."""
-    snapshot = Snapshot.of("09")
-    pod = snapshot.manifest("Pod", "search")
-    pod["spec"]["containers"][0]["resources"] = {"limits": {"memory": "24Mi"}}
-    (status,) = pod["status"]["containerStatuses"]
-    for state in (status["state"], status["lastState"]):
-        state.get("terminated", {})["reason"] = "OOMKilled"
-    note = f"LimitRanger plugin set: {note.format(status['name'])}"
-    pod["metadata"]["annotations"] = {"kubernetes.io/limit-ranger": note}
-    template = snapshot.manifest("Deployment", "search")["spec"]["template"]
-    template["spec"]["containers"][0]["resources"] = {}
-    assert ("the default of a LimitRange" in snapshot.text("web")) == is_default
+    assert first_line(snapshot, "web").endswith("search runs out of memory at its limit of 24Mi.")
+    assert "raise the memory limit in deployment/search" in snapshot.text("web")
 
 
 @pytest.mark.parametrize("error", ["dial tcp: i/o timeout", "401 Unauthorized"])
@@ -697,7 +597,7 @@ def test_an_old_refusal() -> None:
         event["lastTimestamp"] = ago(snapshot, 200)
     text = snapshot.text("shop")
     assert "cannot create a pod (last reported 3 min ago):" in text
-    assert "Next: kubectl describe limitrange " in text
+    assert message in text
     assert "kubectl rollout restart deployment/orders retries at once" in text
     failure["type"] = "Other"
     assert snapshot.answer("shop").verdict == "starting"
@@ -746,20 +646,14 @@ def test_a_workload_with_a_ready_pod_is_not_starting() -> None:
     assert first_line(snapshot, "orders") == "Nothing is broken: a pod of orders is starting."
 
 
-@pytest.mark.parametrize(
-    ("seconds", "words"),
-    [
-        (-150, "may take 2 min more to end\n"),
-        (0, "is about to end\n"),
-        (150, "should have ended 2 min ago:\n"),
-    ],
-)
-def test_a_pod_that_is_being_deleted(seconds: int, words: str) -> None:
+@pytest.mark.parametrize(("seconds", "kind"), [(-150, "starting"), (0, "starting"), (150, "node")])
+def test_a_pod_that_is_being_deleted(seconds: int, kind: str) -> None:
     """The node matters only after the pod's grace period."""
     snapshot = Snapshot.of("47")
     snapshot.manifest("Pod", "db")["metadata"]["deletionTimestamp"] = ago(snapshot, seconds)
     text = snapshot.text("shop")
-    assert f"is being deleted, and {words}" in text
+    assert kinds(snapshot, "shop") == [kind]
+    assert ("should have ended 2 min ago" in text) == (seconds > 0)
     assert ("the kubelet of" in text) == (seconds > 0)
 
 
@@ -871,8 +765,8 @@ def test_a_service_that_is_younger_than_the_line() -> None:
     assert [finding.cause.kind for finding in snapshot.answer("shop").findings] == ["back-off"]
 
 
-@pytest.mark.parametrize(("namespace", "option"), [("data", "-A"), ("shop", "")])
-def test_an_alias_for_a_missing_service(namespace: str, option: str) -> None:
+@pytest.mark.parametrize("namespace", ["data", "shop"])
+def test_an_alias_for_a_missing_service(namespace: str) -> None:
     """The mistake is in the ExternalName Service, and not in the workload that waits for it."""
     snapshot = Snapshot.of("85")
     snapshot.manifest("Service", "db")["spec"]["externalName"] = host = (
@@ -880,8 +774,7 @@ def test_an_alias_for_a_missing_service(namespace: str, option: str) -> None:
     )
     text = snapshot.text("shop")
     assert f"db is another name for {host}, which does not exist." in text
-    command = f"kubectl get services {option}".strip()
-    assert f"{command}    # then create it, or correct externalName in service/db\n" in text
+    assert "get services -A    # then create it, or correct externalName in service/db\n" in text
 
 
 @pytest.mark.parametrize(
@@ -905,28 +798,6 @@ def test_a_rollout_that_has_fixed_a_crash(replicas: int, newest: str, verdict: s
             f'ReplicaSet "orders-{newest}" is progressing.'
         )
     assert snapshot.answer("orders").verdict == verdict
-
-
-@pytest.mark.parametrize(
-    ("words", "shown"),
-    [
-        (["sh", "-c", "nc -w 1 localhost 80\n"], 'sh -c "nc -w 1 localhost 80 "'),
-        (["mysqladmin", "ping", "-phunter2"], "mysqladmin ping -p***"),
-        (["sqlcmd", "-P", "my hunter2", "-b"], "sqlcmd -P *** -b"),
-        (["valkey-cli", "-a", "hunter2", "ping"], "valkey-cli -a *** ping"),
-        (["check", "--password", "hunter2"], "check --password ***"),
-    ],
-)
-def test_the_command_of_a_probe(words: list[str], shown: str) -> None:
-    """The output of a command rarely shows what it checks.
-
-    So the answer quotes the command, without secrets.
-    """
-    snapshot = Snapshot.of("65")
-    snapshot.now += 600
-    for pod in (resource for resource in snapshot.objects if resource["kind"] == "Pod"):
-        pod["spec"]["containers"][0]["readinessProbe"] = {"exec": {"command": words}}
-    assert f"the probe runs: {shown}\n" in snapshot.text()
 
 
 @pytest.mark.parametrize(("age", "verdict"), [(5, "starting"), (60, "broken")])
@@ -1089,17 +960,6 @@ def test_a_loop_that_a_ready_pod_refuses(host: str, is_current: bool, answer: st
     assert first_line(snapshot, "web") == f"web is not up: {answer}"
 
 
-@pytest.mark.parametrize(("word", "is_host"), [("$API_HOST", True), ("apis", False)])
-def test_a_loop_that_prints_its_host(word: str, is_host: bool) -> None:
-    """`why` takes no waits from ConfigMaps, but the log may show a variable's value.
-
-    Other words are only prose.
-    """
-    script = f"until nc $API_HOST 80; do echo waiting for {word}; done"
-    snapshot = with_loop(waiting_for_api("api:80"), "web", script, "waiting for apis\n")
-    assert ("there is no service apis, but there is api" in snapshot.text("web")) == is_host
-
-
 @pytest.mark.parametrize(
     ("stack", "advice"),
     [
@@ -1137,15 +997,6 @@ def test_immutable_workloads(kind: str) -> None:
     assert advice in snapshot.text("consumer")
 
 
-def test_a_pod_with_an_old_subdomain() -> None:
-    """A StatefulSet with a new serviceName adopts the old pods, which keep their names."""
-    snapshot = Snapshot.of("73")
-    snapshot.manifest("StatefulSet", "mysql")["spec"]["serviceName"] = "mysql"
-    text = snapshot.text("shop")
-    assert "mysql-0 still has the subdomain mysql-headless, although" in text
-    assert "# then run kubectl delete pod mysql-0 " in text
-
-
 def test_last_words_with_only_a_cluster_ip() -> None:
     """BusyBox's nc logs neither the name nor the port of the Service that refuses it."""
     snapshot = Snapshot.of("81")
@@ -1160,30 +1011,19 @@ def test_last_words_with_only_a_cluster_ip() -> None:
     assert "because it cannot reach rabbitmq:5672:\n" in text
 
 
-@pytest.mark.parametrize(
-    ("selector", "needs", "command"),
-    [
-        (
-            {"pool": "gpu"},
-            ", which needs pool=gpu and may lack a toleration",
-            "get nodes -l pool=gpu -o custom-columns=NAME:.metadata.name,TAINTS:.spec.taints",
-        ),
-        ({}, "", "get daemonset/log-agent -o yaml"),
-    ],
-)
-def test_a_daemonset_that_fits_no_node(selector: Json, needs: str, command: str) -> None:
+def test_a_daemonset_that_fits_no_node() -> None:
     """Such a DaemonSet is a cause if the question names it.
 
     In a whole namespace, it may be unused.
     """
     snapshot = Snapshot.of("86")
     agent = snapshot.manifest("DaemonSet", "log-agent")
-    agent["spec"]["template"]["spec"]["nodeSelector"] = selector
+    agent["spec"]["template"]["spec"]["nodeSelector"] = {"pool": "gpu"}
     agent["status"] = {"desiredNumberScheduled": 0, "observedGeneration": 1}
     snapshot.objects = [agent]
     text = snapshot.text("log-agent")
-    assert text.startswith(f"log-agent is not up: no node fits log-agent{needs}.\n")
-    assert f"Next: kubectl {command}    # then " in text
+    assert text.startswith("log-agent is not up: no node fits log-agent.\n")
+    assert "get daemonset/log-agent -o yaml    # then compare its nodeSelector" in text
     assert snapshot.answer().verdict == "up"
 
 
@@ -1201,30 +1041,6 @@ def test_a_wrong_answer_from_an_old_pod(updated: int, reason: str) -> None:
     assert len(snapshot.answer().findings) == 1
 
 
-@pytest.mark.parametrize(
-    ("log", "updated", "is_followed"),
-    [
-        ("wget: server returned error: HTTP/1.1 404 Not Found", 0, True),
-        ("", 0, True),
-        ("wget: server returned error: HTTP/1.1 404 Not Found", 1, False),
-        ("wget: download timed out", 0, False),
-    ],
-)
-def test_a_loop_that_an_old_pod_answers(log: str, updated: int, is_followed: bool) -> None:
-    """An unfinished rollout also explains a loop with an HTTP client, unless its connection
-    fails."""
-    script = "until wget -q http://api:80/v2; do sleep 3; done"
-    snapshot = with_loop(waiting_for_api("api:80"), "web", script, log)
-    probe = {"exec": {"command": ["true"]}}
-    snapshot.manifest("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
-    api = snapshot.manifest("Deployment", "api")
-    api["spec"]["paused"] = True
-    api["status"]["updatedReplicas"] = updated
-    reason = "api is paused" if is_followed else "api:80 seems ready, but web keeps waiting"
-    assert first_line(snapshot, "web") == f"web is not up: {reason}."
-    assert log in snapshot.text("web")
-
-
 def test_a_node_selector_and_a_taint() -> None:
     """The tainted node may have the label, so the answer does not blame only the selector."""
     snapshot = Snapshot.of("58")
@@ -1233,115 +1049,44 @@ def test_a_node_selector_and_a_taint() -> None:
         "0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, "
         "1 node(s) had untolerated taint(s)."
     )
-    assert first_line(snapshot).endswith(" needs pool=gpu-large and may lack a toleration.")
-    assert "get nodes -l pool=gpu-large -o " in snapshot.text()
-    assert "then correct tolerations in deployment/ranker, or nodeSelector if" in snapshot.text()
+    assert "then correct nodeSelector or tolerations in deployment/ranker" in snapshot.text()
 
 
 @pytest.mark.parametrize(
-    ("other", "reason"),
+    "other",
     [
-        ("were unschedulable", ", which needs pool=gpu-large, and a node is cordoned."),
-        ("didn't have free ports for the requested pod ports", " in use on every suitable node."),
-        ("didn't match pod anti-affinity rules", " rules out every suitable node."),
-        ("didn't match pod topology spread constraints", ": no node fits ranker."),
+        "were unschedulable",
+        "didn't have free ports for the requested pod ports",
+        "didn't match pod anti-affinity rules",
+        "didn't match pod topology spread constraints",
     ],
 )
-def test_a_node_selector_and_another_reason(other: str, reason: str) -> None:
+def test_a_node_selector_and_another_reason(other: str) -> None:
     """A cordoned node may have the label. A node that fails a later check has it."""
     snapshot = Snapshot.of("58")
     condition(snapshot.manifest("Pod", "ranker"), "PodScheduled")["message"] = (
         "0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, "
         f"1 node(s) {other}."
     )
-    assert first_line(snapshot).endswith(reason)
+    assert first_line(snapshot).endswith(": no node fits ranker.")
+    assert other in snapshot.text()
     assert "# then correct nodeSelector" not in snapshot.text()
 
 
-def test_anti_affinity() -> None:
-    """If each node already has a pod that this one avoids, the advice lists the ways out."""
-    snapshot = Snapshot.of("58")
-    for pod in (
-        resource
-        for resource in snapshot.objects
-        if resource["kind"] == "Pod" and "nodeName" not in resource["spec"]
-    ):
-        condition(pod, "PodScheduled")["message"] = (
-            "0/2 nodes are available: 2 node(s) didn't match pod anti-affinity rules."
-        )
-    assert first_line(snapshot).endswith(" rules out every node.")
-    assert "get pods -o wide    # then add a node, or make podAntiAffinity " in snapshot.text()
-
-
-@pytest.mark.parametrize(
-    ("least", "reason"),
-    [(3, "api has only 1 replica, but web needs 3"), (1, "dns://api is not ready")],
-)
-def test_fewer_replicas_than_a_gate_needs(least: int, reason: str) -> None:
-    """If every pod is ready and addresses are still missing, the answer compares the replicas with
-    `#min=`."""
-    snapshot = waiting_for_api("dns://api: api has too few addresses [too-few]")
-    snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]["args"] = [
-        f"dns://api#min={least}"
-    ]
-    snapshot.manifest("Service", "api")["spec"]["clusterIP"] = "None"
-    assert first_line(snapshot, "web") == f"web is not up: {reason}."
-    assert ("add replicas to deployment/api" in snapshot.text("web")) == (least > 1)
-
-
-def test_the_anti_affinity_of_old_pods() -> None:
-    """A StatefulSet does not replace the pods whose old rule keeps its new pod out."""
-    snapshot = Snapshot.of("72")
-    old, new = snapshot.manifest("Pod", "etcd-0"), snapshot.manifest("Pod", "etcd-1")
-    del new["spec"]["nodeName"]
-    scheduled = condition(new, "PodScheduled")
-    scheduled["message"] = "1 node(s) didn't match pod anti-affinity rules."
-    assert "preferred in statefulset/etcd and delete its old pods" in snapshot.text("etcd-1")
-    scheduled["message"] = "1 node(s) didn't satisfy existing pods anti-affinity rules."
-    assert "no node fits etcd" in snapshot.text("etcd-1")
-    rule = {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "zone"}]}
-    old["spec"]["affinity"] = {"podAntiAffinity": rule}
-    assert "the old pods of etcd still require anti-affinity" in snapshot.text("etcd-1")
-    assert "then delete etcd-0, because" in snapshot.text("etcd-1")
-
-
-@pytest.mark.parametrize(
-    ("value", "where"),
-    [
-        ("redis:6379", "in deployment/cart"),
-        (
-            "other",
-            (
-                "where deployment/cart gets this name, probably in configmap/settings; variables "
-                "keep their old values until the pods restart: kubectl rollout restart "
-                "deployment/cart"
-            ),
-        ),
-    ],
-)
-def test_a_host_from_a_configmap(value: str, where: str) -> None:
-    """If the template does not contain a wrong host, the advice names the sources of its
-    variables."""
-    snapshot = Snapshot.of("66")
-    gate = snapshot.manifest("Deployment", "cart")["spec"]["template"]["spec"]["initContainers"][0]
-    gate |= {"args": [value], "envFrom": [{"configMapRef": {"name": "settings"}}]}
-    assert f".svc {where}\n" in snapshot.text("cart")
-
-
 def test_a_service_in_a_namespace_without_objects() -> None:
-    """An empty list of Services would not show that the namespace itself is missing."""
+    """The advice names the namespace that has the Service."""
     text = waiting_for_api("api.old.svc:80: no such name [name-not-found]").text("web")
-    assert "service api in namespace old, which has no workloads or does not exist.\n" in text
-    assert "kubectl get namespaces    # then create it, or write api.shop.svc in " in text
+    assert "service api in namespace old.\n" in text
+    assert "# then create it, or write api.shop.svc in " in text
 
 
 def test_nothing_listens_on_a_named_port() -> None:
-    """The answer shows the number of a port besides its name."""
+    """The answer shows the number of a named port."""
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
     snapshot.manifest("Service", "api")["spec"]["ports"][0]["targetPort"] = "main"
     ports = [{"name": "main", "containerPort": 8080}]
     snapshot.manifest("Pod", "api")["spec"]["containers"][0]["ports"] = ports
-    assert first_line(snapshot, "web").endswith("refuses connections to its port 8080 (main).")
+    assert first_line(snapshot, "web").endswith("refuses connections to its port 8080.")
 
 
 def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
@@ -1444,24 +1189,6 @@ def test_a_missing_kind_in_any_words(monkeypatch: pytest.MonkeyPatch) -> None:
     assert "does not have the kind widget.example.com" in first_line(snapshot, "web")
 
 
-def test_a_loop_that_prints_a_url() -> None:
-    """If the variable contains a URL, its scheme is not the host."""
-    script = "until wget $API_HOST; do echo waiting for $API_HOST; done"
-    snapshot = with_loop(waiting_for_api("api:80"), "web", script, "waiting for http://api\n")
-    assert "no service" not in snapshot.text("web")
-
-
-@pytest.mark.parametrize(("has_links", "is_set"), [(True, False), (False, False), (True, True)])
-def test_a_service_link_in_last_words(has_links: bool, is_set: bool) -> None:
-    """Kubernetes sets `NAME_PORT` to a URL, but many applications expect a number there."""
-    snapshot = crashing_with("ValueError: invalid port 'tcp://ADDRESS:5672'", "my-queue")
-    spec = snapshot.manifest("Pod", "worker")["spec"]
-    spec["enableServiceLinks"] = has_links
-    spec["containers"][0]["env"] = [{"name": "MY_QUEUE_PORT", "value": "1"}] * is_set
-    advice = "Kubernetes sets MY_QUEUE_PORT to this tcp:// address"
-    assert (advice in snapshot.text("worker")) == (has_links and not is_set)
-
-
 def test_the_log_behind_a_failing_probe() -> None:
     """A 404 looks like a wrong path, but the log may show another reason."""
     snapshot = Snapshot.of("65")
@@ -1497,7 +1224,7 @@ def test_a_refused_port_that_only_the_service_names(ports: list[dict[str, int]])
     condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 90)
     pod["spec"]["containers"][0].pop("readinessProbe", None)
     pod["spec"]["containers"][0]["ports"] = ports
-    assert ("correct the targetPort of service/api" in snapshot.text("web")) == (not ports)
+    assert ("correct the targetPort of its Service" in snapshot.text("web")) == (not ports)
 
 
 @pytest.mark.parametrize(
@@ -1547,49 +1274,6 @@ def test_a_waiter_with_the_wrong_port() -> None:
     assert first_line(snapshot, "api") == "api is up."
 
 
-@pytest.mark.parametrize("limits", [{}, {"cpu": "1"}, {"memory": "256Mi"}])
-def test_a_request_above_a_default_limit(limits: Json) -> None:
-    """If the template does not have the limit that Kubernetes quotes, it comes from a limit
-    range."""
-    snapshot = Snapshot.of("59")
-    orders = snapshot.manifest("Deployment", "orders")
-    resources = {"requests": {"memory": "384Mi"}, "limits": limits}
-    orders["spec"]["template"]["spec"]["containers"][0]["resources"] = resources
-    condition(orders, "ReplicaFailure")["message"] = (
-        'Pod "orders-1" is invalid: spec.containers[0].resources.requests: Invalid value: "384Mi": '
-        "must be less than or equal to memory limit of 256Mi"
-    )
-    text, is_default = snapshot.text("shop"), "memory" not in limits
-    assert (
-        "orders requests more memory than the default limit of a limit range" in text
-    ) == is_default
-    assert ("Next: kubectl describe limitrange " in text) == is_default
-
-
-def test_a_job_that_was_deleted_after_its_success() -> None:
-    """The events of a job outlive it. They tell the reader whether a migration has run already."""
-    snapshot = Snapshot.of("69")
-    snapshot.objects.append(
-        {
-            "kind": "Event",
-            "metadata": {"name": "done", "namespace": "shop"},
-            "involvedObject": {"kind": "Job", "name": "other"},
-            "reason": "Completed",
-            "lastTimestamp": ago(snapshot, 400),
-        }
-    )
-    newer = snapshot.manifest("Job", "migrate-v42")
-    snapshot.objects.remove(newer)
-    assert first_line(snapshot, "shop") == "shop is not up: there is no job migrate-v41."
-    snapshot.objects[-1]["involvedObject"]["name"] = "migrate-v41"
-    text = snapshot.text("shop")
-    assert "the job migrate-v41 succeeded 6 min ago, but no longer exists." in text
-    assert "without ttlSecondsAfterFinished" in text
-    # Nobody should run the migration of an old release again.
-    snapshot.objects.append(newer)
-    assert "but there is migrate-v42" in first_line(snapshot, "shop")
-
-
 def test_a_binding_may_name_the_wrong_account() -> None:
     """A second role would work, but it would leave the mistake in the first binding."""
     command, _, advice = Snapshot.of("67").text().partition("Next: ")[2].partition("# ")
@@ -1615,8 +1299,8 @@ def test_a_refusal_of_a_gate_that_a_probe_contradicts() -> None:
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
     probe = {"tcpSocket": {"port": "main"}}
     snapshot.manifest("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
-    answer = "web is not up: api:80 passes its readiness probe, but web has not reached it."
-    assert first_line(snapshot, "web") == answer
+    assert first_line(snapshot, "web") == "web is not up: api:80 refuses connections."
+    assert kinds(snapshot, "web") == ["dependency"]
 
 
 def test_pods_at_different_stages_of_their_start() -> None:
@@ -1666,16 +1350,6 @@ def test_the_log_of_a_server(line: str, port: int, other: int, name: str) -> Non
     containers[0].update(name="server", ports=[{"containerPort": port}])
     containers.insert(0, {"name": "proxy", "ports": [{"containerPort": other}]})
     assert re.search(rf"Next: kubectl logs api-\S+ -c {name}\b", snapshot.text("web"))
-
-
-@pytest.mark.parametrize("port", [9000, "web"])
-def test_the_advice_for_a_wrong_page(port: int | str) -> None:
-    """A health page often names the failing component, so the advice shows how to read it."""
-    snapshot = waiting_for_api(WRONG_PAGE)
-    snapshot.manifest("Service", "api")["spec"]["ports"][0]["targetPort"] = port
-    pod = snapshot.manifest("Pod", "api")
-    pod["spec"]["containers"][0]["ports"] = [{"containerPort": 9000, "name": "web"}]
-    assert f"run kubectl port-forward {pod['metadata']['name']} 8080:9000 " in snapshot.text("web")
 
 
 def test_a_closed_port_during_a_rollout() -> None:
@@ -1743,20 +1417,6 @@ def test_an_old_pod_of_a_daemon_set() -> None:
     assert kinds(snapshot, "log-agent") == ["outdated"]
 
 
-def test_the_errors_of_a_ready_server() -> None:
-    """The log often shows why a page is wrong.
-
-    The answer quotes each error once, without secrets.
-    """
-    snapshot = waiting_for_api(WRONG_PAGE)
-    pod = snapshot.manifest("Pod", "api")
-    error = "ERROR cannot connect to amqp://app:hunter2@mq:5672/"
-    key = f"shop/{pod['metadata']['name']}/{pod['spec']['containers'][0]['name']}"
-    snapshot.logs[key] = f"03:00:01 {error}\n03:00:02 {error}\nGET /health\n"
-    (step,) = snapshot.answer("web").findings[0].steps
-    assert step.quotes[1:] == ("api logs: 03:00:02 ERROR cannot connect to amqp://***@mq:5672/",)
-
-
 def test_a_wrong_port_of_a_service_without_a_selector() -> None:
     """Such a Service also forwards only its own ports."""
     snapshot = Snapshot.of("17")
@@ -1794,7 +1454,6 @@ def test_a_sidecar_keeps_a_job_open(seconds: int, kind: str) -> None:
     end = {"exitCode": 0, "finishedAt": ago(snapshot, seconds)}
     statuses[0].update(ready=False, state={"terminated": end})
     assert kinds(snapshot, "shop") == kinds(snapshot, "job/migrate") == [kind]
-    assert "but its container migrate has finished" in snapshot.text("shop")
     if kind == "job":
         reason = "migrate of the job migrate exited with 0, but proxy still runs 5 min later."
         assert first_line(snapshot, "shop").endswith(reason)
@@ -1802,26 +1461,22 @@ def test_a_sidecar_keeps_a_job_open(seconds: int, kind: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("cause", "meaning", "advice"),
+    ("cause", "meaning"),
     [
-        ("forbidden", "denies access", "an IP allow-list or another access rule"),
-        ("auth-required", "requires a login", "deployment/web with the settings"),
-        ("auth-refused", "refuses the login", "deployment/web with the settings"),
-        ("missing-object", "does not exist", "deployment/web with the settings"),
-        ("redirect", "sends a redirect", "deployment/web with the settings"),
-        ("tls-expired", "has an expired certificate", "deployment/web with the settings"),
+        ("forbidden", "denies access"),
+        ("auth-required", "requires a login"),
+        ("auth-refused", "refuses the login"),
+        ("missing-object", "does not exist"),
+        ("redirect", "sends a redirect"),
+        ("tls-expired", "has an expired certificate"),
     ],
 )
-def test_a_ready_server_rejects_the_gate(cause: str, meaning: str, advice: str) -> None:
-    """The answer leads to the server and its configuration, and the answer for the server
-    agrees."""
+def test_a_ready_server_rejects_the_gate(cause: str, meaning: str) -> None:
+    """The answer names both sides, and the answer for the server agrees."""
     snapshot = waiting_for_api(f"http://api:80/health: no [{cause}]")
-    spec = snapshot.manifest("Pod", "api")["spec"]
-    spec["volumes"] = [{"name": name, "configMap": {"name": name}} for name in ("rules", "unused")]
-    spec["containers"][0]["volumeMounts"] = [{"name": "rules"}]
     (found,) = snapshot.document("web")["causes"]
     assert found["objects"] == ["deployment/api", "deployment/web"]
-    assert found["advice"].endswith(f"{advice} in deployment/api or configmap/rules")
+    assert found["advice"].endswith("in deployment/web with the settings of deployment/api")
     for question in ("api", "service/api"):
         assert first_line(snapshot, question).startswith(
             f"api is ready, but others cannot use it: http://api:80/health {meaning}"
@@ -1832,36 +1487,6 @@ def test_a_problem_in_the_gate_does_not_blame_the_server() -> None:
     """A file that the gate cannot read is not the server's fault."""
     snapshot = waiting_for_api("http://api:80/health: cannot read /token [local]")
     assert first_line(snapshot, "api") == "api is up."
-
-
-def test_a_server_that_passes_its_probe_only_on_loopback() -> None:
-    """Something does listen on the port, so the first line shows why the probe passes."""
-    snapshot = waiting_for_api(REFUSED)
-    probe = snapshot.manifest("Pod", "api")["spec"]["containers"][0]["readinessProbe"]
-    probe["exec"]["command"] = ["wget", "-qO-", "http://127.0.0.1:80/"]
-    assert first_line(snapshot, "web") == (
-        "web is not up: api runs, but refuses connections to its port 80 at the pod's IP, "
-        "and its readiness probe checks only 127.0.0.1."
-    )
-
-
-def test_the_secrets_of_a_refused_login() -> None:
-    """The advice names the Secrets of both sides.
-
-    Only a side with variables from them needs a restart.
-    """
-    snapshot = waiting_for_api("http://api:80/health: no [auth-refused]")
-    gate = snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]
-    gate["env"] = [{"name": "PW", "valueFrom": {"secretKeyRef": {"name": "login", "key": "pw"}}}]
-    spec = snapshot.manifest("Pod", "api")["spec"]
-    spec["volumes"] = [{"name": "users", "secret": {"secretName": "users"}}]
-    spec["containers"][0]["volumeMounts"] = [{"name": "users"}]
-    (found,) = snapshot.document("web")["causes"]
-    assert found["advice"].endswith(
-        "in deployment/web or secret/login with the settings in deployment/api or secret/users; "
-        "variables keep their old values until the pods restart: kubectl rollout restart "
-        "deployment/web"
-    )
 
 
 @pytest.mark.parametrize(
@@ -1906,48 +1531,3 @@ def test_an_init_container_that_is_a_server(log: str, port: int, is_server: bool
     text = snapshot.text("web")
     assert text.startswith("Nothing is broken") != is_server
     assert ("give it restartPolicy: Always in deployment/web" in text) == is_server
-
-
-@pytest.mark.parametrize(
-    ("strategy", "is_old", "setting"),
-    [
-        ({"rollingUpdate": {"partition": 1}}, True, "partition: 1"),
-        ({"type": "OnDelete"}, True, "the update strategy OnDelete"),
-        ({"rollingUpdate": {"partition": 1}}, False, ""),
-        ({"type": "OnDelete"}, False, ""),
-        ({"rollingUpdate": {"partition": 0}}, True, ""),
-    ],
-)
-def test_a_wrong_answer_from_a_pod_that_stays_old(
-    strategy: Json, is_old: bool, setting: str
-) -> None:
-    """The template may have the page, although the update strategy keeps it from the pod."""
-    snapshot = waiting_for_api("http://api/v2: GET /v2 returned 404 Not Found [missing-object]")
-    owner, pod = snapshot.manifest("Deployment", "api"), snapshot.manifest("Pod", "api")["metadata"]
-    owner["kind"], owner["spec"]["updateStrategy"] = "StatefulSet", strategy
-    owner["status"]["updateRevision"] = "api-2"
-    pod.update(
-        name="api-0", ownerReferences=[{"kind": "StatefulSet", "name": "api", "controller": True}]
-    )
-    del pod["labels"]["pod-template-hash"]
-    pod["labels"]["controller-revision-hash"] = "api-1" if is_old else "api-2"
-    text = snapshot.text("web")
-    answer = f"web is not up: api-0 runs an old revision, because the StatefulSet api has {setting}"
-    assert text.startswith(answer) == bool(setting)
-    assert "404 Not Found" in text
-
-
-@pytest.mark.parametrize(
-    ("host", "cause", "blamed"),
-    [
-        ("10.96.50.80", "name-not-found", True),
-        ("erp.example.org", "name-not-found", False),
-        ("10.96.50.80", "refused", False),
-    ],
-)
-def test_an_alias_for_an_address(host: str, cause: str, blamed: bool) -> None:
-    """An IP address in `externalName` is the cause, unless the name has resolved all the same."""
-    snapshot = waiting_for_api(f"api:80: no connection [{cause}]")
-    snapshot.manifest("Service", "api")["spec"] = {"type": "ExternalName", "externalName": host}
-    reason = f"the externalName of the service api must be a DNS name, but is the IP address {host}"
-    assert (first_line(snapshot, "web") == f"web is not up: {reason}.") == blamed

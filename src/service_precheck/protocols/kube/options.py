@@ -162,6 +162,10 @@ class Spec:
             return Criterion.ENDPOINTS
         return Criterion.RULES if has_rule(kind) else Criterion.EXISTS
 
+    def needed(self, total: int) -> int:
+        """Return how many of the `total` selected objects must be ready."""
+        return max(self.min_ready, total if self.needs_all or not self.min_ready else 0)
+
     def query(self, kind: Kind, namespace: str, node: str = "") -> Query:
         """Return the query for the objects that decide whether the target is ready.
 

@@ -10,11 +10,9 @@ something to fix.
 | `merging` | which causes of several workloads are one thing to fix |
 | `cycles` | which waits form a cycle |
 | `workloads` | what keeps one workload from being up |
-| `gates`, `programs` | what a container waits for right now |
-| `monitors` | which dependencies keep `precheck monitor` from passing its probe |
+| `gates`, `programs` | what a gate, a monitor or another program waits for right now |
 | `dependencies` | how to follow one target or group |
 | `services`, `kube_targets` | what the objects of the cluster show to be in the way of a target |
-| `lookups` | whether a Service's name leads a pod to another address |
 | `routes` | why traffic cannot pass a Service or an Ingress |
 | `operators` | whether an operator's object is ready, and which workloads it owns |
 | `flux` | why Flux has not applied a release, or still waits for it |
@@ -23,7 +21,7 @@ something to fix.
 | `client_errors` | what is in the way if the objects show nothing |
 | `pending_pods` | why a pod's containers cannot start, from the messages of Kubernetes |
 | `started_pods` | why containers that have started crash, or are not ready |
-| `explainer` | the words that `pending_pods` and `started_pods` share |
+| `explainer` | the words that the explanations of a pod share |
 | `cluster` | how the objects of the cluster belong together |
 | `requests` | what kubectl has returned so far, and what to request next |
 | `pods` | the states of pods and containers, and events |

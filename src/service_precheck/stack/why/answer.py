@@ -11,6 +11,7 @@ from enum import StrEnum
 
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.model.objects import Object, Workload
+from service_precheck.targets.target import Target
 
 # A sentence lists at most this many names.
 MAX_NAMES = 4
@@ -71,10 +72,7 @@ KINDS = {
     ),
     Kind.CRASH: "The container keeps exiting, or has run out of memory",
     Kind.PROBE: "A readiness, liveness or startup probe fails",
-    Kind.OUTDATED: (
-        "A StatefulSet or DaemonSet has a new template or serviceName, but does not replace a pod "
-        "that is broken or gives the wrong answer"
-    ),
+    Kind.OUTDATED: "A StatefulSet or DaemonSet has a new template, but keeps a broken old pod",
     Kind.NODE: "The node is lost, or the pod is stuck in Terminating",
     Kind.JOB: (
         "A Job or one of its attempts has failed, or it keeps running after one of its containers "
@@ -161,7 +159,7 @@ class Diagnosis:
     advice: the words after this command.
     evidence: what shows that two workloads fail for the same thing, although their sentences name
         each of them.
-    quotes: the log or the status of an object that has no step of its own, without secrets.
+    quotes: the events or the status of an object that has no step of its own, without secrets.
     missing_in: the namespace that lacks an object, if creating one would help. Otherwise "".
     """
 
@@ -175,6 +173,10 @@ class Diagnosis:
     missing_in: str = field(default="", compare=False)
 
 
+# What is in the way of a target: other subjects, or causes.
+Blockers = list[Subject | Diagnosis]
+
+
 @dataclass(frozen=True)
 class Step:
     """What keeps a subject from being up: another subject, or a cause.
@@ -186,6 +188,7 @@ class Step:
     target: the host or object that the subject waits for, or "".
     caption: the words that introduce the quotes, such as "its last words", or "".
     waits: False if the subject can start all the same, so that the step is not part of a deadlock.
+    reported: the gate's cause if the step rests on its log, or "".
     """
 
     subject: Subject
@@ -196,10 +199,16 @@ class Step:
     target: str = ""
     caption: str = ""
     waits: bool = True
+    reported: str = ""
 
     def __post_init__(self) -> None:
         # Even Kubernetes repeats secrets, such as the options of a mount.
         object.__setattr__(self, "quotes", tuple(map(without_values, self.quotes)))
+
+    @property
+    def kind(self) -> Kind | None:
+        """The kind of the cause that the step leads to, or None if it leads to another subject."""
+        return self.to.kind if isinstance(self.to, Diagnosis) else None
 
     @property
     def full_text(self) -> str:
@@ -261,9 +270,12 @@ def named(kind: str, namespace: str, name: str) -> Object:
     return Object({"kind": kind, "metadata": {"name": name}}, namespace)
 
 
-def create_again(what: str = "it") -> str:
-    """Return the remark after the name of an object in advice about an immutable field."""
-    return f" (create {what} again)"
+def described(target: Target) -> str:
+    """Return a short name for a target: its hosts, or its objects as kubectl names them."""
+    if target.scheme.name != "kube":
+        return target.where() or target.address()
+    selector = target.text("selector")
+    return f"{target.path}{selector and f' with {selector}'}"
 
 
 def editable(resource: Object) -> str:
@@ -271,7 +283,7 @@ def editable(resource: Object) -> str:
 
     Kubernetes rejects almost all updates of a Job or a pod.
     """
-    return f"{resource}{create_again()}" if resource.kind in ("Job", "Pod") else str(resource)
+    return f"{resource} (create it again)" if resource.kind in ("Job", "Pod") else str(resource)
 
 
 def first_few(names: list[str]) -> str:

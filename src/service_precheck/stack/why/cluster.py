@@ -21,8 +21,8 @@ from service_precheck.stack.model.objects import (
 )
 from service_precheck.stack.model.waits import ContainerWait, meant_by, waits
 
-from .answer import Diagnosis, Subject, duration
-from .pods import Container, Event, Pod, controller_of
+from .answer import Blockers, Subject, duration
+from .pods import Container, Event, Pod, controller_of, created
 from .releases import Releases
 from .requests import Requests
 
@@ -59,7 +59,7 @@ class Cluster:
         # A pod of an operator, or of no controller at all, is a workload of its own.
         self._owners = {pod: known.get((pod.namespace, *pod.owner), pod) for pod in self.pods}
         self._pods: dict[Workload, list[Pod]] = {}
-        for pod in sorted(self.pods, key=lambda pod: -pod.created):
+        for pod in sorted(self.pods, key=lambda pod: -created(pod)):
             self._pods.setdefault(self._owners[pod], []).append(pod)
         self.stack = Stack([*others, *(pod for pod in self._pods if isinstance(pod, Pod))])
         self._configured: dict[str, Stack] = {}
@@ -152,12 +152,15 @@ class Cluster:
 
     def selected(self, service: Service, name: str = "") -> list[Pod]:
         """Return the active pods behind a Service, or only the one with this host name."""
-        pods = (
-            labelled
-            for labelled in self._matching(service)
-            if isinstance(labelled, Pod) and labelled.is_active
-        )
+        pods = (pod for pod in self._matching(service) if isinstance(pod, Pod) and pod.is_active)
         return [pod for pod in pods if name in ("", pod.name, text(pod.pod, "hostname"))]
+
+    def ready_at(self, host: str, namespace: str) -> list[Pod]:
+        """Return the pods that a host name leads to, if Kubernetes reports them as ready."""
+        place = self.place(host, namespace)
+        service = self.service(place)
+        pods = self.selected(service, place.pod) if place and service else []
+        return [pod for pod in pods if pod.ready_since]
 
     def behind(self, service: Service) -> list[Workload]:
         """Return the workloads that serve a Service, or should."""
@@ -169,18 +172,22 @@ class Cluster:
         ended = [self._owners[labelled] for labelled in matching if isinstance(labelled, Pod)]
         return list(dict.fromkeys(servers or found or ended))
 
-    def down_behind(self, service: Service) -> list[Subject | Diagnosis]:
+    def down_behind(self, service: Service | None) -> Blockers:
         """Return the subjects behind a Service that are not up."""
-        return self.down_among(self.behind(service))
+        return self.down_among(self.behind(service)) if service else []
 
-    def down_among(self, workloads: list[Workload]) -> list[Subject | Diagnosis]:
+    def down_among(self, workloads: list[Workload]) -> Blockers:
         """Return the subjects of those workloads that are not up."""
         down = (workload for workload in workloads if not self.is_up(workload))
-        return [subject for workload in down for subject in self.subjects(workload)]
+        return list(dict.fromkeys(subject for item in down for subject in self.subjects(item)))
 
     def pods_of(self, workload: Workload) -> list[Pod]:
         """Return the pods of a workload, the newest first."""
         return [workload] if isinstance(workload, Pod) else self._pods.get(workload, [])
+
+    def count_ready(self, workload: Workload) -> int:
+        """Return how many pods of a workload are ready."""
+        return sum(pod.is_ready(self.now) for pod in self.pods_of(workload))
 
     def current_pods(self, workload: Workload) -> list[Pod]:
         """Return a workload's active pods, without old ones if enough new ones are ready."""
@@ -197,9 +204,8 @@ class Cluster:
 
     def waits(self, container: Container) -> list[ContainerWait]:
         """Return what a container and its probes wait for, according to the pod's spec."""
-        return [
-            wait for wait in waits(container.pod, self.stack) if wait.container == container.name
-        ]
+        found = waits(container.pod, self.stack)
+        return [wait for wait in found if wait.container == container.name]
 
     def subject(self, pod: Pod) -> Subject:
         """Return the subject that a pod belongs to."""
@@ -235,19 +241,8 @@ class Cluster:
     def events(self, about: Object, selector: str = "type=Warning") -> list[Event]:
         """Return the events about an object and its ReplicaSets, the newest first."""
         manifests = self.requests.get("events", about.namespace, f"--field-selector={selector}")
-        own = (
-            Event.of(resource)
-            for resource in manifests
-            if _is_part(part(resource, "involvedObject"), about)
-        )
-        return sorted(own, key=lambda event: -event.time)
-
-    def completed(self, namespace: str, job: str) -> float:
-        """Return when a job with this name last succeeded, or 0. Its events outlive it."""
-        manifests = self.requests.get("events", namespace, "--field-selector=reason=Completed")
-        about = ((resource, part(resource, "involvedObject")) for resource in manifests)
-        own = (event for event, to in about if (to.get("kind"), to.get("name")) == ("Job", job))
-        return max((Event.of(event).time for event in own), default=0)
+        own = (item for item in manifests if _is_part(part(item, "involvedObject"), about))
+        return sorted(map(Event.of, own), key=lambda event: -event.time)
 
     def since(self, time: float) -> str:
         """Return how long ago a time was."""
@@ -259,14 +254,17 @@ class Cluster:
         return resource.name if is_near else f"{resource.name} in namespace {resource.namespace}"
 
     def command(self, namespace: str, words: str) -> str:
-        """Return a kubectl command for the user.
-
-        It reaches the same cluster and namespace as the search.
+        """Return a kubectl command that reaches the same cluster and namespace as the search.
 
         The `words` must be safe in a shell, as the names of objects are.
         """
         where = () if namespace in ("", self._default) else ("-n", namespace)
         return " ".join(("kubectl", words, *map(shlex.quote, (*where, *self._options))))
+
+    def logs_command(self, container: Container, *, previous: bool = False) -> str:
+        """Return the command that shows the log of a container."""
+        words = f"logs {container.pod.name} -c {container.name}{' --previous' * previous}"
+        return self.command(container.pod.namespace, words)
 
 
 def _is_part(reference: Json, whole: Object) -> bool:

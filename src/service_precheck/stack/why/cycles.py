@@ -4,19 +4,9 @@ from __future__ import annotations
 
 from service_precheck.stack.model.graphs import components, with_edges
 
-from .answer import (
-    Diagnosis,
-    Edit,
-    Kind,
-    Step,
-    Subject,
-    create_again,
-    listed,
-)
+from .answer import Diagnosis, Edit, Kind, Step, Subject, first_few, listed
 from .cluster import Cluster
 from .releases import is_release
-
-MAX_NAMES = 5
 
 
 def cycles(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Diagnosis, list[Step]]:
@@ -54,53 +44,37 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     workloads = tuple(dict.fromkeys(step.subject.workload for step in steps))
     first, names = workloads[0], sorted(map(cluster.called, workloads))
     command = cluster.command(first.namespace, f"get {first} -o yaml")
-    if len(names) > MAX_NAMES:
-        names[MAX_NAMES - 1 :] = [f"{len(names) - MAX_NAMES + 1} others"]
     if all(map(is_release, workloads)):
-        sentence = f"Flux's order has a cycle through {listed(names)}"
+        sentence = f"Flux's order has a cycle through {first_few(names)}"
         return Diagnosis(Kind.CYCLE, sentence, workloads, command, "then correct dependsOn")
     if len(names) > 1:
-        sentence = f"{listed(names)} wait for each other{' in a cycle' * (len(names) > 2)}"
+        sentence = f"{first_few(names)} wait for each other{' in a cycle' * (len(names) > 2)}"
         return Diagnosis(Kind.CYCLE, sentence, workloads, command, "then remove one of these waits")
     peers = f"the pods of {names[0]} wait for each other"
     # A pod can have a name before it is ready, but it cannot have an open port before it has
     # started.
     only_names = not any(":" in step.target or "/" in step.target for step in steps)
-    services = (
-        service
-        for service in cluster.stack.services.values()
-        if service.is_headless and service.selects(first)
+    services = (item for item in cluster.stack.services.values() if item.selects(first))
+    hidden = next(
+        (item for item in services if item.is_headless and not item.publishes_early), None
     )
-    hidden = next((service for service in services if not service.publishes_early), None)
     changes = [f"set publishNotReadyAddresses: true in {hidden}"] if hidden else []
     # Only the order of a StatefulSet gives a step without a target.
     is_ordered = not all(step.target for step in steps)
     # A server that already runs may open its port first, and then wait for a quorum.
-    pods = (pod for pod in cluster.pods if cluster.subject(pod).workload == first)
-    may_listen = is_ordered and any(
-        container.running_since for pod in pods for container in pod.main
-    )
+    containers = (container for pod in cluster.pods_of(first) for container in pod.main)
+    may_listen = is_ordered and any(container.running_since for container in containers)
     changes += [] if only_names or may_listen else ["wait only for their names, without a port"]
     if is_ordered:
-        rest = listed((create_again(), *changes))
+        rest = listed((" (create it again)", *changes))
         advice = Edit("then set podManagementPolicy: Parallel", first, rest)
-        return Diagnosis(
-            Kind.CYCLE,
-            f"{peers}, but start one after another (OrderedReady)",
-            workloads,
-            command,
-            advice,
-        )
+        sentence = f"{peers}, but start one after another (OrderedReady)"
+        return Diagnosis(Kind.CYCLE, sentence, workloads, command, advice)
     if hidden and only_names and first.kind == "StatefulSet":
         command = cluster.command(first.namespace, f"get {hidden} -o yaml")
         sentence = f"{peers}, but their names resolve only when they are ready"
         return Diagnosis(Kind.CYCLE, sentence, (hidden,), command, f"then {changes[0]}")
     if changes and len({step.subject for step in steps}) > 1:
         return Diagnosis(Kind.CYCLE, peers, workloads, command, f"then {listed(changes)}")
-    return Diagnosis(
-        Kind.CYCLE,
-        f"{names[0]} waits for itself",
-        workloads,
-        command,
-        Edit("then remove this wait", first),
-    )
+    advice = Edit("then remove this wait", first)
+    return Diagnosis(Kind.CYCLE, f"{names[0]} waits for itself", workloads, command, advice)

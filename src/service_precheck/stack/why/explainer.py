@@ -1,12 +1,10 @@
-"""The words, causes and steps that all explanations of a pod share."""
+"""The words, causes and steps that the explanations of pods and containers share."""
 
 from __future__ import annotations
 
-from service_precheck.kubernetes.objects import parts
-
-from .answer import Advice, Diagnosis, Kind, Step, named
+from .answer import Advice, Diagnosis, Edit, Kind, Step, named
 from .cluster import Cluster
-from .pods import Container, Pod
+from .pods import Pod
 
 # After this many seconds, something that Kubernetes usually does at once counts as stuck.
 STUCK = 120
@@ -14,10 +12,7 @@ ASK_AGAIN = "if you have just fixed something, ask again"
 
 
 class Explainer:
-    """The base of the classes that explain one pod.
-
-    Their methods return the last step on the way to a cause.
-    """
+    """The base of the classes that explain one pod, or one of its containers."""
 
     def __init__(self, cluster: Cluster, pod: Pod) -> None:
         self._cluster = cluster
@@ -26,14 +21,12 @@ class Explainer:
         self._workload = self._subject.workload
         # The pods of an operator have no workload here, but they should share their causes.
         self._name = cluster.called(named("", pod.namespace, pod.owner[1] or pod.name))
-        self._describe = cluster.command(pod.namespace, f"describe pod {pod.name}")
 
-    @property
-    def _starter(self) -> str:
-        """The subject of "is starting". A workload that has a ready pod has started already."""
-        pods = self._cluster.pods_of(self._workload)
-        is_partly_up = any(pod.is_ready(self._cluster.now) for pod in pods)
-        return f"{'a pod of ' * is_partly_up}{self._name}"
+    def _kubectl(self, words: str) -> str:
+        return self._cluster.command(self._pod.namespace, words)
+
+    def _edit(self, action: str, rest: str = "") -> Edit:
+        return Edit(action, self._workload, rest)
 
     def _cause(
         self,
@@ -44,7 +37,18 @@ class Explainer:
         evidence: tuple[str, ...] = (),
     ) -> Diagnosis:
         objects = () if kind == Kind.STARTING else (self._workload,)
-        return Diagnosis(kind, sentence, objects, command or self._describe, advice, evidence)
+        command = command or self._kubectl(f"describe pod {self._pod.name}")
+        return Diagnosis(kind, sentence, objects, command, advice, evidence)
+
+    def _starting(self, state: str = "is starting", command: str = "") -> Diagnosis:
+        # A workload that has a ready pod has started already.
+        who = f"a pod of {self._name}" if self._cluster.count_ready(self._workload) else self._name
+        return self._cause(Kind.STARTING, f"{who} {state}", command=command)
+
+    def _just_ready(self, name: str) -> Diagnosis:
+        """Return the cause that the pod has not noticed yet that a dependency is ready."""
+        command = self._kubectl("get pods --watch")
+        return Diagnosis(Kind.STARTING, f"{name} has just become ready", (), command)
 
     def _step(self, words: str, cause: Diagnosis, *quotes: str, caption: str = "") -> Step:
         return Step(self._subject, words, cause, tuple(filter(None, quotes)), caption=caption)
@@ -54,16 +58,3 @@ class Explainer:
         events = (event for event in self._cluster.events(self._pod) if event.reason in reasons)
         messages = (event.message for event in events if container in ("", event.container))
         return next((message for message in messages if message.startswith(start)), "")
-
-    def _which(self, container: Container) -> str:
-        """Return the words that name a container, unless it is the only one of its kind."""
-        if container.is_init:
-            return f" ({'init container' if container.must_end else 'sidecar'} {container.name})"
-        return (
-            f" (container {container.name})" if len(parts(self._pod.pod, "containers")) > 1 else ""
-        )
-
-    def _logs(self, container: Container, option: str = "") -> str:
-        """Return the command that shows the log of a container."""
-        words = f"logs {self._pod.name} -c {container.name} {option}"
-        return self._cluster.command(self._pod.namespace, words.strip())

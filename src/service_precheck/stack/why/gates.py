@@ -1,4 +1,4 @@
-"""Find out what a gate waits for.
+"""Find out what a gate or `precheck monitor` waits for.
 
 The pod's spec shows most targets, and costs no request. The gate's log also shows those that come
 from a Secret or a file, and it is the only source for causes such as a refused login.
@@ -14,131 +14,158 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import NO_SUCH_NAME
 from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
-from service_precheck.kubernetes.objects import number, text
+from service_precheck.kubernetes.objects import text
 from service_precheck.stack.model.containers import command
 from service_precheck.stack.model.mentions import valid_targets
-from service_precheck.stack.model.waits import Gate, gate, read_arguments
+from service_precheck.stack.model.names import LOCAL
+from service_precheck.stack.model.waits import gate, read_arguments
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
 from . import gate_log
-from .answer import Diagnosis, Kind, Step, Subject
-from .client_errors import described
+from .answer import Kind, Step, Subject, described
 from .cluster import Cluster
-from .dependencies import Dependencies, Lead
+from .dependencies import Dependencies
 from .gate_log import Line
-from .pods import Container
-from .started_pods import StartedPod
+from .pods import Container, time_of
+from .started_pods import StartedContainer
 
 
 def waiting(cluster: Cluster, container: Container) -> list[Step]:
-    """Return why a running gate has not opened.
-
-    The list is empty if it has, and now runs its command.
-    """
+    """Return why a running gate has not opened. The list is empty if it runs its command."""
     dependencies, nodes = Dependencies(cluster, container), nodes_of(cluster, container)
-    leads = dependencies.follow_all(nodes)
+    steps = dependencies.follow_all(nodes)
     targets = [target for node in nodes for target in leaves(node)]
-    explained = {lead.target for lead in leads if isinstance(lead.to, Subject)}
-    if (
-        container.must_end
-        and leads
-        and _shows_all(container)
-        and explained == set(map(described, targets))
-    ):
-        # Each target leads to another workload. The log can add only an obstacle on the gate's
-        # side.
+    explained = {step.target for step in steps if isinstance(step.to, Subject)}
+    # If each target leads to another workload, the log can add only an obstacle on the gate's side.
+    is_clear = explained == set(map(described, targets)) and _shows_all(container)
+    if steps and container.must_end and is_clear:
         log = cluster.requests.log(container, spare="obstacles")
     else:
-        spare = "targets" if leads and container.must_end else ""
+        spare = "targets" if steps and container.must_end else ""
         log = cluster.requests.log(container, spare=spare, like=_likeness(container))
     if lines := gate_log.read(log):
         # A dependency that was ready may be down again. The gate notices this only when it is about
         # to open.
-        leads = follow(cluster, container, nodes, lines) or (leads if container.must_end else [])
-    elif not leads and container.must_end:
-        leads = [lead for target in targets for lead in dependencies.suspected(target)]
-    if leads or not container.must_end:
-        return dependencies.steps(leads)
-    started_pod = StartedPod(cluster, container.pod)
-    ready = [line for line in lines if not line.cause]
+        steps = follow(cluster, container, nodes, lines) or (steps if container.must_end else [])
+    elif not steps and container.must_end:
+        steps = [step for target in targets for step in dependencies.suspected(target)]
+    if steps or not container.must_end:
+        return steps
+    started, ready = (
+        StartedContainer(cluster, container),
+        [line for line in lines if not line.cause],
+    )
     pending = [node for node in nodes if not any(line.is_about(node.name) for line in ready)]
     if ready and not pending:
         # The status of the pod is a few seconds older than the log.
-        return [] if "--" in command(container.spec) else [started_pod.opened(container)]
-    return [
-        started_pod.unexplained(container, (), [leaf for node in pending for leaf in leaves(node)])
-    ]
+        return [] if "--" in command(container.spec) else [started.opened()]
+    return [started.unexplained((), [leaf for node in pending for leaf in leaves(node)])]
 
 
 def ended(cluster: Cluster, container: Container) -> list[Step]:
-    """Return why a gate has given up.
-
-    The list is empty if something else has ended the container.
-    """
-    started_pod = StartedPod(cluster, container.pod)
+    """Return why a gate has given up. The list is empty if something else has ended it."""
+    started = StartedContainer(cluster, container)
     # The kubelet keeps the gate's termination log in the pod's status.
     log = text(container.end, "message") or cluster.requests.log(container)
-    status = number(container.end, "exitCode")
     # The command after `--` may exit with the same status.
-    if status == ExitStatus.MISTAKE and (mistakes := gate_log.read_mistakes(log)):
-        return [started_pod.mistakes(container, mistakes[:3])]
+    if container.exit_code == ExitStatus.MISTAKE and (mistakes := gate_log.read_mistakes(log)):
+        return [started.mistakes(mistakes[:3])]
     lines = gate_log.read(log) or gate_log.read_termination_log(log)
-    blocking = [line.name for line in lines if line.cause]
-    if not blocking:
+    if not (blocking := [line.name for line in lines if line.cause]):
         return []
-    leads = follow(cluster, container, nodes_of(cluster, container), lines)
-    if any(not isinstance(lead.to, Diagnosis) or lead.to.kind != Kind.STARTING for lead in leads):
-        return Dependencies(cluster, container).steps(leads)
-    has_limit = status != ExitStatus.FAILED
-    advice = "then remove the gate's time limit" if has_limit else ""
-    return [started_pod.back_off(container, without_values(blocking[0]), advice)]
+    steps = follow(cluster, container, nodes_of(cluster, container), lines)
+    if any(step.kind != Kind.STARTING for step in steps):
+        return steps
+    advice = "" if container.exit_code == ExitStatus.FAILED else "then remove the gate's time limit"
+    return [started.back_off(without_values(blocking[0]), advice)]
 
 
 def later(cluster: Cluster, container: Container) -> list[Step]:
     """Return what is in the way of a gate that has not started yet."""
-    dependencies = Dependencies(cluster, container)
-    leads = dependencies.follow_all(nodes_of(cluster, container))
-    return dependencies.steps(leads, "will then wait for {}")
+    dependencies = Dependencies(cluster, container, "will then wait for {}")
+    return dependencies.follow_all(nodes_of(cluster, container))
+
+
+def monitored(cluster: Cluster, container: Container, log: str) -> list[Step]:
+    """Return what keeps a monitor from passing its probe. For another program, this is empty."""
+    words = command(container.spec)
+    is_monitor = [word.rpartition("/")[2] for word in words[:2]] == ["precheck", "monitor"]
+    if not is_monitor or text(container.spec, "readinessProbe", "httpGet", "path") != "/readyz":
+        return []
+    spec = read_arguments(
+        _target_arguments(words[2:]), container.spec, container.pod, cluster.stack
+    )
+    nodes = sorted([*spec.targets, *spec.partial], key=lambda node: -len(node.name))
+    # The node of a line is None if its target comes from a Secret or a file.
+    down = {
+        line: next((node for node in nodes if line.is_about(node.name)), None)
+        for line in gate_log.read_monitor(log)
+    }
+    local = [line for line, node in down.items() if _is_local(node or _node_in(line))]
+    if time_of(container.pod.condition("Ready"), "lastTransitionTime") > container.running_since:
+        # The pod has been ready, so only a target with `#on-lost=leave` can fail the probe. The log
+        # does not show this option, so an unknown target counts only if no other one explains it.
+        leaving = {
+            line: node
+            for line, node in down.items()
+            if (node.option("on-lost") == "leave" if node else line in local)
+        }
+        down = leaving or {line: node for line, node in down.items() if node is None}
+    # A server in the monitor's own pod is not another workload. The step about the probe quotes it.
+    lines = [line for line in down if line not in local]
+    state = "is not ready, and its monitor reports that {} is down"
+    return follow(cluster, container, list(filter(None, map(down.get, lines))), lines, state)
+
+
+def _target_arguments(arguments: list[str]) -> list[str]:
+    """Return the targets and `--from` options among the arguments of a monitor."""
+    words, kept = iter(arguments), []
+    for word in words:
+        if not word.startswith("--") or word.partition("=")[0] == "--from":
+            kept.append(word)
+        elif "=" not in word:
+            # Each option of the monitor takes a value.
+            next(words, "")
+    return kept
+
+
+def _is_local(node: Node | None) -> bool:
+    return node is not None and any(target.host in LOCAL for target in leaves(node))
 
 
 def nodes_of(cluster: Cluster, container: Container) -> Sequence[Node]:
     """Return the targets and groups whose addresses the spec of a gate shows."""
-    return _addressed(gate(container.spec, container.pod, cluster.stack))
-
-
-def nodes_for(cluster: Cluster, container: Container, arguments: list[str]) -> Sequence[Node]:
-    """Return the targets and groups in these arguments and the container's variables."""
-    return _addressed(read_arguments(arguments, container.spec, container.pod, cluster.stack))
-
-
-def _addressed(found: Gate) -> Sequence[Node]:
+    found = gate(container.spec, container.pod, cluster.stack)
     return found.targets + found.partial
 
 
 def follow(
-    cluster: Cluster, container: Container, nodes: Sequence[Node], lines: list[Line]
-) -> list[Lead]:
+    cluster: Cluster,
+    container: Container,
+    nodes: Sequence[Node],
+    lines: list[Line],
+    words: str = "",
+) -> list[Step]:
     """Follow the targets in a gate's spec, and those that only its log shows."""
-    dependencies = Dependencies(cluster, container, lines)
-    leads = dependencies.follow_all(nodes)
+    dependencies = Dependencies(cluster, container, words, lines)
+    steps = dependencies.follow_all(nodes)
     known = [name for node in nodes for name in _names(node)]
-    others = {line: node_in(line) for line in lines if not any(map(line.is_about, known))}
+    others = {line: _node_in(line) for line in lines if not any(map(line.is_about, known))}
     members = [name for node in others.values() if node for name in _names(node)[1:]]
     for line, node in others.items():
         if line.cause and not any(map(line.is_about, members)):
-            leads += dependencies.follow(node, line) if node else [dependencies.reported(line)]
-    if any(isinstance(lead.to, Subject) and lead.to.workload.kind == "Job" for lead in leads):
-        # A job that has not finished, such as a migration, explains why a table or a database is
-        # missing.
-        return [lead for lead in leads if not _lacks_data(lead)]
-    return leads
+            steps += dependencies.follow(node, line) if node else [dependencies.reported(line)]
+    if any(isinstance(step.to, Subject) and step.to.workload.kind == "Job" for step in steps):
+        # An unfinished job, such as a migration, explains why a table or a database is missing.
+        return [step for step in steps if not _lacks_data(step)]
+    return steps
 
 
-def _lacks_data(lead: Lead) -> bool:
+def _lacks_data(step: Step) -> bool:
     """Return True if a server works, but lacks something in it."""
-    is_reported = isinstance(lead.to, Diagnosis) and lead.to.kind in (Kind.DEPENDENCY, Kind.OUTSIDE)
-    return is_reported and lead.cause in (Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
+    is_missing = step.reported in (Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
+    return is_missing and step.kind in (Kind.DEPENDENCY, Kind.OUTSIDE)
 
 
 def _shows_all(container: Container) -> bool:
@@ -161,7 +188,7 @@ def _names(node: Node) -> list[str]:
     return [node.name, *(name for member in members for name in _names(member))]
 
 
-def node_in(line: Line) -> Node | None:
+def _node_in(line: Line) -> Node | None:
     """Return the target or group that a line is about, or None if the line does not show it."""
     words = line.name
     if not re.search(r"[:(.]", words):

@@ -2,107 +2,147 @@
 
 from __future__ import annotations
 
-from service_precheck.kubernetes.kinds import Kind, built_in
-from service_precheck.kubernetes.objects import text
-from service_precheck.kubernetes.rules import judge
+import shlex
+
+from service_precheck.core.causes import Cause
+from service_precheck.kubernetes.discovery import split_kind
+from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.options import Criterion, Spec
 from service_precheck.stack.model.names import Place
-from service_precheck.stack.model.objects import Object, Workload
+from service_precheck.stack.model.objects import Object, Reference, Workload
+from service_precheck.stack.model.roles import rbac_command
+from service_precheck.targets.target import Target
 
 from . import operators, services
-from .answer import Diagnosis, Subject
+from .answer import Blockers, Diagnosis, Edit, Kind, described, listed, named
 from .cluster import Cluster
-from .pending_pods import unbound
-from .pods import time_of
+from .explainer import ASK_AGAIN, Explainer
+from .pending_pods import missing, unbound
+from .pods import Pod
 
-_WORKLOADS = ("daemonset", "deployment", "job", "pod", "statefulset")
-
-
-def blockers(
-    cluster: Cluster, spec: Spec, waiter: Workload, *, waits: bool
-) -> list[Subject | Diagnosis]:
-    """Return what is in the way of a target.
-
-    `waits` is True if the gate has reported that it is not ready.
-
-    For built-in kinds that the search does not read, the list is empty. The log explains these.
-    """
-    namespace = spec.namespace or waiter.namespace
-    if _is_custom(spec):
-        return operators.target_blockers(cluster, spec, namespace)
-    if not (kind := _visible_kind(cluster, spec, namespace)):
-        return []
-    rule = spec.judged_by(kind)
-    if rule == Criterion.ENDPOINTS:
-        place = Place(spec.name, namespace)
-        found = services.blockers(cluster, place, services.ANY_PORT, waiter)
-        service = cluster.service(place)
-        # With `#min=`, one ready pod is not enough.
-        return found or (cluster.down_behind(service) if waits and service else [])
-    objects = _objects(cluster, spec, kind, namespace)
-    if spec.name and not objects:
-        return [services.no_object(cluster, kind.name, namespace, spec.name, waiter)]
-    if (rule != Criterion.RULES or spec.min_ready or spec.same_node) and not waits:
-        return []
-    found = []
-    for resource in objects:
-        if isinstance(resource, Workload):
-            found += [] if cluster.is_up(resource) else cluster.subjects(resource)
-        elif kind.name != "service" and (claim := unbound(cluster, resource, waiter)):
-            found.append(claim[0])
-    return list(dict.fromkeys(found))
+# With these causes, a gate has read the objects of its target.
+OF_OBJECTS = (Cause.FAILED, Cause.MISSING_OBJECT, Cause.NOT_READY, Cause.TOO_FEW, Cause.LOST)
+# The search reads these built-in kinds. For the others, it has only the gate's log.
+_READ = ("daemonset", "deployment", "job", "persistentvolumeclaim", "pod", "service", "statefulset")
 
 
-def has_recovered(cluster: Cluster, spec: Spec, waiter: Workload, last_attempt: float) -> bool:
-    """Return True if a target's objects show that the gate's line is out of date."""
-    namespace = spec.namespace or waiter.namespace
-    if _is_custom(spec):
-        return operators.has_enough(spec, operators.target_verdicts(cluster, spec, namespace))
-    if spec.same_node or not (kind := _visible_kind(cluster, spec, namespace)):
-        return False
-    rule, objects = spec.judged_by(kind), _objects(cluster, spec, kind, namespace)
-    if rule == Criterion.ENDPOINTS:
-        service = cluster.service(Place(spec.name, namespace))
-        count = (
-            sum(pod.is_ready(cluster.now) for pod in cluster.selected(service)) if service else 0
+class KubeTarget(Explainer):
+    """Explains why a pod waits for a `kube:` target."""
+
+    def __init__(self, cluster: Cluster, pod: Pod, target: Target) -> None:
+        super().__init__(cluster, pod)
+        self._target = target
+        self._spec = spec = Spec.from_target(target)
+        self._namespace = spec.namespace or self._pod.namespace
+        self._kind = built_in(spec.kind)
+        self._criterion = self._kind and spec.judged_by(self._kind)
+
+    def blockers(self, *, waits: bool) -> Blockers:
+        """Return what the objects show. `waits` is True if the gate has reported a cause."""
+        cluster, spec, namespace, waiter = (
+            self._cluster,
+            self._spec,
+            self._namespace,
+            self._workload,
         )
-    elif rule == Criterion.RULES:
-        count = sum(judge(kind, resource.manifest).ready for resource in objects)
-    else:
-        # Only the gate compares fields. But its line cannot be about an object that is younger than
-        # the line.
-        times = [
-            time_of(resource.manifest, "metadata", "creationTimestamp") for resource in objects
-        ]
-        count = len(times) if min(times, default=0) > last_attempt else 0
-    return count >= (spec.min_ready or 1)
+        if (objects := self._objects()) is None:
+            return []
+        if not self._kind and not objects:
+            kind, _, group = split_kind(spec.kind)
+            owned = operators.owned_by(cluster, Reference(group, kind, namespace, spec.name))
+            return cluster.down_among(owned)
+        if not self._kind:
+            down = [] if self._is_ready() else objects
+            return [found for item in down for found in operators.blockers(cluster, item, spec)]
+        if spec.name and not objects:
+            return [services.no_object(cluster, self._kind.name, namespace, spec.name, waiter)]
+        if self._criterion is Criterion.ENDPOINTS:
+            place = Place(spec.name, namespace)
+            found = services.blockers(cluster, place, services.ANY_PORT, waiter)
+            # With `#min=`, one ready pod is not enough.
+            return found or (cluster.down_behind(cluster.service(place)) if waits else [])
+        if not waits and (
+            self._criterion is not Criterion.RULES or spec.min_ready or spec.same_node
+        ):
+            return []
+        if self._kind.name == "persistentvolumeclaim":
+            return [cause for claim in objects if (cause := unbound(cluster, claim, waiter))]
+        return cluster.down_among([item for item in objects if isinstance(item, Workload)])
 
+    def _objects(self) -> list[Object] | None:
+        """Return the objects that the target names or selects, or None if they are unknown."""
+        cluster, spec, kind, namespace = self._cluster, self._spec, self._kind, self._namespace
+        is_read = kind.name in _READ if kind else not spec.exists
+        if not is_read or spec.absent or spec.all_namespaces:
+            return None
+        if not cluster.requests.can_read(namespace):
+            return None
+        selector, names = f"--selector={spec.selector}", [spec.name]
+        if not kind and spec.name:
+            return cluster.resources(spec.kind, namespace, spec.name)
+        if not kind:
+            items = cluster.requests.find(spec.kind, namespace, selector)
+            return [Object(item, namespace) for item in items or ()]
+        if not spec.name:
+            items = cluster.requests.get(kind.plural, namespace, selector)
+            names = [Object(item).name for item in items]
+        known = cluster.pods if kind.name == "pod" else cluster.stack.objects
+        same = (item for item in known if item.kind.lower() == kind.name)
+        return [item for item in same if item.namespace == namespace and item.name in names]
 
-def _is_custom(spec: Spec) -> bool:
-    """Return True if a target depends on the status of custom resources in one namespace."""
-    return not (built_in(spec.kind) or spec.exists or spec.absent or spec.all_namespaces)
+    def _is_ready(self) -> bool:
+        """Return True if the objects would open the gate now."""
+        cluster, spec, objects = self._cluster, self._spec, self._objects()
+        if not objects or spec.same_node:
+            return False
+        if self._criterion is Criterion.ENDPOINTS:
+            pods = cluster.ready_at(Place(spec.name, self._namespace).host, self._namespace)
+            return sum(pod.is_ready(cluster.now) for pod in pods) >= (spec.min_ready or 1)
+        count = sum(spec.exists or operators.verdict_on(item, spec).ready for item in objects)
+        return count >= spec.needed(len(objects))
 
+    def explain(self, cause: str) -> Diagnosis:
+        """Return what the gate's cause means, if the objects show no reason for it."""
+        cluster, spec, name = self._cluster, self._spec, described(self._target)
+        if cause == Cause.FORBIDDEN:
+            sentence = f"no role lets the service account {self._pod.account} read {name}"
+            role = f"kubectl {rbac_command(self._pod, self._target, cluster.stack)}"
+            advice = (
+                "correct a binding that names the wrong account, or else apply the output of "
+                f"{role} ({ASK_AGAIN})"
+            )
+            return self._lacks(Kind.PERMISSION, sentence, "get rolebindings -o wide", advice)
+        if cause not in OF_OBJECTS:
+            sentence = f"{self._name} cannot read {name} from the API server"
+            return self._cause(Kind.DEPENDENCY, sentence, command=f"precheck causes {cause}")
+        if self._is_ready():
+            return self._just_ready(name)
+        resource = named(spec.kind, self._namespace, spec.name) if spec.name else self._workload
+        selector = spec.selector and f"-l {shlex.quote(spec.selector)}"
+        describe = f"describe {spec.kind} {spec.name or selector}".strip()
+        if cause != Cause.MISSING_OBJECT:
+            state = "has failed" if cause == Cause.FAILED else "is not ready"
+            sentence = f"{name} {'still exists' if spec.absent else state}"
+            if cause == Cause.TOO_FEW:
+                sentence = f"{self._name} needs more of {name} than are ready"
+            command = cluster.command(self._namespace, describe)
+            return Diagnosis(Kind.DEPENDENCY, sentence, (resource,), command)
+        if spec.keys:
+            # The search does not look this object up. The gate's quoted line shows which it is.
+            sentence = f"{name} is missing, or has no key {listed(spec.keys, 'or')}"
+            return self._lacks(Kind.MISSING, sentence, describe, "then add it", resource)
+        if cluster.requests.lacks_kind(spec.kind, self._namespace):
+            sentence = f"the cluster does not have the kind {spec.kind}"
+            return self._lacks(Kind.MISSING, sentence, "get crd", "then install its operator")
+        if spec.name:
+            return missing(cluster, resource, self._workload)
+        words = f"get {spec.kind} --show-labels"
+        edit = self._edit("then create it, or correct the selector")
+        return self._lacks(Kind.SELECTOR, f"there is no {name}", words, edit)
 
-def _visible_kind(cluster: Cluster, spec: Spec, namespace: str) -> Kind | None:
-    """Return the kind of a target, or None if the search cannot see its objects."""
-    kind = built_in(spec.kind)
-    if kind is None or kind.name not in (*_WORKLOADS, "service", "persistentvolumeclaim"):
-        return None
-    if spec.absent or spec.all_namespaces or not cluster.requests.can_read(namespace):
-        return None
-    return kind
-
-
-def _objects(cluster: Cluster, spec: Spec, kind: Kind, namespace: str) -> list[Object]:
-    """Return the objects that a target names or selects."""
-    known = cluster.pods if kind.name == "pod" else cluster.stack.objects
-    same = {
-        candidate.name: candidate
-        for candidate in known
-        if (candidate.kind.lower(), candidate.namespace) == (kind.name, namespace)
-    }
-    names = [spec.name]
-    if not spec.name:
-        manifests = cluster.requests.get(kind.plural, namespace, f"--selector={spec.selector}")
-        names = [text(manifest, "metadata", "name") for manifest in manifests]
-    return [same[name] for name in names if name in same]
+    def _lacks(
+        self, kind: Kind, sentence: str, words: str, advice: str | Edit, about: Object | None = None
+    ) -> Diagnosis:
+        """Return the cause that the target's namespace lacks an object."""
+        objects, command = (about or self._workload,), self._cluster.command(self._namespace, words)
+        return Diagnosis(kind, sentence, objects, command, advice, missing_in=self._namespace)

@@ -14,10 +14,9 @@ from functools import cached_property
 from service_precheck.kubernetes.masking import SECRET_NAME, masked
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
 from service_precheck.stack.model.containers import commands_run
-from service_precheck.stack.model.objects import HOOK, Stack, Workload
+from service_precheck.stack.model.objects import HOOK, Object, Stack, Workload
 from service_precheck.stack.model.waits import is_gate
 from service_precheck.stack.shell.script import Command
-from service_precheck.stack.shell.tools import INERT
 from service_precheck.stack.shell.waits import is_waiting, waits_of
 
 # A container that ran for longer than this before it ended is not in a crash loop.
@@ -34,6 +33,11 @@ def time_of(manifest: Json, *names: str) -> float:
         return datetime.fromisoformat(text(manifest, *names)).timestamp()
     except ValueError:
         return 0.0
+
+
+def created(resource: Object) -> float:
+    """Return the time of an object's creation."""
+    return time_of(resource.manifest, "metadata", "creationTimestamp")
 
 
 def reachable_since(pods: Iterable[Pod]) -> float:
@@ -77,9 +81,8 @@ class Event:
     @classmethod
     def of(cls, manifest: Json) -> Event:
         """Read an event of the API."""
-        container = (
-            text(manifest, "involvedObject", "fieldPath").partition("{")[2].removesuffix("}")
-        )
+        field = text(manifest, "involvedObject", "fieldPath")
+        container = field.partition("{")[2].removesuffix("}")
         paths = (("lastTimestamp",), ("eventTime",), ("series", "lastObservedTime"))
         time = max(time_of(manifest, *path) for path in paths)
         return cls(text(manifest, "reason"), text(manifest, "message").strip(), container, time)
@@ -103,14 +106,11 @@ class Pod(Workload):
         """All containers, in the order in which they start."""
         found = []
         for field, is_init in (("initContainer", True), ("container", False)):
-            states = {
-                text(status, "name"): status
-                for status in parts(self.manifest, "status", f"{field}Statuses")
-            }
-            specs = parts(self.pod, f"{field}s")
-            found += [
-                Container(self, spec, states.get(text(spec, "name"), {}), is_init) for spec in specs
-            ]
+            statuses = parts(self.manifest, "status", f"{field}Statuses")
+            states = {text(status, "name"): status for status in statuses}
+            for spec in parts(self.pod, f"{field}s"):
+                status = states.get(text(spec, "name"), {})
+                found.append(Container(self, spec, status, is_init))
         return found
 
     @property
@@ -119,19 +119,14 @@ class Pod(Workload):
         return [container for container in self.containers if not container.is_init]
 
     @property
-    def is_initialized(self) -> bool:
-        """True if the init containers have let the others start."""
-        return text(self.condition("Initialized"), "status") == "True"
-
-    @property
     def phase(self) -> str:
         """`Pending`, `Running`, `Succeeded` or `Failed`."""
         return text(self.manifest, "status", "phase")
 
     @property
-    def created(self) -> float:
-        """The time of the pod's creation."""
-        return time_of(self.manifest, "metadata", "creationTimestamp")
+    def node(self) -> str:
+        """The name of the pod's node, or "" if it has none yet."""
+        return text(self.pod, "nodeName")
 
     @property
     def deleted(self) -> float:
@@ -164,54 +159,27 @@ class Pod(Workload):
         crashes = any(container.is_crashing(now) for container in self.containers)
         return self.is_active and bool(self.ready_since) and not crashes
 
-    def passes_probe_on(self, port: int | str) -> bool:
-        """Return True if the kubelet reaches this port at the pod's address.
+    def port_number(self, port: object) -> object:
+        """Return the number of a named port. Any other value stays as it is."""
+        return next((key for key, name in self.ports().items() if name and name == port), port)
 
-        `port` is a number or a name.
-        """
-        numbers = {name: port_number for port_number, name in self.ports().items() if name}
-        actions = (
-            part(container.spec, "readinessProbe", kind)
-            for container in self.containers
-            if container.is_ready
-            for kind in ("tcpSocket", "httpGet", "grpc")
-        )
-        probed = (
-            text(action, "port") or number(action, "port")
-            for action in actions
-            if action and not action.get("host")
-        )
-        return any(
-            numbers.get(str(probed_port), probed_port) == numbers.get(str(port), port)
-            for probed_port in probed
-        )
+    def passes_probe_on(self, port: object) -> bool:
+        """Return True if the kubelet reaches the port with this number at the pod's address."""
+        probes = (part(item.spec, "readinessProbe") for item in self.containers if item.is_ready)
+        actions = (part(action) for probe in probes for action in probe.values())
+        probed = (action.get("port") for action in actions if not action.get("host"))
+        return port in map(self.port_number, probed)
 
-    def server(self, port: int | str) -> Container:
-        """Return the container that declares this port, or else kubectl's default."""
-        for container in self.containers:
-            ports = parts(container.spec, "ports")
-            if any(
-                port in (port_number.get("containerPort"), port_number.get("name"))
-                for port_number in ports
-            ):
-                return container
-        name = text(
-            self.manifest, "metadata", "annotations", "kubectl.kubernetes.io/default-container"
-        )
-        return next((container for container in self.main if container.name == name), self.main[0])
+    def server(self, port: object) -> Container:
+        """Return the container that declares the port with this number, or else the first one."""
+        return next((item for item in self.containers if port in item.ports), self.main[0])
 
     def ports(self) -> dict[int, str]:
         """Return the declared ports and those of readiness probes, with their names."""
         found: dict[int, str] = {}
         for container in self.containers:
-            found |= {
-                number(action, "port"): ""
-                for action in part(container.spec, "readinessProbe").values()
-            }
-            found |= {
-                number(port, "containerPort"): text(port, "name")
-                for port in parts(container.spec, "ports")
-            }
+            actions = part(container.spec, "readinessProbe").values()
+            found |= {number(action, "port"): "" for action in actions} | container.ports
         return {port: name for port, name in found.items() if port}
 
 
@@ -230,6 +198,30 @@ class Container:
         return text(self.spec, "name")
 
     @property
+    def image(self) -> str:
+        """The image, as the spec names it."""
+        return text(self.spec, "image")
+
+    @property
+    def which(self) -> str:
+        """The words that name the container, or "" if it is the only main container."""
+        if self.is_init:
+            return f" ({'init container' if self.must_end else 'sidecar'} {self.name})"
+        return f" (container {self.name})" if len(self.pod.main) > 1 else ""
+
+    @property
+    def ports(self) -> dict[int, str]:
+        """The declared ports, with their names."""
+        declared = parts(self.spec, "ports")
+        return {number(port, "containerPort"): text(port, "name") for port in declared}
+
+    @property
+    def probe(self) -> str:
+        """The probe that the running container must pass next: `startup` or `readiness`."""
+        is_starting = "startupProbe" in self.spec and not self.status.get("started")
+        return "startup" if is_starting else "readiness"
+
+    @property
     def must_end(self) -> bool:
         """True for an init container, except for a sidecar."""
         return self.is_init and text(self.spec, "restartPolicy") != "Always"
@@ -243,13 +235,6 @@ class Container:
     def commands(self) -> list[Command]:
         """The commands that the container runs, as far as its own spec shows them."""
         return commands_run(self.spec, self.pod, Stack(()))
-
-    @cached_property
-    def messages(self) -> list[str]:
-        """The texts that the container's script prints, with `${NAME}` for its variables."""
-        names = [{"name": text(variable, "name")} for variable in parts(self.spec, "env")]
-        commands = commands_run({**self.spec, "env": names}, self.pod, Stack(()))
-        return [" ".join(step.arguments) for step in commands if step.program in INERT]
 
     @property
     def _schemes(self) -> set[str]:
@@ -278,11 +263,6 @@ class Container:
         return "tcp" in self._schemes and all(step.program != "grep" for step in self.commands)
 
     @property
-    def uses_http(self) -> bool:
-        """True if the container's command runs an HTTP client."""
-        return not self._schemes.isdisjoint(("http", "https"))
-
-    @property
     def has_succeeded(self) -> bool:
         """True if the container has ended with status 0, and is not running again."""
         return number(self.status, "state", "terminated", "exitCode", default=1) == 0
@@ -307,9 +287,18 @@ class Container:
     @property
     def end(self) -> Json:
         """How the container ended the last time: its `exitCode`, `reason`, `message` and times."""
-        return part(self.status, "state", "terminated") or part(
-            self.status, "lastState", "terminated"
-        )
+        state = part(self.status, "state", "terminated")
+        return state or part(self.status, "lastState", "terminated")
+
+    @property
+    def ended(self) -> float:
+        """The time of the container's last end."""
+        return time_of(self.end, "finishedAt")
+
+    @property
+    def exit_code(self) -> int:
+        """The status with which the container last ended, or 0."""
+        return number(self.end, "exitCode")
 
     @property
     def restarts(self) -> int:
@@ -320,33 +309,29 @@ class Container:
         """Return True if the container has ended unexpectedly, and has not recovered."""
         if not self.end:
             return False
-        may_end = self.must_end or (
-            not self.is_init and text(self.pod.pod, "restartPolicy") != "Always"
-        )
-        if may_end and number(self.end, "exitCode") == 0:
+        is_task = not self.is_init and text(self.pod.pod, "restartPolicy") != "Always"
+        if (self.must_end or is_task) and self.exit_code == 0:
             return False
         if not self.running_since:
             return text(self.waiting, "reason") in ("", "CrashLoopBackOff", "RunContainerError")
         # A container can be ready between two crashes, but one crash is not a loop.
         if self.is_ready and self.restarts < 2:
             return False
-        lasted = time_of(self.end, "finishedAt") - time_of(self.end, "startedAt")
+        lasted = self.ended - time_of(self.end, "startedAt")
         # The reason is `Unknown` after a restart of the node.
         is_loop = lasted < LONG_RUN and text(self.end, "reason") != "Unknown"
         needed = lasted + 5
         if self.is_ready:
             # The runs of a loop differ in length, so only a much longer run shows a recovery.
-            average = (self.running_since - self.pod.created) / self.restarts
+            average = (self.running_since - created(self.pod)) / self.restarts
             needed = min(2 * max(lasted, average) + 10, STABLE_SECONDS * (self.restarts - 1))
         return is_loop and now - self.running_since < needed
 
     def quoted(self, lines: Iterable[str]) -> tuple[str, ...]:
         """Return lines that the container has printed, without secrets."""
-        values = (
-            text(variable, "value")
-            for variable in parts(self.spec, "env")
-            if SECRET_NAME.search(text(variable, "name"))
-        )
+        variables = parts(self.spec, "env")
+        secret = (variable for variable in variables if SECRET_NAME.search(text(variable, "name")))
+        values = (text(variable, "value") for variable in secret)
         # A path or a URL only shows where a secret is.
         known = [value for value in values if len(value) > 5 and not re.match(r"/|\w+://", value)]
         return tuple(masked(line, known) for line in lines)

@@ -10,24 +10,22 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from service_precheck.core.causes import Cause
-from service_precheck.kubernetes.objects import number, part
+from service_precheck.kubernetes.objects import number, part, text
 from service_precheck.net.addresses import is_address
 from service_precheck.stack.model.containers import commands_run
 from service_precheck.stack.model.mentions import addresses_in, targets_at, valid_targets
-from service_precheck.stack.model.names import Place
-from service_precheck.stack.model.waits import PROBES, Where
-from service_precheck.targets.groups import leaves
+from service_precheck.stack.model.waits import PROBES
+from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
 from . import gate_log, gates
 from .answer import Step
+from .client_errors import NO_NAME
 from .cluster import Cluster
-from .dependencies import Dependencies, is_diagnosis
-from .lookups import NO_NAME
-from .pods import Container, Pod, reachable_since, time_of
-from .quotes import complaints, errors_in, failure, last_words, setbacks
-from .started_pods import StartedPod
+from .dependencies import Dependencies
+from .pods import Container, reachable_since, time_of
+from .quotes import complaints, failure, last_words, setbacks
+from .started_pods import StartedContainer
 
 _LABEL = r"[a-z0-9][a-z0-9-]{0,62}"
 # A name or an address in a log, and its port.
@@ -42,8 +40,8 @@ _NO_HOST = re.compile(
     r"""(?:jdbc:)?\b[\w+]+://(?:\S*@)?([^\s/?"']*)[^\s,"']*|[^\s"'=(]+@|(?<![a-z])/(?!\d+\.)[^\s,"']*"""
     r"""|\b(?:(user) ["']?|(?:user|username|dbname|database)=["']?)[\w-]+(?![\w-]|[.:]\w)"""
     r"|\b[\w-]+\.(?:cc?|cpp|cs|go|java|js|php|py|rb|rs|ts):\d+"
-    r"|\b(?:(?:remote|such|unknown|to|resolve|translate) host|to (?:the )?server|dial "
-    r"tcp)(?![\w-]|[.:]\w)"
+    r"|\b(?:(?:remote|such|unknown|to|resolve|translate) host|to (?:the )?server|dial tcp)"
+    r"(?![\w-]|[.:]\w)"
 )
 _URL_HOST = re.compile(r"://(?:\S*@)?([\w.-]*\w)")
 # The end of a host, as opposed to that of a scheme, a user, or the first group of an IPv6 address.
@@ -55,93 +53,83 @@ _UNKNOWN_HOST = re.compile(
     r"|UnknownHostException: (?![\w.-]+ [a-z]))"
     rf"(?!(?:\d+|error|failed|null|undefined)(?![\w.-]))({_LABEL}(?:\.{_LABEL})*){_END}"
 )
-# What a script prints about its host, before and after the variable gets its value.
-_AWAITED_VARIABLE = re.compile(r"[Ww]aiting for \$\{\w*HOST\}")
-_AWAITED = re.compile(rf"^[Ww]aiting for ({_LABEL}){_END}")
-# How the kubelet's event about each probe starts.
-_FAILED = {
-    Where.READINESS_PROBE: "Readiness probe failed",
-    Where.STARTUP_PROBE: "Startup probe failed",
-}
 _NO_COMMAND = re.compile(r"sh: .*: (?:command )?not found$|: (?:invalid|unrecognized) option")
 
 
 def waiting(cluster: Cluster, container: Container) -> list[Step]:
-    """Return why a gate, an init container or a loop still waits.
-
-    The list is empty if it does not seem to.
-    """
+    """Return why a gate, an init container or a loop still waits, if it seems to."""
     if container.is_gate:
         return gates.waiting(cluster, container)
-    if (found := in_command(cluster, container)) or not (
-        container.must_end or container.is_looping
-    ):
+    found = in_command(cluster, container)
+    if found or not (container.must_end or container.is_looping):
         return found
-    dependencies, log = Dependencies(cluster, container), cluster.requests.log(container)
+    log = cluster.requests.log(container)
     if lines := gate_log.read(log):
         # This is a gate in an image with another name.
-        return dependencies.steps(gates.follow(cluster, container, (), lines))
-    if found := in_log(cluster, container, log):
+        return gates.follow(cluster, container, (), lines)
+    found = in_log(cluster, container, log)
+    if found or not container.must_end or not (container.is_looping or complaints(log)):
         return found
-    if not container.must_end or not (container.is_looping or complaints(log)):
-        return []
-    started_pod = StartedPod(cluster, container.pod)
+    started, dependencies = StartedContainer(cluster, container), Dependencies(cluster, container)
     if broken := [line for line in log.splitlines()[-5:] if _NO_COMMAND.search(line[:500])]:
-        return [started_pod.broken_loop(container, broken[-1])]
+        return [started.broken_loop(broken[-1])]
     targets = _targets(cluster, container)
     # If the log names some of the hosts, these are the ones that the loop has reached.
     targets = [target for target in targets if target.host and target.host in log] or targets
     quotes = container.quoted(last_words(log))
-    leads = []
     for target in targets:
-        is_unresolved = _is_unresolved(cluster, container, target)
-        failed = dependencies.failed(target, Cause.NAME_NOT_FOUND) if is_unresolved else []
-        leads += failed or dependencies.suspected(target)
-    # If the cluster shows the cause, only errors add to it. A line such as "waiting" does not.
-    errors = container.quoted(
-        line for line in last_words(log) if errors_in([line]) or failure(line, log)
-    )
-    leads = [replace(lead, quotes=errors if is_diagnosis(lead.to) else quotes) for lead in leads]
-    return dependencies.steps(leads) or [started_pod.unexplained(container, quotes, targets)]
+        cause = _last_failure(cluster, container, target)
+        found += dependencies.failed(target, cause) or dependencies.suspected(target)
+    return [replace(step, quotes=quotes) for step in found] or [
+        started.unexplained(quotes, targets)
+    ]
 
 
-def _is_unresolved(cluster: Cluster, container: Container, target: Target) -> bool:
-    """Return True if a loop last failed to look up a target whose pods were ready."""
+def _last_failure(cluster: Cluster, container: Container, target: Target) -> str:
+    """Return the cause of a loop's last failure to reach a target whose pods were ready, or ""."""
+    namespace = container.pod.namespace
+    service = cluster.service(cluster.place(target.host, namespace))
+    if not service or not (pods := cluster.ready_at(target.host, namespace)):
+        return ""
+    hosts = {target.host, text(service.manifest, "spec", "clusterIP")}
+    hosts |= {text(pod.manifest, "status", "podIP") for pod in pods}
+    # Some clients do not log the port.
+    ports = {other.port for other in _targets(cluster, container) if other.host == target.host}
 
-    def shows_it(log: str) -> bool:
+    def cause_in(since: float) -> str:
+        log = cluster.requests.log(container, since=since)
         last = next((line for line in complaints(log) if failure(line, log)), "")
-        words = re.findall(r"[\w.-]*\w", last[:500])
-        return target.host in words and failure(last, log) == Cause.NAME_NOT_FOUND
+        words = set(re.findall(r"[\w.-]*\w", last[:500]))
+        is_meant = hosts & words and (len(ports) == 1 or str(target.port) in words)
+        return failure(last, log) if is_meant else ""
 
-    log, pods = cluster.requests.log, _ready_pods(cluster, container, target)
-    if not pods or not shows_it(log(container)):
-        return False
-    return shows_it(log(container, since=reachable_since(pods)))
+    return cause_in(0) and cause_in(reachable_since(pods))
 
 
 def in_command(cluster: Cluster, container: Container) -> list[Step]:
     """Return the blockers of the targets in a container's command and variables."""
-    dependencies = Dependencies(cluster, container)
-    leads = dependencies.follow_all(_targets(cluster, container))
     waits = (wait for wait in cluster.waits(container) if wait.where not in PROBES)
-    if not leads or container.is_looping or any(wait.is_sure for wait in waits):
-        return dependencies.steps(leads)
+    is_sure = container.is_looping or any(wait.is_sure for wait in waits)
+    words = "" if is_sure else f"probably waits for {{}} (container {container.name})"
+    steps = Dependencies(cluster, container, words).follow_all(_targets(cluster, container))
+    if not steps or is_sure:
+        return steps
     # The container only names these hosts. If its log shows that it is busy with other things, it
     # does not wait.
     log = cluster.requests.log(container)
-    if log.strip() and not complaints(log):
-        return []
-    return dependencies.steps(leads, f"probably waits for {{}} (container {container.name})")
+    return [] if log.strip() and not complaints(log) else steps
+
+
+def _probed(cluster: Cluster, container: Container) -> list[Node]:
+    """Return the targets of the probe that a container must pass next."""
+    where = f"{container.probe} probe"
+    return [wait.node for wait in cluster.waits(container) if wait.where == where]
 
 
 def in_probe(cluster: Cluster, container: Container) -> list[Step]:
     """Return the blockers of the hosts that a startup probe or readiness probe needs."""
-    probe = Where.READINESS_PROBE if container.status.get("started") else Where.STARTUP_PROBE
-    dependencies = Dependencies(cluster, container)
-    leads = dependencies.follow_all(
-        [wait.node for wait in cluster.waits(container) if wait.where == probe]
-    )
-    return dependencies.steps(leads, f"is not ready, because its {probe} needs {{}}")
+    words = f"is not ready, because its {container.probe} probe needs {{}}"
+    return Dependencies(cluster, container, words).follow_all(_probed(cluster, container))
 
 
 def in_probe_output(cluster: Cluster, container: Container) -> list[Step]:
@@ -149,31 +137,21 @@ def in_probe_output(cluster: Cluster, container: Container) -> list[Step]:
 
     The spec alone proves nothing, because a container may listen on ports that it does not declare.
     """
-    probe = Where.READINESS_PROBE if container.status.get("started") else Where.STARTUP_PROBE
-    waits = (wait for wait in cluster.waits(container) if wait.where == probe)
-    targets = [target for wait in waits for target in leaves(wait.node)]
-    events = cluster.events(container.pod) if targets else []
+    ports = {target.port for node in _probed(cluster, container) for target in leaves(node)}
+    events = cluster.events(container.pod) if ports else []
     own = (event for event in events if event.container == container.name)
-    event = next((event for event in own if event.message.startswith(_FAILED[probe])), None)
+    start = f"{container.probe.title()} probe failed"
+    event = next((event for event in own if event.message.startswith(start)), None)
     if event is None or event.time < container.running_since:
         return []
-    dependencies, namespace, leads = Dependencies(cluster, container), container.pod.namespace, []
-    for named, line in _complaints(cluster, container, event.message):
-        place, cause = cluster.place(named.host, namespace), failure(line, event.message)
-        meant = {
-            target.port: target
-            for target in targets
-            if cluster.place(target.host, namespace) == place
-            and (not named.port or named.port == target.port)
-        }
-        # Some clients do not print the port. Then the probe must use only one port of this Service.
-        if not cause or len(meant) != 1:
-            continue
-        (target,) = meant.values()
-        if event.time > reachable_since(_ready_pods(cluster, container, target)):
-            found = dependencies.failed(target, cause)
-            leads += [replace(lead, quotes=container.quoted([line])) for lead in found]
-    return dependencies.steps(leads, f"is not ready, because its {probe} cannot reach {{}}")
+    words = f"is not ready, because its {container.probe} probe cannot reach {{}}"
+    dependencies = Dependencies(cluster, container, words)
+    return [
+        replace(step, quotes=container.quoted([line]))
+        for target, line in _complaints(cluster, container, event.message)
+        if target.port in ports and event.time > _reachable_since(cluster, container, target)
+        for step in dependencies.failed(target, failure(line, event.message))
+    ]
 
 
 def in_log(cluster: Cluster, container: Container, log: str, state: str = "") -> list[Step]:
@@ -181,72 +159,60 @@ def in_log(cluster: Cluster, container: Container, log: str, state: str = "") ->
 
     `state` describes the container.
     """
-    dependencies = Dependencies(cluster, container)
-    leads = []
+    words = state and f"{state}, because it cannot reach {{}}"
+    dependencies, steps = Dependencies(cluster, container, words), []
     for target, line in _complaints(cluster, container, log):
         # The last error may be another one, so the reader must see it, too.
         lines = dict.fromkeys((line, *last_words(log)[-1:]))
         quotes = (*container.quoted(lines), *_weak_gate(cluster, container, target))
         found = dependencies.follow(target)
         # A loop has no `state`. Its command shows more about its targets than its log does.
-        if not found and state and (cause := failure(line, log)):
-            found = dependencies.failed(target, cause)
+        if not found and state:
+            found = dependencies.failed(target, failure(line, log))
             found = found if found and _is_current(cluster, container, target) else []
-        leads += [replace(lead, quotes=quotes) for lead in found]
-    return dependencies.steps(leads, state and f"{state}, because it cannot reach {{}}")
+        steps += [replace(step, quotes=quotes) for step in found]
+    return steps
 
 
 def _is_current(cluster: Cluster, container: Container, target: Target) -> bool:
     """Return True unless all complaints about a target came before its pods were ready."""
-    since = reachable_since(_ready_pods(cluster, container, target))
+    since = _reachable_since(cluster, container, target)
     has_ended = container.is_crashing(cluster.now)
     if since < (time_of(container.end, "startedAt") if has_ended else container.running_since):
         return True
-    if has_ended and time_of(container.end, "finishedAt") < since:
+    if has_ended and container.ended < since:
         return False
     previous = has_ended and bool(container.running_since)
     log = cluster.requests.log(container, previous=previous, since=since)
     return any(named.host == target.host for named, _ in _complaints(cluster, container, log))
 
 
-def _ready_pods(cluster: Cluster, container: Container, target: Target) -> list[Pod]:
-    """Return the ready pods behind a container's target."""
-    place = cluster.place(target.host, container.pod.namespace)
-    service = cluster.service(place)
-    pods = cluster.selected(service, place.pod) if place and service else []
-    return [pod for pod in pods if pod.ready_since]
+def _reachable_since(cluster: Cluster, container: Container, target: Target) -> float:
+    return reachable_since(cluster.ready_at(target.host, container.pod.namespace))
 
 
 def recovered(cluster: Cluster, container: Container, log: str) -> str:
     """Return a host from the log of a crash that has recovered since, or ""."""
     for target, line in _complaints(cluster, container, log):
-        pods = _ready_pods(cluster, container, target)
+        pods = cluster.ready_at(target.host, container.pod.namespace)
         ready = min((pod.ready_since for pod in pods), default=0)
         since = reachable_since(pods) if failure(line, log) else ready
-        if pods and since > time_of(container.end, "finishedAt") - 2:
+        if pods and since > container.ended - 2:
             return target.host
     return ""
 
 
 def just_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
     """Return a step if a host became ready so recently that the probe may not have passed yet."""
-    is_started = container.status.get("started")
-    spec = part(container.spec, "readinessProbe" if is_started else "startupProbe")
+    spec = part(container.spec, f"{container.probe}Probe")
     period = number(spec, "periodSeconds", default=10) + number(spec, "timeoutSeconds", default=1)
     last_probe = cluster.now - period * number(spec, "successThreshold", default=1)
-    probe = Where.READINESS_PROBE if is_started else Where.STARTUP_PROBE
-    targets = [
-        leaf
-        for wait in cluster.waits(container)
-        if wait.where == probe
-        for leaf in leaves(wait.node)
-    ]
+    targets = [target for node in _probed(cluster, container) for target in leaves(node)]
     targets += [target for target, _ in _complaints(cluster, container, log)]
     for target in targets:
-        if reachable_since(_ready_pods(cluster, container, target)) > last_probe:
-            dependencies = Dependencies(cluster, container)
+        if _reachable_since(cluster, container, target) > last_probe:
             words = "has not passed its probe since {} became ready"
-            return dependencies.steps([dependencies.recovered(target)], words)
+            return [Dependencies(cluster, container, words).recovered(target)]
     return []
 
 
@@ -257,8 +223,7 @@ def _targets(cluster: Cluster, container: Container) -> list[Target]:
     if not container.is_looping:
         return targets
     commands = commands_run(container.spec, container.pod, cluster.stack)
-    addresses = (address for step in commands for address in addresses_in(step))
-    for address in addresses:
+    for address in (address for step in commands for address in addresses_in(step)):
         if "." in address.host or address.host == "localhost":
             for target in targets_at(address):
                 is_new = all(known.host != target.host for known in targets)
@@ -269,69 +234,42 @@ def _targets(cluster: Cluster, container: Container) -> list[Target]:
 
 def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tuple[Target, str]]:
     """Yield each other Service or peer that a log complains about, with the last line."""
-    pod, seen = container.pod, set()
-    messages = container.messages if container.must_end else []
-    prints_host = any(map(_AWAITED_VARIABLE.search, messages))
-    clear = complaints(log)
+    pod, seen, clear = container.pod, set(), complaints(log)
     for line in dict.fromkeys((*clear, *setbacks(log))):
         unknown = _UNKNOWN_HOST.findall(line[:500])
-        if prints_host:
-            # A word that the script itself contains may be prose.
-            unknown += (
-                word for word in _AWAITED.findall(line[:500]) if word not in " ".join(messages)
-            )
         for host, port in _WORD.findall(_NO_HOST.sub(r" \1\2 ", _PORT.sub(":", line[:500]))):
             # Each other namespace costs a request, so a name with a dot must look like a host.
             is_host = port or ".svc" in host or "." not in host or host[-1].isdecimal()
             place = cluster.place(host, pod.namespace) if is_host or host in unknown else None
-            service = cluster.service(place)
             if not place or place in seen:
                 continue
+            service, pods = cluster.service(place), cluster.ready_at(host, pod.namespace)
+            is_down = service and not any(server.is_ready(cluster.now) for server in pods)
             # A line in other words counts only if it has the address of a Service that is down.
             is_addressed = port or host in _URL_HOST.findall(line[:500])
-            if line not in clear and not (is_addressed and _is_down(cluster, place)):
+            if line not in clear and not (is_addressed and is_down):
                 continue
             is_peer = place.pod and host in unknown and container.must_end and container.is_looping
-            if is_peer or (not service.selects(pod) if service else host in unknown):
-                seen.add(place)
-                name, known = host, port
-                ports = service.ports if service and not service.is_headless else ()
-                if not port and len(ports) == 1 and failure(line, log) not in ("", *NO_NAME):
-                    # Some clients do not log the port.
-                    known = str(*ports)
-                if is_address(host) and not port:
-                    # An address without a port is not a target, but the name of its Service is.
-                    is_near = place.namespace == pod.namespace
-                    name = place.service if is_near else f"{place.service}.{place.namespace}.svc"
-                yield from ((target, line) for target in _target(name, known))
-
-
-def _is_down(cluster: Cluster, place: Place) -> bool:
-    """Return True if a Service exists, but no ready pod is behind this place."""
-    service = cluster.service(place)
-    return service is not None and not any(
-        pod.is_ready(cluster.now) for pod in cluster.selected(service, place.pod)
-    )
+            if not is_peer and (service.selects(pod) if service else host not in unknown):
+                continue
+            seen.add(place)
+            if is_address(host) and not port:
+                # An address without a port is not a target, but the name of its Service is.
+                host = place.service if place.namespace == pod.namespace else place.host
+            ports = service.ports if service and not service.is_headless else ()
+            if not port and len(ports) == 1 and failure(line, log) not in ("", *NO_NAME):
+                # Some clients do not log the port.
+                port = ports[0]
+            for node in valid_targets([f"{host}:{port}" if port else host]):
+                yield from ((target, line) for target in leaves(node))
 
 
 def _weak_gate(cluster: Cluster, container: Container, target: Target) -> list[str]:
     """Return a remark if the pod's gate has waited only for the name of a target."""
-    nodes = (
-        node
-        for other in container.pod.containers
-        if other.is_gate
-        for node in gates.nodes_of(cluster, other)
-    )
-    if not any(isinstance(node, Target) and node.where() == target.host for node in nodes):
-        return []
-    return [
+    own_gates = (other for other in container.pod.containers if other.is_gate)
+    nodes = (node for gate in own_gates for node in gates.nodes_of(cluster, gate))
+    is_weak = any(isinstance(node, Target) and node.where() == target.host for node in nodes)
+    remark = (
         f"(its gate checks only the name {target.host}, which resolves even if no pod is ready)"
-    ]
-
-
-def _target(host: str, port: str | None) -> list[Target]:
-    return [
-        leaf
-        for node in valid_targets([f"{host}:{port}" if port else host])
-        for leaf in leaves(node)
-    ]
+    )
+    return [remark] if is_weak else []

@@ -6,13 +6,14 @@ For the fields, see `IngressSpec` in the reference of the API networking.k8s.io/
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
-from service_precheck.kubernetes.objects import number, parts, text
+from service_precheck.kubernetes.objects import text
 from service_precheck.stack.model.names import Place
 from service_precheck.stack.model.objects import Backend, Ingress, Service, Workload
 
 from . import services
-from .answer import Diagnosis, Edit, Kind, Step, Subject, listed
+from .answer import Blockers, Diagnosis, Edit, Kind, Step, Subject, listed
 from .cluster import Cluster
 from .pods import controller_of
 
@@ -56,7 +57,7 @@ def faults(cluster: Cluster) -> list[Step]:
         # A broken port may be unused. It counts only if no other port works.
         if all(_port_blockers(cluster, service)):
             steps += service_steps(cluster, service)
-    return [step for step in steps if isinstance(step.to, Diagnosis)]
+    return [step for step in steps if step.kind]
 
 
 def notes(cluster: Cluster, ingresses: list[Ingress]) -> Iterator[str]:
@@ -68,7 +69,7 @@ def notes(cluster: Cluster, ingresses: list[Ingress]) -> Iterator[str]:
         yield f"Switched off behind an ingress: {listed(dict.fromkeys(off))}."
 
 
-def _port_blockers(cluster: Cluster, service: Service) -> list[list[Subject | Diagnosis]]:
+def _port_blockers(cluster: Cluster, service: Service) -> list[Blockers]:
     place, waiter = Place(service.name, service.namespace), Subject.of(service).workload
     ports = service.ports or (services.ANY_PORT,)
     return [services.blockers(cluster, place, port, waiter) for port in ports]
@@ -114,45 +115,21 @@ def _missing_class(cluster: Cluster, ingress: Ingress) -> Diagnosis | None:
     sentence = f'there is no ingress class "{ingress.class_name}"'
     sentence += f", only {listed(names)}" if names else ""
     advice = Edit("then install its controller, or correct ingressClassName", ingress)
-    return Diagnosis(
-        Kind.MISSING,
-        sentence,
-        (ingress,),
-        cluster.command("", "get ingressclass"),
-        advice,
-        missing_in=ingress.namespace,
-    )
+    command, namespace = cluster.command("", "get ingressclass"), ingress.namespace
+    return Diagnosis(Kind.MISSING, sentence, (ingress,), command, advice, missing_in=namespace)
 
 
-def _backend_blockers(
-    cluster: Cluster, ingress: Ingress, backend: Backend
-) -> list[Subject | Diagnosis]:
-    place = Place(backend.service, ingress.namespace)
-    service = cluster.service(place)
-    if service is None:
-        sentence = f"there is no service {backend.service}"
-        if similar := services.similar_names(cluster, "service", place.namespace, place.service):
-            sentence += f", but there is {similar}"
-        command = cluster.command(ingress.namespace, "get services")
-        advice = Edit("then create it, or correct the backend", ingress)
-        return [
-            Diagnosis(
-                Kind.MISSING, sentence, (ingress,), command, advice, missing_in=place.namespace
-            )
-        ]
+def _backend_blockers(cluster: Cluster, ingress: Ingress, backend: Backend) -> Blockers:
+    place, waiter = Place(backend.service, ingress.namespace), Subject.of(ingress).workload
+    if not (service := cluster.service(place)):
+        cause = services.no_object(cluster, "service", place.namespace, place.service, waiter)
+        return [replace(cause, advice=Edit("then create it, or correct the backend", ingress))]
     if service.external_name:
         alias = services.broken_alias(cluster, service)
         return [alias] if alias else []
-    declared = parts(service.manifest, "spec", "ports")
-    names = [(number(port, "port"), text(port, "name")) for port in declared]
-    port = next((port for port, name in names if backend.port in (port, name)), None)
-    waiter = Subject.of(ingress).workload
+    ports = services.ports_of(service).items()
+    port = next((port for port, name in ports if backend.port in (port, name)), None)
     blockers = services.blockers(cluster, place, port or services.ANY_PORT, waiter)
-    if port is None:
-        shown = listed(f"{port} ({name})" if name else port for port, name in names)
-        sentence = f"the service {service.name} has no port {backend.port}"
-        sentence += shown and f", only {shown}"
-        command = cluster.command(service.namespace, f"describe {service}")
-        advice = Edit("then correct the port", ingress)
-        blockers.insert(0, Diagnosis(Kind.PORT, sentence, (ingress,), command, advice))
-    return blockers
+    return (
+        blockers if port else [services.no_port(cluster, service, backend.port, waiter), *blockers]
+    )

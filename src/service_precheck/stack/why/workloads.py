@@ -8,30 +8,27 @@ from __future__ import annotations
 from dataclasses import replace
 
 from service_precheck.kubernetes.objects import number, part, text
-from service_precheck.stack.model.objects import Workload, as_selector
+from service_precheck.stack.model.objects import Workload
 from service_precheck.stack.model.waits import waits
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 
-from . import gates, monitors, programs
+from . import gates, programs
 from .answer import Diagnosis, Kind, Step, Subject, times
 from .client_errors import not_listening
 from .cluster import Cluster
-from .pending_pods import PendingPod, rejected, unlabelled
+from .pending_pods import PendingPod, rejected
 from .pods import Container, Pod, controller_of, time_of
 from .quotes import complaints, fails_to_connect
-from .services import outdated
-from .started_pods import WITHOUT_WORDS, StartedPod
+from .started_pods import WITHOUT_WORDS, StartedContainer
 
 # The pods of a workload are usually alike. The search examines at most this many that differ.
 MAX_PODS = 3
+_RESUME = '{"spec":{"suspend":false}}'
 
 
 def steps(cluster: Cluster, subject: Subject) -> list[Step]:
-    """Return the first steps from a subject that is not up towards its causes.
-
-    There is at least one.
-    """
+    """Return the first steps from a subject that is not up towards its causes, at least one."""
     workload = subject.workload
     if workload.is_off:
         return [_off(cluster, subject, workload.is_off)]
@@ -41,9 +38,7 @@ def steps(cluster: Cluster, subject: Subject) -> list[Step]:
     if found := _failed_job(cluster, subject, pods):
         return found
     found = _present_steps(cluster, subject, pods)
-    is_only_slow = all(
-        isinstance(step.to, Diagnosis) and step.to.kind == Kind.STARTING for step in found
-    )
+    is_only_slow = all(step.kind == Kind.STARTING for step in found)
     return (_failed_attempt(cluster, subject, pods) if is_only_slow else []) or found
 
 
@@ -66,45 +61,36 @@ def _present_steps(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[
 
 def _state(pod: Pod) -> tuple[object, ...]:
     """Return a value that is the same for pods that probably have the same problem."""
-    states = (
-        (container.holds_back, container.is_ready, container.end.get("exitCode"))
-        for container in pod.containers
-    )
-    return "nodeName" in pod.pod, *states
+    states = ((item.holds_back, item.is_ready, item.end.get("exitCode")) for item in pod.containers)
+    return bool(pod.node), *states
 
 
 def _if_outdated(cluster: Cluster, subject: Subject, pod: Pod, found: list[Step]) -> list[Step]:
-    """Return the steps of a broken pod.
-
-    If it has an old template, lead them to the reason why it still exists.
-    """
+    """Lead the steps of a broken pod with an old template to the reason why it still exists."""
     workload = subject.workload
     if not _is_left_over(cluster, subject, pod):
         return found
-    has_old_waits = not _awaited(cluster, pod) <= _awaited(cluster, workload)
-
-    def may_be_fixed(step: Step) -> bool:
-        if isinstance(step.to, Diagnosis):
-            # A slow pod needs only time, and deleting a pod does not help if its node is lost.
-            return step.to.kind not in (Kind.STARTING, Kind.NODE)
-        # Another workload is down. It remains the cause if the new template waits for it, too.
-        return has_old_waits
-
-    if not any(map(may_be_fixed, found)):
+    # A slow pod needs only time, and deleting a pod does not help if its node is lost.
+    lasting: list[Kind | None] = [Kind.STARTING, Kind.NODE]
+    if _awaited(cluster, pod) <= _awaited(cluster, workload):
+        # Another workload that is down remains the cause, because a new pod would wait, too.
+        lasting.append(None)
+    if all(step.kind in lasting for step in found):
         return found
     # A StatefulSet replaces a pod only after it has become ready, so somebody must delete the pod.
     if workload.kind == "StatefulSet" or _updates_on_delete(workload):
         sentence = f"{cluster.called(pod)} still has the old template of its {workload.kind}"
-        cause = outdated(cluster, pod, sentence, "template")
-        return [replace(step, to=cause) if may_be_fixed(step) else step for step in found]
+        command = cluster.command(pod.namespace, f"describe pod {pod.name}")
+        delete = cluster.command(pod.namespace, f"delete pod {pod.name}")
+        advice = f"then run {delete} so that its replacement gets the new template"
+        cause = Diagnosis(Kind.OUTDATED, sentence, (pod,), command, advice)
+        return [step if step.kind in lasting else replace(step, to=cause) for step in found]
     rollout = _without_pods(cluster, subject)
-    old = (
-        replace(step, text=f"has an old pod that {step.text}", to=rollout.to, choice="", target="")
-        if may_be_fixed(step)
-        else step
-        for step in found
-    )
-    return [*old, rollout]
+
+    def redirected(step: Step) -> Step:
+        return Step(subject, f"has an old pod that {step.full_text}", rollout.to, step.quotes)
+
+    return [*(step if step.kind in lasting else redirected(step) for step in found), rollout]
 
 
 def _is_left_over(cluster: Cluster, subject: Subject, pod: Pod) -> bool:
@@ -141,38 +127,30 @@ def _awaited(cluster: Cluster, workload: Workload) -> set[Target]:
 
 def _off(cluster: Cluster, subject: Subject, state: str) -> Step:
     workload = subject.workload
-    words = {
-        "is paused": f"rollout resume {workload}",
-        "is suspended": (
-            f"patch {workload.kind.lower()} {workload.name} "
-            """-p '{"spec":{"suspend":false}}'"""
-        ),
-    }.get(state, f"scale {workload} --replicas=1")
+    words = f"scale {workload} --replicas=1"
+    if state == "is paused":
+        words = f"rollout resume {workload}"
+    elif state == "is suspended":
+        words = f"patch {workload.kind.lower()} {workload.name} -p '{_RESUME}'"
     command = cluster.command(workload.namespace, f"describe {workload}")
     sentence = f"{'the job ' * (workload.kind == 'Job')}{cluster.called(workload)} {state}"
     start = cluster.command(workload.namespace, words)
     advice = f"unless somebody has stopped it on purpose, run {start}"
-    return Step(
-        subject, "starts no pods", Diagnosis(Kind.OFF, sentence, (workload,), command, advice)
-    )
+    cause = Diagnosis(Kind.OFF, sentence, (workload,), command, advice)
+    return Step(subject, "starts no pods", cause)
 
 
 def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Step]:
     """Return why a job has failed, or keeps failing. The list is empty if it does neither."""
     job = subject.workload
     ends = (job.condition(name) for name in ("Failed", "FailureTarget"))
-    end = next((container for container in ends if text(container, "status") == "True"), {})
-    failures = number(job.manifest, "status", "failed")
+    end = next((condition for condition in ends if text(condition, "status") == "True"), {})
+    failures, successes = (number(job.manifest, "status", key) for key in ("failed", "succeeded"))
     # After one failure, or if other pods succeed, the present attempt comes first.
-    is_hopeful = failures <= any(pod.is_active for pod in pods) or number(
-        job.manifest, "status", "succeeded"
-    )
-    if is_hopeful and not end:
+    if not end and (successes or failures <= any(pod.is_active for pod in pods)):
         return []
     containers = (container for pod in pods for container in pod.containers)
-    crashed = next(
-        (container for container in containers if container.is_crashing(cluster.now)), None
-    )
+    crashed = next((item for item in containers if item.is_crashing(cluster.now)), None)
     name, state = cluster.called(job), "has failed and is not retried" if end else "keeps failing"
     evicted = pods[0] if pods and pods[0].was_stopped else None
     words = f"describe {job}"
@@ -181,24 +159,20 @@ def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Ste
     command = cluster.command(job.namespace, words)
     advice = "then fix it, and create the job again" if end else ""
     cause = Diagnosis(Kind.JOB, f"the job {name} {state}", (job,), command, advice)
-    reason = (
-        f"{text(end, 'reason')}: {text(end, 'message')}" if end else f"{failures} pods have failed"
+    reason = f"{text(end, 'reason')}: {text(end, 'message')}"
+    failed = Step(
+        subject, "has failed", cause, (reason if end else f"{failures} pods have failed",)
     )
-    failed = Step(subject, "has failed", cause, (reason,))
     if evicted:
-        return [replace(StartedPod(cluster, evicted).other(), to=cause)]
+        return [replace(PendingPod(cluster, evicted).other(), to=cause)]
     if crashed is None or text(end, "reason") == "DeadlineExceeded":
         return [failed]
     found = _crash(cluster, crashed)
-    if others := [
-        step
-        for step in found
-        if not isinstance(step.to, Diagnosis) or step.to.kind not in (Kind.BACK_OFF, Kind.CRASH)
-    ]:
+    if others := [step for step in found if step.kind not in (Kind.BACK_OFF, Kind.CRASH)]:
         # Something else has made the job fail. If it has given up, somebody must also create it
         # again.
         return [*others, failed] if end else others
-    return [replace(StartedPod(cluster, crashed.pod).crash(crashed), to=cause)]
+    return [replace(StartedContainer(cluster, crashed).crash(), to=cause)]
 
 
 def _failed_attempt(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Step]:
@@ -206,11 +180,9 @@ def _failed_attempt(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list
     job = subject.workload
     # The kubelet ends a sidecar with a signal, even after a success.
     work = [item for pod in pods for item in pod.containers if item.must_end or not item.is_init]
-    failed = [container for container in work if number(container.end, "exitCode")]
+    failed = [container for container in work if container.exit_code]
     # With restartPolicy: OnFailure, the attempts are restarts within one pod.
-    count = number(job.manifest, "status", "failed") + sum(
-        container.restarts for container in failed
-    )
+    count = number(job.manifest, "status", "failed") + sum(item.restarts for item in failed)
     if not count and not failed:
         return []
     sentence = f"the job {cluster.called(job)} has already failed {times(count)}, and is retrying"
@@ -220,16 +192,13 @@ def _failed_attempt(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list
         cause = replace(cause, kind=Kind.STARTING, objects=())
     if not failed:
         return [Step(subject, "has lost a pod", cause)]
-    step = StartedPod(cluster, failed[0].pod).crash(failed[0])
+    step = StartedContainer(cluster, failed[0]).crash()
     assert isinstance(step.to, Diagnosis)
     return [replace(step, to=replace(cause, command=step.to.command, advice=step.to.advice))]
 
 
 def _ready_too_early(cluster: Cluster, pod: Pod) -> list[Step]:
-    """Return why a pod refuses connections although it is ready.
-
-    Its command may still be waiting.
-    """
+    """Return why a pod refuses connections although it is ready. Its command may still wait."""
     found = [step for container in pod.main for step in programs.waiting(cluster, container)]
     return found or [Step(cluster.subject(pod), "is ready", not_listening(cluster, pod))]
 
@@ -239,11 +208,8 @@ def _without_pods(cluster: Cluster, subject: Subject) -> Step:
     workload, name = subject.workload, cluster.called(subject.workload)
     first = cluster.subjects(workload)[0]
     if workload.is_ordered and first.pod and first != subject:
-        return Step(
-            subject,
-            f"does not exist yet, because the StatefulSet first waits for {first.pod}",
-            first,
-        )
+        words = f"does not exist yet, because the StatefulSet first waits for {first.pod}"
+        return Step(subject, words, first)
     events = [event for event in cluster.events(workload) if event.reason == "FailedCreate"]
     if failure := workload.condition("ReplicaFailure"):
         # The condition shows only the first refusal.
@@ -256,89 +222,76 @@ def _without_pods(cluster: Cluster, subject: Subject) -> Step:
         return replace(_off(cluster, subject, "is paused"), text="does not continue its rollout")
     command = cluster.command(workload.namespace, f"describe {workload}")
     if workload.kind == "DaemonSet" and cluster.is_up(workload):
-        advice = "then compare its affinity and tolerations with the labels and taints of the nodes"
+        advice = "then compare its nodeSelector, affinity and tolerations with the nodes"
         show = cluster.command(workload.namespace, f"get {workload} -o yaml")
         cause = Diagnosis(Kind.SCHEDULING, f"no node fits {name}", (workload,), show, advice)
-        if labels := as_selector(part(workload.pod, "nodeSelector")):
-            cause = unlabelled(cluster, workload, name, labels, taints=True)
         return Step(subject, "has no pods", cause)
     if (pods := cluster.pods_of(workload)) and pods[0].was_stopped:
-        return StartedPod(cluster, pods[0]).other()
+        return PendingPod(cluster, pods[0]).other()
     progress = workload.condition("Progressing")
     if text(progress, "status") == "False":
         cause = Diagnosis(Kind.UNKNOWN, f"the rollout of {name} is stuck", (workload,), command)
         return Step(subject, "has too few pods", cause, (text(progress, "message"),))
     words = "has no pods yet" if workload.verdict.ready else workload.verdict.seen
-    is_partly_up = any(pod.is_ready(cluster.now) for pod in pods)
+    is_partly_up = cluster.count_ready(workload)
     sentence = f"the rollout of {name} has not ended yet" if is_partly_up else f"{name} is starting"
     return Step(subject, words, Diagnosis(Kind.STARTING, sentence, (), command))
 
 
 def _pod(cluster: Cluster, pod: Pod) -> list[Step]:
-    started_pod = StartedPod(cluster, pod)
+    pending = PendingPod(cluster, pod)
     if pod.deleted or pod.was_stopped:
-        return [started_pod.other()]
-    if "nodeName" not in pod.pod:
-        return PendingPod(cluster, pod).unscheduled()
-    if not pod.is_initialized and (
-        holding := [container for container in pod.containers if container.holds_back]
-    ):
+        return [pending.other()]
+    if not pod.node:
+        return pending.unscheduled()
+    holding = [container for container in pod.containers if container.holds_back]
+    if holding and text(pod.condition("Initialized"), "status") != "True":
         first, *rest = holding
-        later = [
-            step
-            for sibling in rest
-            if sibling.is_gate and first.running_since
-            for step in gates.later(cluster, sibling)
-        ]
-        return [*_container(cluster, first), *later]
+        later = [sibling for sibling in rest if sibling.is_gate and first.running_since]
+        found = _container(cluster, first)
+        return found + [step for gate in later for step in gates.later(cluster, gate)]
     is_job = pod.owner[0] == "Job"
     down = [container for container in pod.containers if container.is_crashing(cluster.now)]
     for candidate in pod.containers:
         is_done = candidate.must_end or candidate.has_succeeded or candidate in down
         if not is_done and (not candidate.is_ready or (is_job and not candidate.is_init)):
             down.append(candidate)
-    return [step for sibling in down for step in _container(cluster, sibling)] or [
-        started_pod.other()
-    ]
+    return [step for sibling in down for step in _container(cluster, sibling)] or [pending.other()]
 
 
 def _container(cluster: Cluster, container: Container) -> list[Step]:
-    started_pod = StartedPod(cluster, container.pod)
     is_waiting_again = container.is_gate and container.must_end and container.running_since
     if container.is_crashing(cluster.now) and not is_waiting_again:
         return _crash(cluster, container)
     if not container.running_since:
         is_early = text(container.waiting, "reason") in ("", "ContainerCreating", "PodInitializing")
-        pending_pod = PendingPod(cluster, container.pod)
-        return pending_pod.not_set_up() if is_early else [pending_pod.not_created(container)]
+        pending = PendingPod(cluster, container.pod)
+        return pending.not_set_up() if is_early else [pending.not_created(container)]
     if found := programs.waiting(cluster, container):
         return found
+    started = StartedContainer(cluster, container)
     if container.must_end or container.is_ready:
-        return [started_pod.busy(container)]
+        return [started.busy()]
     if found := programs.in_probe(cluster, container):
         return found
-    log, problem = cluster.requests.log(container), started_pod.wrong_probe(container)
+    log, problem = cluster.requests.log(container), started.wrong_probe()
     # An application may serve the probe's page only after it has connected.
     if not problem or ("statuscode" in problem and fails_to_connect(log)):
-        found = monitors.not_ready(cluster, container, log)
+        found = gates.monitored(cluster, container, log)
         found = found or programs.in_log(cluster, container, log, "is not ready")
         found = found or programs.in_probe_output(cluster, container)
         found = found or programs.just_ready(cluster, container, log)
-        found = [
-            replace(step, quotes=(*step.quotes, problem)) if problem else step for step in found
-        ]
-    return found or [started_pod.not_ready(container)]
+    if problem:
+        found = [replace(step, quotes=(*step.quotes, problem)) for step in found]
+    return found or [started.not_ready()]
 
 
 def _crash(cluster: Cluster, container: Container) -> list[Step]:
-    """Return why a container has ended.
-
-    If its last words complain about a Service, the search goes on there.
-    """
-    started_pod = StartedPod(cluster, container.pod)
+    """Return why a container has ended. If its last words blame a Service, go on there."""
+    started = StartedContainer(cluster, container)
     if text(container.end, "reason") in WITHOUT_WORDS:
-        return [started_pod.crash(container)]
-    log, status = started_pod.last_log(container), number(container.end, "exitCode")
+        return [started.crash()]
+    log, status = started.last_log(), container.exit_code
     found = gates.ended(cluster, container) if container.is_gate else []
     found = found or programs.in_log(cluster, container, log, f"exited with {status}")
     found = found or programs.in_probe(cluster, container)
@@ -348,12 +301,8 @@ def _crash(cluster: Cluster, container: Container) -> list[Step]:
         found = programs.in_command(cluster, container)
     if not found and (host := programs.recovered(cluster, container, log)):
         if not container.running_since:
-            return [started_pod.back_off(container, host, "a gate would prevent the back-off")]
+            return [started.back_off(host, "a gate would prevent the back-off")]
         # The reason for the last crash is gone, so only the present run counts.
         is_probed = not container.must_end and not container.is_ready
-        return [
-            started_pod.not_ready(container)
-            if is_probed
-            else started_pod.restarted(container, host)
-        ]
-    return found or [started_pod.crash(container)]
+        return [started.not_ready() if is_probed else started.restarted(host)]
+    return found or [started.crash()]
