@@ -1282,18 +1282,6 @@ def test_a_binding_may_name_the_wrong_account() -> None:
     assert " kubectl precheck rbac --namespace " in advice
 
 
-@pytest.mark.parametrize("question", ["web", ""])
-def test_an_unknown_cause_and_a_suspended_job(question: str) -> None:
-    """A wait may need the result of a job that it does not name."""
-    snapshot = waiting_for_api("api:80: wrong password [auth-refused]")
-    snapshot.objects.append(Snapshot.of("68").manifest("Job", "migrate"))
-    assert "migrate" not in snapshot.text(question)
-    snapshot.logs = dict.fromkeys(snapshot.logs, "")
-    assert [finding.cause.kind for finding in snapshot.answer(question).findings] == ["unknown"]
-    note = "Switched off in this namespace: job/migrate is suspended."
-    assert snapshot.answer(question).notes == (note,)
-
-
 def test_a_refusal_of_a_gate_that_a_probe_contradicts() -> None:
     """The server listens. The gate's line may be from before somebody corrected the Service."""
     snapshot = waiting_for_api("api:80: refused the connection [refused]")

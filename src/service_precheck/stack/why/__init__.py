@@ -7,7 +7,7 @@ something to fix.
 |---|---|
 | `search` | how to get from a question to its causes |
 | `question` | which workloads a question is about |
-| `merging` | which causes of several workloads are one thing to fix |
+| `findings` | which causes are one thing to fix, and which steps lead to it |
 | `cycles` | which waits form a cycle |
 | `workloads` | what keeps one workload from being up |
 | `gates`, `programs` | what a gate, a monitor or another program waits for right now |

@@ -1,7 +1,4 @@
-"""The result of a search: causes, and the steps that lead to them.
-
-All output formats show these objects.
-"""
+"""The result of a search, for all output formats: causes, and the steps that lead to them."""
 
 from __future__ import annotations
 
@@ -218,10 +215,7 @@ class Step:
 
 @dataclass(frozen=True)
 class Finding:
-    """A cause, and all steps that lead to it.
-
-    A step comes before the steps of the subject that it leads to.
-    """
+    """A cause, and all steps that lead to it, those of waiters first."""
 
     cause: Diagnosis
     steps: tuple[Step, ...]

@@ -49,10 +49,10 @@ def steps(cluster: Cluster, subject: Subject, *, is_asked: bool) -> list[Step]:
 def _in_log(cluster: Cluster, subject: Subject) -> list[Step]:
     """Return the steps from a ready pod's log, which also shows addresses from Secrets."""
     pods = [pod for pod in cluster.current_pods(subject.workload) if pod.is_ready(cluster.now)]
+    found = []
+    for container in pods[0].main if pods else ():
+        found += programs.in_log(cluster, container, cluster.requests.log(container, spare="calls"))
     return [
         replace(step, subject=subject, text=f"cannot reach {step.target}", waits=False)
-        for container in (pods[0].main if pods else ())
-        for step in programs.in_log(
-            cluster, container, cluster.requests.log(container, spare="calls")
-        )
+        for step in found
     ]

@@ -117,7 +117,7 @@ class ClientErrors(Explainer):
             return reason
         if not pods or cause in _OF_CLIENT:
             return reported if cause else None
-        owner = cluster.subject(pods[0]).workload
+        owner = cluster.owner(pods[0])
         if cause in _OF_SERVER:
             server = pods[0].server(pods[0].port_number(services.target_port(service, target.port)))
             objects = (owner,) if reported.objects else ()
@@ -285,7 +285,7 @@ class ClientErrors(Explainer):
 
 def not_listening(cluster: Cluster, pod: Pod, port: object = None) -> Diagnosis:
     """Return the cause that a pod is ready, but refuses connections to `port`, if known."""
-    workload, where = cluster.subject(pod).workload, f"its port {port}" if port else "its port"
+    workload, where = cluster.owner(pod), f"its port {port}" if port else "its port"
     sentence = f"{cluster.called(workload)} runs, but refuses connections to {where}"
     has_probe = any("readinessProbe" in container.spec for container in pod.main)
     other = ASK_AGAIN if has_probe else "if it is only slow, give it a readiness probe"
@@ -293,6 +293,5 @@ def not_listening(cluster: Cluster, pod: Pod, port: object = None) -> Diagnosis:
         # Only the Service claims that the pod has this port.
         other = f"if it uses another port, correct the targetPort of its Service; {other}"
     advice = f"check that it listens on {where}, and on 0.0.0.0 rather than 127.0.0.1; {other}"
-    return Diagnosis(
-        Kind.PORT, sentence, (workload,), cluster.logs_command(pod.server(port)), advice
-    )
+    command = cluster.logs_command(pod.server(port))
+    return Diagnosis(Kind.PORT, sentence, (workload,), command, advice)

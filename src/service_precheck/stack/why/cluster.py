@@ -144,10 +144,8 @@ class Cluster:
         """Return the workloads and pods that have the labels of a Service's selector."""
         if service not in self._matches:
             keys = ((service.namespace, *label) for label in service.selector.items())
-            candidates = dict.fromkeys(
-                labelled for key in keys for labelled in self._with_label.get(key, ())
-            )
-            self._matches[service] = list(filter(service.selects, candidates))
+            candidates = (item for key in keys for item in self._with_label.get(key, ()))
+            self._matches[service] = list(filter(service.selects, dict.fromkeys(candidates)))
         return self._matches[service]
 
     def selected(self, service: Service, name: str = "") -> list[Pod]:
@@ -195,8 +193,7 @@ class Cluster:
         if workload.kind != "Deployment" or not active:
             return active
         new = [pod for pod in active if pod.revision == active[0].revision]
-        # The youngest pod may only replace an old one. The condition names the newest ReplicaSet,
-        # if any.
+        # The youngest pod may only replace an old one. The condition names the newest ReplicaSet.
         progress = text(workload.condition("Progressing"), "message")
         is_newest = '"' not in progress or f'"{controller_of(new[0].manifest)[1]}"' in progress
         is_enough = sum(pod.is_ready(self.now) for pod in new) >= workload.replicas
@@ -206,6 +203,10 @@ class Cluster:
         """Return what a container and its probes wait for, according to the pod's spec."""
         found = waits(container.pod, self.stack)
         return [wait for wait in found if wait.container == container.name]
+
+    def owner(self, workload: Workload) -> Workload:
+        """Return the workload that a pod belongs to. Any other workload is its own owner."""
+        return self._owners[workload] if isinstance(workload, Pod) else workload
 
     def subject(self, pod: Pod) -> Subject:
         """Return the subject that a pod belongs to."""

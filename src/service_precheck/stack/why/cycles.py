@@ -54,10 +54,9 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     # A pod can have a name before it is ready, but it cannot have an open port before it has
     # started.
     only_names = not any(":" in step.target or "/" in step.target for step in steps)
-    services = (item for item in cluster.stack.services.values() if item.selects(first))
-    hidden = next(
-        (item for item in services if item.is_headless and not item.publishes_early), None
-    )
+    headless = (item for item in cluster.stack.services.values() if item.is_headless)
+    own = (service for service in headless if service.selects(first))
+    hidden = next((service for service in own if not service.publishes_early), None)
     changes = [f"set publishNotReadyAddresses: true in {hidden}"] if hidden else []
     # Only the order of a StatefulSet gives a step without a target.
     is_ordered = not all(step.target for step in steps)

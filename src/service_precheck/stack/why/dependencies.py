@@ -130,9 +130,8 @@ class Dependencies:
         if target.scheme.name == "kube":
             objects = KubeTarget(self._cluster, self._container.pod, target)
             found = objects.blockers(waits=bool(line))
-            symptom = (
-                objects.explain(cause) if line and not (found and cause in OF_OBJECTS) else None
-            )
+            needs_line = line and (not found or cause not in OF_OBJECTS)
+            symptom = objects.explain(cause) if needs_line else None
         else:
             found = self._hosts(target, cause)
             # A server that is not ready may still be setting up its accounts and its certificate.

@@ -19,7 +19,7 @@ from . import calls, releases
 from .answer import MAX_QUOTE_LENGTH, Diagnosis, Kind, Step, Subject, first_few, named
 from .cluster import Cluster
 from .explainer import STUCK
-from .pods import should_be_up, time_of
+from .pods import created, should_be_up, time_of
 
 # What the reason of a failed condition means. For other reasons, the release "cannot be applied".
 _FAILURES = {
@@ -77,9 +77,8 @@ class Flux:
             if release.namespace == home or releases.destinations(release) == {home}
         ]
         found = [step for release in own + self.blocked_in(home) for step in self.steps(release)]
-        return found + [
-            step for release in self.of_namespace(home) for step in self._deleted(release, home)
-        ]
+        deleted = (self._deleted(release, home) for release in self.of_namespace(home))
+        return found + [step for steps in deleted for step in steps]
 
     def deep_steps(self, root: Release) -> list[Step]:
         """Return what is wrong with a release, or with anything below it.
@@ -115,9 +114,8 @@ class Flux:
         if not (gone and is_current and cluster.requests.can_read(namespace)):
             return []
         verb = "resume" if releases.is_suspended(release) else "reconcile"
-        advice = (
-            f"then run flux {verb} {release.kind.lower()} {release.name} -n {release.namespace}"
-        )
+        where = f"{release.name} -n {release.namespace}"
+        advice = f"then run flux {verb} {release.kind.lower()} {where}"
         advice += " --force" if (verb, release.kind) == ("reconcile", "HelmRelease") else ""
         state = f"has not restored the deleted {first_few(gone)}"
         return [self._step(release, Kind.MISSING, state, advice=advice)]
@@ -185,10 +183,8 @@ class Flux:
             upstream = self._releases.upstream
             suspects = [item for item in blocked if not any(map(self._is_checking, upstream(item)))]
         if suspects:
-            step = replace(
-                step, quotes=(*step.quotes, f"({cause.sentence}; it may come from Flux)")
-            )
-            return [replace(step, to=Subject.of(release)) for release in suspects]
+            quotes = (*step.quotes, f"({cause.sentence}; it may come from Flux)")
+            return [replace(step, to=Subject.of(release), quotes=quotes) for release in suspects]
         unplaced = self.blocked_in(None)
         names = first_few([str(release) for release in blocked or unplaced])
         are_later = all(own in self._releases.upstream(item) - {item} for item in unplaced)
@@ -309,7 +305,7 @@ class Flux:
         if releases.is_suspended(resource):
             advice = "unless somebody has stopped it on purpose, remove spec.suspend"
             return self._step(resource, Kind.OFF, "is suspended", advice=advice)
-        changed = time_of(resource.manifest, "metadata", "creationTimestamp")
+        changed = created(resource)
         # After each push, releases queue for the controller.
         for source in filter(None, map(self._releases.get, self._releases.sources(resource))):
             changed = max(changed, time_of(source.manifest, "status", "artifact", "lastUpdateTime"))

@@ -41,10 +41,7 @@ class Line:
 
 
 def read(log: str) -> list[Line]:
-    """Return the latest line about each dependency.
-
-    For the log of another program, the list is empty.
-    """
+    """Return the latest line about each dependency. For another program's log, there is none."""
     return list({line.name: line for row in log.splitlines() for line in _lines(row)}.values())
 
 
@@ -89,10 +86,7 @@ def _lines(row: str) -> Iterator[Line]:
 
 
 def _blocking(words: str) -> Iterator[Line]:
-    """Yield the line for a dependency that is not ready.
-
-    Without a cause, the gate knows nothing about it yet.
-    """
+    """Yield the line for a dependency that is not ready, if the gate knows a cause yet."""
     if cause := _CAUSE.search(words):
         yield _line(words, cause[1])
 

@@ -93,9 +93,8 @@ def monitored(cluster: Cluster, container: Container, log: str) -> list[Step]:
     is_monitor = [word.rpartition("/")[2] for word in words[:2]] == ["precheck", "monitor"]
     if not is_monitor or text(container.spec, "readinessProbe", "httpGet", "path") != "/readyz":
         return []
-    spec = read_arguments(
-        _target_arguments(words[2:]), container.spec, container.pod, cluster.stack
-    )
+    arguments = _target_arguments(words[2:])
+    spec = read_arguments(arguments, container.spec, container.pod, cluster.stack)
     nodes = sorted([*spec.targets, *spec.partial], key=lambda node: -len(node.name))
     # The node of a line is None if its target comes from a Secret or a file.
     down = {

@@ -61,9 +61,8 @@ class KubeTarget(Explainer):
             found = services.blockers(cluster, place, services.ANY_PORT, waiter)
             # With `#min=`, one ready pod is not enough.
             return found or (cluster.down_behind(cluster.service(place)) if waits else [])
-        if not waits and (
-            self._criterion is not Criterion.RULES or spec.min_ready or spec.same_node
-        ):
+        is_plain = self._criterion is Criterion.RULES and not (spec.min_ready or spec.same_node)
+        if not waits and not is_plain:
             return []
         if self._kind.name == "persistentvolumeclaim":
             return [cause for claim in objects if (cause := unbound(cluster, claim, waiter))]

@@ -76,9 +76,8 @@ def rejected(cluster: Cluster, subject: Subject, message: str, time: float) -> S
         sentence = f"the quota {cluster.called(quota)} {problem}"
         words = f"describe resourcequota {quota.name}"
         advice = f"then change the quota, or the resources of {editable(workload)}"
-    cause = Diagnosis(
-        Kind.REJECTED, sentence, (culprit,), cluster.command(namespace, words), advice
-    )
+    command = cluster.command(namespace, words)
+    cause = Diagnosis(Kind.REJECTED, sentence, (culprit,), command, advice)
     cause = _missing_in(cluster, message, workload) or cause
     if workload.kind != "Job":
         # The pauses between attempts grow to 16 min, and the old refusal stays until the next one.

@@ -68,10 +68,7 @@ def should_be_up(workload: Workload) -> bool:
 
 @dataclass(frozen=True)
 class Event:
-    """An event.
-
-    `container` is the name of the container that it is about, or "". `time` is its last repetition.
-    """
+    """An event about a `container` or another object. `time` is that of its last repetition."""
 
     reason: str
     message: str

@@ -80,9 +80,8 @@ def waiting(cluster: Cluster, container: Container) -> list[Step]:
     for target in targets:
         cause = _last_failure(cluster, container, target)
         found += dependencies.failed(target, cause) or dependencies.suspected(target)
-    return [replace(step, quotes=quotes) for step in found] or [
-        started.unexplained(quotes, targets)
-    ]
+    found = [replace(step, quotes=quotes) for step in found]
+    return found or [started.unexplained(quotes, targets)]
 
 
 def _last_failure(cluster: Cluster, container: Container, target: Target) -> str:
@@ -269,7 +268,5 @@ def _weak_gate(cluster: Cluster, container: Container, target: Target) -> list[s
     own_gates = (other for other in container.pod.containers if other.is_gate)
     nodes = (node for gate in own_gates for node in gates.nodes_of(cluster, gate))
     is_weak = any(isinstance(node, Target) and node.where() == target.host for node in nodes)
-    remark = (
-        f"(its gate checks only the name {target.host}, which resolves even if no pod is ready)"
-    )
-    return [remark] if is_weak else []
+    remark = f"its gate checks only the name {target.host}, which resolves even if no pod is ready"
+    return [f"({remark})"] if is_weak else []

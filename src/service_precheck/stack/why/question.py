@@ -58,9 +58,7 @@ def asked(cluster: Cluster, question: str) -> Topic:
     def fits(other_kind: str, other_name: str) -> bool:
         return other_name == name and kind in ("", other_kind.lower())
 
-    found = [
-        workload for workload in (*workloads, *cluster.pods) if fits(workload.kind, workload.name)
-    ]
+    found = [item for item in (*workloads, *cluster.pods) if fits(item.kind, item.name)]
     # An operator's object stands for its pods and workloads, and a CronJob for its last job.
     owned = [pod for pod in cluster.pods if fits(*pod.owner) or fits(*controller_of(pod.manifest))]
     found = found or [pod for pod in owned if pod.is_active] or list(owned)
@@ -71,9 +69,8 @@ def asked(cluster: Cluster, question: str) -> Topic:
     service = cluster.stack.services.get((cluster.home, name))
     if service and fits("Service", name):
         if service.is_external:
-            raise _none(
-                cluster, f"the service {name} selects no pods", "name a workload that waits for it"
-            )
+            remedy = "name a workload that waits for it"
+            raise _none(cluster, f"the service {name} selects no pods", remedy)
         return service
     for ingress in cluster.ingresses:
         if fits("Ingress", ingress.name):
@@ -82,20 +79,16 @@ def asked(cluster: Cluster, question: str) -> Topic:
 
 
 def _not_found(cluster: Cluster, kind: str, question: str) -> Absent:
-    name, workloads = question.rpartition("/")[2], _at_home(cluster)
-    meant = {candidate.name: candidate for candidate in workloads}.get(
-        closest(name, (candidate.name for candidate in workloads))
-    )
-    remedy = (
-        f"did you mean {meant}?" if meant else "leave out the name to explain the whole namespace"
-    )
+    if kind == "ingress" and cluster.requests.find("ingresses", cluster.home) is None:
+        remedy = "check that you have the role view"
+        raise _none(cluster, "kubectl cannot list the ingresses", remedy)
+    name, by_name = question.rpartition("/")[2], {item.name: item for item in _at_home(cluster)}
     problem = f"no pods belong to {question}"
+    remedy = "leave out the name to explain the whole namespace"
     if kind in _KINDS:
         problem = f"there is no {kind or 'workload'} {name}"
-    if kind == "ingress" and cluster.requests.find("ingresses", cluster.home) is None:
-        raise _none(
-            cluster, "kubectl cannot list the ingresses", "check that you have the role view"
-        )
+    if meant := by_name.get(closest(name, by_name)):
+        remedy = f"did you mean {meant}?"
     return _absent(cluster, kind or "workload", name, problem, remedy)
 
 
@@ -134,7 +127,5 @@ def _custom(cluster: Cluster, word: str, name: str) -> Topic:
 
 
 def _none(cluster: Cluster, problem: str, remedy: str) -> OperatorError:
-    where = (
-        f"the namespace {cluster.home}" if cluster.home else "the namespace of kubectl's context"
-    )
-    return OperatorError((Mistake("", f"{problem} in {where}", remedy),))
+    namespace = cluster.home or "of kubectl's context"
+    return OperatorError((Mistake("", f"{problem} in the namespace {namespace}", remedy),))

@@ -1,4 +1,4 @@
-"""Choose the lines of a log that matter."""
+"""Choose the lines of a log that matter. They are not masked yet."""
 
 from __future__ import annotations
 
@@ -16,20 +16,17 @@ _FRAME = re.compile(
 )
 _ERROR = re.compile(
     r"error|fatal|panic|exception|fail|cannot|can't|could not|unable|denied|refused|invalid"
-    r"|no such|not found"
-    r"|not permitted|timed out",
+    r"|no such|not found|not permitted|timed out",
     re.IGNORECASE,
 )
 # A connection has failed, or the program waits for one.
 _COMPLAINT = re.compile(
     r"refused|unreachable|unavailable|timed out|i/o timeout|no such host|unknown.{0,15}host"
-    r"|bad address|\bENOTFOUND"
-    r"|NXDOMAIN|no route|no response|waiting|not (?:yet )?(?:ready|reachable|up)\b"
-    r"|connect(?:ion)?(?: to \S+)? (?:error|fail)"
-    r"|(?:can't|cannot|could not|couldn't|unable to|failed to|error) (?:connect|reach"
-    r"|resolve|dial|translate|find)"
-    r"|ETIMEDOUT|E(?:HOST|NET)UNREACH|deadline exceeded|timeout expired"
-    r"|connect(?:ion)? ?timeout(?![\w=:])",
+    r"|bad address|\bENOTFOUND|NXDOMAIN|no route|no response|waiting|ETIMEDOUT|E(?:HOST|NET)UNREACH"
+    r"|not (?:yet )?(?:ready|reachable|up)\b|connect(?:ion)?(?: to \S+)? (?:error|fail)"
+    r"|(?:can't|cannot|could not|couldn't|unable to|failed to|error) "
+    r"(?:connect|reach|resolve|dial|translate|find)"
+    r"|deadline exceeded|timeout expired|connect(?:ion)? ?timeout(?![\w=:])",
     re.IGNORECASE,
 )
 # Something has failed, or the program tries again. A setting such as `timeout=5s` does not count.
@@ -46,8 +43,7 @@ _FAILURES = {
         Cause.REFUSED: r"conn(?:ection)? ?refused|\d refused|' \(11[15]\)"
         r"|curl: \(7\)(?!.*(?:route|unreach))",
         Cause.CONNECT_TIMEOUT: r"(?<!read )timed ?out|i/o timeout|deadline exceeded"
-        r"|timeout expired|' \(110\)"
-        r"|connect(?:ion)? ?timeout(?![\w=:])",
+        r"|timeout expired|' \(110\)|connect(?:ion)? ?timeout(?![\w=:])",
         Cause.UNREACHABLE: r"no route|unreach",
         Cause.NAME_NOT_FOUND: r"no such host|unknown.{0,15}host|bad address|\bENOTFOUND"
         r"|not (?:resolve|translate) host",
@@ -59,12 +55,10 @@ _NO_WAY = re.compile(
 )
 # After one of these, an earlier failure to connect is not the program's problem.
 _UNRELATED = re.compile(
-    r"syntax ?error|no such file|(?:file|module|class) ?not ?found|ENOENT"
-    r"|cannot find module|out ?of ?memory"
-    r"|\b(?:import|key|memory|name|value)error|(?:invalid|unknown|missing) (?:config|field"
-    r"|option|setting|argument)"
-    r"|(?:permission|access) denied|authentication failed|unauthorized|does not exist"
-    r"|already in use"
+    r"syntax ?error|no such file|(?:file|module|class) ?not ?found|ENOENT|cannot find module"
+    r"|out ?of ?memory|\b(?:import|key|memory|name|value)error|already in use|does not exist"
+    r"|(?:invalid|unknown|missing) (?:config|field|option|setting|argument)"
+    r"|(?:permission|access) denied|authentication failed|unauthorized"
     r"|(?<!not )\bconnected to|connection established",
     re.IGNORECASE,
 )
@@ -77,10 +71,7 @@ _MILD = re.compile(r"\b(?:warn(?:ing)?|info|debug|waiting)\b", re.IGNORECASE)
 
 
 def last_words(log: str) -> list[str]:
-    """Return at most three lines from the end of a log: its last errors, and its last line.
-
-    They are not masked.
-    """
+    """Return at most three lines from the end of a log: its last errors, and its last line."""
     lines = _messages(_last_rounds(log))
     errors = [
         line for line in lines if _ERROR.search(line) or _NO_WAY.search(line[:MAX_LINE_LENGTH])
@@ -95,28 +86,19 @@ def errors_in(lines: Iterable[str]) -> list[str]:
 
 
 def _last_rounds(log: str) -> str:
-    """Return the last rounds of a log that repeats its last line, as loops do.
-
-    Earlier errors may be over.
-    """
+    """Return the last rounds of a loop that repeats its last line. Earlier errors may be over."""
     lines = log.rstrip().splitlines()
     repeats = [at for at, line in enumerate(lines) if line == lines[-1]]
     return "\n".join(lines[repeats[-10] :]) if len(repeats) >= 10 else log
 
 
 def complaints(log: str) -> list[str]:
-    """Return the lines from the end of a log about failed connections, the last one first.
-
-    They are not masked.
-    """
+    """Return the lines from the end of a log about failed connections, the last one first."""
     return _still_open(log, _COMPLAINT)
 
 
 def setbacks(log: str) -> list[str]:
-    """Return the lines from the end of a log about any failure or retry, the last one first.
-
-    They are not masked.
-    """
+    """Return the lines from the end of a log about any failure or retry, the last one first."""
     return _still_open(log, _SETBACK)
 
 

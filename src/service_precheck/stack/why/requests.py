@@ -41,10 +41,7 @@ Request = tuple[str, ...]
 
 
 class Requests:
-    """The replies of kubectl.
-
-    `home` is the namespace of the question, or "" if it is empty and has no name.
-    """
+    """The replies of kubectl. `home` is the namespace of the question, or "" if unknown."""
 
     def __init__(self, kubectl: Kubectl, namespace: str, *, logs: bool) -> None:
         """Read a namespace, by default that of kubectl's context. Raises OperatorError."""
@@ -97,19 +94,13 @@ class Requests:
 
     def is_forbidden(self, namespace: str) -> bool:
         """Return True if the user may not read a namespace."""
-        return any(
-            self._ask(request).is_forbidden for request in self._namespaces.get(namespace, ())
-        )
+        return any(self._ask(item).is_forbidden for item in self._namespaces.get(namespace, ()))
 
     def objects(self) -> list[Json]:
         """Return the objects of all namespaces that are known."""
         known = (requests for name, requests in self._namespaces.items() if self.can_read(name))
-        return [
-            resource
-            for requests in known
-            for request in requests
-            for resource in self._ask(request).items
-        ]
+        replies = (self._ask(request) for requests in known for request in requests)
+        return [resource for reply in replies for resource in reply.items]
 
     def get(self, kind: str, namespace: str, *options: str) -> list[Json]:
         """Return the objects of another kind. The list is empty if they are unknown."""

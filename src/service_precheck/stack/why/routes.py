@@ -87,7 +87,7 @@ def _expected_to_work(cluster: Cluster) -> Iterator[Service]:
         (pod.labels, roles)
         for pod in cluster.pods
         if pod.namespace == cluster.home
-        and (roles := pod.labels.keys() - cluster.subject(pod).workload.labels.keys() - _OWN_LABELS)
+        and (roles := pod.labels.keys() - cluster.owner(pod).labels.keys() - _OWN_LABELS)
     ]
     for service in selecting:
         selector = service.selector.items()
@@ -130,6 +130,5 @@ def _backend_blockers(cluster: Cluster, ingress: Ingress, backend: Backend) -> B
     ports = services.ports_of(service).items()
     port = next((port for port, name in ports if backend.port in (port, name)), None)
     blockers = services.blockers(cluster, place, port or services.ANY_PORT, waiter)
-    return (
-        blockers if port else [services.no_port(cluster, service, backend.port, waiter), *blockers]
-    )
+    wrong = [] if port else [services.no_port(cluster, service, backend.port, waiter)]
+    return [*wrong, *blockers]

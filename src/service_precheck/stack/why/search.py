@@ -3,31 +3,20 @@
 from __future__ import annotations
 
 from collections import Counter
-from contextlib import suppress
+from collections.abc import Callable
 from dataclasses import replace
-from graphlib import CycleError, TopologicalSorter
 
 from service_precheck.stack.model.objects import Ingress, Object, Release, Service, Workload
 
 from . import calls, operators, releases, routes
-from .answer import (
-    Answer,
-    Diagnosis,
-    Finding,
-    Kind,
-    Step,
-    Subject,
-    times,
-)
+from .answer import Answer, Diagnosis, Finding, Kind, Step, Subject, named, times
 from .cluster import Cluster
-from .cycles import cycles
+from .findings import findings_in
 from .flux import Flux
-from .merging import merged
 from .pods import STABLE_SECONDS, Pod
 from .question import Absent, Topic, active, asked, empty_namespace
 from .workloads import steps
 
-Steps = dict[Subject, list[Step]]
 # The note about other causes names at most this many.
 MAX_OTHERS = 3
 # The singular, the plural and the examined aspects of each kind of object.
@@ -44,47 +33,44 @@ def why(cluster: Cluster, question: str) -> Answer:
     """Explain `KIND/NAME`, `NAME`, or the whole namespace for "". Raises OperatorError."""
     found = asked(cluster, question) if question else active(cluster)
     name = question.rpartition("/")[2]
-    known = _search(cluster, found, name) if question else _search_namespace(cluster)
-    if not found and not known:
-        known = _search(cluster, empty_namespace(cluster))
+    if question:
+        findings = _search(cluster, lambda flux: _first_steps(cluster, flux, found, name))
+    elif not (findings := _search_namespace(cluster)) and not found:
+        namespace = empty_namespace(cluster)
+        findings = _search(cluster, lambda flux: flux.absent_steps(namespace))
+    examined: list[Object]
     if isinstance(found, list):
-        workloads = found
+        workloads, examined = found, [*found]
         down = [workload for workload in found if not cluster.is_up(workload, name)]
     else:
-        workloads = [Subject.of(found).workload]
-        down = workloads if known else []
-    pods = ([] if workload.kind == "Job" else cluster.pods_of(workload) for workload in down)
-    ready = tuple(sum(pod.is_ready(cluster.now) for pod in own) for own in pods)
-    findings = _findings(cluster, known)
+        workloads, examined = [Subject.of(found).workload], [found]
+        down = workloads if findings else []
     if question and not down:
         causes = {finding.cause for finding in findings}
         findings += [other for other in _of_clients(cluster, found) if other.cause not in causes]
     # If something is broken, leave out what is only slow.
     findings = [finding for finding in findings if finding.cause.kind != Kind.STARTING] or findings
-    notes = tuple(cluster.requests.notes())
+    notes = list(cluster.requests.notes())
     # A workload may stay ready although it has lost a dependency.
     if question and (not findings or any(_is_unexplained(finding.cause) for finding in findings)):
-        notes = (*_other_causes(cluster, findings), *notes)
-    if any(finding.cause.kind == Kind.UNKNOWN for finding in findings):
-        notes = (*_switched_off(cluster, findings), *notes)
-    examined: list[Object] = [*found] if isinstance(found, list) else [found]
+        notes = _other_causes(cluster, findings) + notes
     examined += _fronts(cluster, workloads) if question else cluster.home_services
     examined += [] if question else [*cluster.ingresses, *Flux(cluster).of_namespace(cluster.home)]
     examined += [release for item in workloads for release in cluster.releases.appliers(item)]
     if not question or any(finding.cause.missing_in for finding in findings):
-        notes = (*_unplaced_causes(cluster, findings), *notes)
+        notes = _unplaced_causes(cluster, findings) + notes
     if not findings:
-        notes = (*_suspended(cluster, examined), *notes)
         ingresses = [resource for resource in examined if isinstance(resource, Ingress)]
-        notes = (*_recent_restarts(cluster, workloads), *routes.notes(cluster, ingresses), *notes)
+        doubts = [*_recent_restarts(cluster, workloads), *routes.notes(cluster, ingresses)]
+        notes = doubts + _suspended(cluster, examined) + notes
     return Answer(
         namespace=cluster.home,
         name=name,
         workloads=tuple(workloads),
         down=tuple(down),
-        ready_pods=ready,
+        ready_pods=tuple(0 if item.kind == "Job" else cluster.count_ready(item) for item in down),
         findings=tuple(findings),
-        notes=notes,
+        notes=tuple(notes),
         checked=_checked(examined),
         exists=not isinstance(found, Absent),
     )
@@ -123,7 +109,7 @@ def _other_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
     explained = {workload for finding in findings for workload in finding.workloads}
     others = [
         finding.cause
-        for finding in _findings(cluster, _search_namespace(cluster))
+        for finding in _search_namespace(cluster)
         if finding.cause.kind != Kind.STARTING and explained.isdisjoint(finding.workloads)
     ]
     sentences = [other.sentence for other in sorted(others, key=_is_unexplained)]
@@ -133,13 +119,11 @@ def _other_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
 def _unplaced_causes(cluster: Cluster, findings: list[Finding]) -> list[str]:
     """Return a sentence about Flux's failures in releases whose namespace is unknown."""
 
-    def search() -> Steps:
-        flux = Flux(cluster)
-        first = [step for release in flux.blocked_in(None) for step in flux.steps(release)]
-        return _walk(cluster, flux, first)
+    def first(flux: Flux) -> list[Step]:
+        return [step for release in flux.blocked_in(None) for step in flux.steps(release)]
 
     shown = {finding.cause for finding in findings}
-    causes = (finding.cause for finding in _findings(cluster, cluster.settled(search)))
+    causes = (finding.cause for finding in _search(cluster, first))
     others = [item.sentence for item in causes if item not in shown and item.kind != Kind.STARTING]
     return _note("Flux has failures that may not concern this namespace", others)
 
@@ -154,21 +138,6 @@ def _suspended(cluster: Cluster, examined: list[Object]) -> list[str]:
     return _note("Flux applies no changes while these are suspended", sorted(names))
 
 
-def _switched_off(cluster: Cluster, findings: list[Finding]) -> list[str]:
-    """Return a sentence about any workloads that are switched off and not in the answer."""
-    explained = {workload for finding in findings for workload in finding.workloads}
-    off = [
-        workload
-        for workload in cluster.stack.workloads
-        if workload.is_off and workload.namespace == cluster.home and workload not in explained
-    ]
-    # A suspended migration is a more likely cause than an unused server.
-    off.sort(key=lambda workload: workload.kind != "Job")
-    return _note(
-        "Switched off in this namespace", [f"{workload} {workload.is_off}" for workload in off]
-    )
-
-
 def _note(title: str, sentences: list[str]) -> list[str]:
     """Return one line with the first few sentences, if there are any."""
     if len(sentences) > MAX_OTHERS:
@@ -176,31 +145,37 @@ def _note(title: str, sentences: list[str]) -> list[str]:
     return [f"{title}: {'; '.join(sentences)}."] if sentences else []
 
 
-def _search(cluster: Cluster, found: Topic, name: str = "") -> Steps:
-    """Return all steps from the subjects in question."""
+def _search(cluster: Cluster, first: Callable[[Flux], list[Step]]) -> list[Finding]:
+    """Follow some first steps to their causes, until kubectl has returned all that this needs."""
 
-    def search() -> Steps:
-        flux = Flux(cluster)
-        return _walk(cluster, flux, _first_steps(cluster, flux, found, name))
+    def walk() -> list[Step]:
+        flux, found = Flux(cluster), []
+        queue = list(first(flux))
+        seen = {step.subject for step in queue if step.waits}
+        for step in (better for queued in queue for better in flux.redirected(queued)):
+            found.append(step)
+            if isinstance(step.to, Subject) and step.to not in seen:
+                seen.add(step.to)
+                queue += _steps(cluster, flux, step.to)
+        return list(dict.fromkeys(found))
 
-    return cluster.settled(search)
+    return findings_in(cluster, cluster.settled(walk))
 
 
-def _search_namespace(cluster: Cluster) -> Steps:
-    """Return the steps from all workloads and releases, and from routes with mistakes."""
+def _search_namespace(cluster: Cluster) -> list[Finding]:
+    """Return the findings for all workloads and releases, and for routes with mistakes."""
 
-    def search() -> Steps:
-        flux = Flux(cluster)
-        first = _first_steps(cluster, flux, active(cluster), "") + flux.namespace_steps()
-        causes = {step.to for step in first}
+    def first(flux: Flux) -> list[Step]:
+        found = _first_steps(cluster, flux, active(cluster), "") + flux.namespace_steps()
+        causes = {step.to for step in found}
         for step in routes.faults(cluster):
             # A Service needs no step of its own if one of its clients leads to the same cause.
             if step.subject.workload.kind == "Ingress" or step.to not in causes:
-                first.append(step)
+                found.append(step)
                 causes.add(step.to)
-        return _walk(cluster, flux, first)
+        return found
 
-    return cluster.settled(search)
+    return _search(cluster, first)
 
 
 def _of_clients(cluster: Cluster, found: Topic) -> list[Finding]:
@@ -208,41 +183,25 @@ def _of_clients(cluster: Cluster, found: Topic) -> list[Finding]:
     if isinstance(found, Service):
         servers, fronts = cluster.behind(found), [found]
     elif isinstance(found, list):
-        servers = [
-            cluster.subject(finding).workload if isinstance(finding, Pod) else finding
-            for finding in found
-        ]
-        servers = [server for server in servers if server.kind != "Job"]
+        servers = [owner for owner in map(cluster.owner, found) if owner.kind != "Job"]
         fronts = _fronts(cluster, servers)
     else:
         return []
     if not (up := [server for server in servers if cluster.is_up(server)]):
         return []
-
     has_working_front = not all(routes.service_steps(cluster, service) for service in fronts)
+    # Others may wait for a Service with the name of a workload, which nobody has created.
+    theirs = {*up, *fronts, *(named("Service", server.namespace, server.name) for server in up)}
 
     def is_about_them(finding: Finding) -> bool:
-        cause = finding.cause
         if has_working_front and all(subject.kind == "Service" for subject in finding.workloads):
             # Nobody waits for this Service. It may be a minor one, unless it has their name.
             return finding.workloads[0].name in (server.name for server in up)
-        if any(resource in (*up, *fronts) for resource in (*cause.objects, *finding.workloads)):
-            return True
-        backends = {
-            step.target for step in finding.steps if step.subject.workload.kind == "Ingress"
-        }
-        if any(service.name in backends for service in fronts):
-            return True
-        names = {
-            (resource.namespace, resource.name)
-            for resource in cause.objects
-            if resource.kind == "Service"
-        }
-        return cause.kind == Kind.MISSING and any(
-            (workload.namespace, workload.name) in names for workload in up
-        )
+        routed = {step.target for step in finding.steps if step.subject.workload.kind == "Ingress"}
+        is_named = not theirs.isdisjoint((*finding.cause.objects, *finding.workloads))
+        return is_named or any(service.name in routed for service in fronts)
 
-    return list(filter(is_about_them, _findings(cluster, _search_namespace(cluster))))
+    return list(filter(is_about_them, _search_namespace(cluster)))
 
 
 def _fronts(cluster: Cluster, workloads: list[Workload]) -> list[Service]:
@@ -292,62 +251,7 @@ def _resource_steps(cluster: Cluster, flux: Flux, resource: Object) -> list[Step
 def _steps(cluster: Cluster, flux: Flux, subject: Subject) -> list[Step]:
     if releases.is_release(subject.workload):
         return flux.steps(Release(subject.workload.manifest))
-    found = [
-        step if step.subject == subject else replace(step, subject=subject)
-        for step in steps(cluster, subject)
-    ]
+    found = [replace(step, subject=subject) for step in steps(cluster, subject)]
     if all(isinstance(step.to, Diagnosis) and _is_unexplained(step.to) for step in found):
         found = calls.steps(cluster, subject, is_asked=False) + found
     return found + flux.update_steps(subject)
-
-
-def _walk(cluster: Cluster, flux: Flux, first: list[Step]) -> Steps:
-    """Return the first steps, and those of all subjects that they lead to."""
-    known: Steps = {}
-    queue, seen = list(first), {step.subject for step in first if step.waits}
-    for step in (better for found in queue for better in flux.redirected(found)):
-        known.setdefault(step.subject, []).append(step)
-        if isinstance(step.to, Subject) and step.to not in seen:
-            seen.add(step.to)
-            queue += _steps(cluster, flux, step.to)
-    return {subject: list(dict.fromkeys(own)) for subject, own in known.items()}
-
-
-def _findings(cluster: Cluster, known: Steps) -> list[Finding]:
-    """Return each cause with the steps that lead to it, the one with the most workloads first."""
-    known = merged(cluster, known)
-    order = {step: number for number, step in enumerate(_in_order(known))}
-    arrivals: dict[Subject | Diagnosis, list[Step]] = {}
-    for step in order:
-        arrivals.setdefault(step.to, []).append(step)
-    ends = {cause: last for cause, last in arrivals.items() if isinstance(cause, Diagnosis)}
-    findings = []
-    for cause, last in (ends | cycles(cluster, known)).items():
-        found, queue = set(last), list(last)
-        for step in queue:
-            new = [arrival for arrival in arrivals.get(step.subject, ()) if arrival not in found]
-            found.update(new)
-            queue += new
-        findings.append(Finding(cause, tuple(sorted(found, key=order.__getitem__))))
-    return sorted(findings, key=lambda finding: -len(finding.workloads))
-
-
-def _in_order(known: Steps) -> list[Step]:
-    """Return all steps, with those of waiters before those of their dependencies."""
-    remaining = dict(known)
-    ordered: list[Step] = []
-    while remaining:
-        sorter = TopologicalSorter[Subject](dict.fromkeys(remaining, ()))
-        for subject, own in remaining.items():
-            for step in own:
-                if isinstance(step.to, Subject) and step.to in remaining:
-                    sorter.add(step.to, subject)
-        with suppress(CycleError):
-            sorter.prepare()
-        while ready := sorter.get_ready():
-            ordered += (step for subject in ready for step in remaining.pop(subject))
-            sorter.done(*ready)
-        if remaining:
-            # In a cycle, go on with the subject that the search has found first.
-            ordered += remaining.pop(next(iter(remaining)))
-    return ordered

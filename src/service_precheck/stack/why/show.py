@@ -153,7 +153,7 @@ def _remarks(answer: Answer) -> Iterator[str]:
     if names and answer.verdict != Status.STARTING:
         yield f"Fixing only some of these may be enough for {listed(names)}."
     counts = zip(answer.down, answer.ready_pods, strict=True)
-    partly = [f"{amount.name} ({_ready(count)})" for amount, count in counts if count]
+    partly = [f"{workload.name} ({_ready(count)})" for workload, count in counts if count]
     if partly and len(answer.workloads) > 1:
         yield f"Partly up: {listed(partly)}."
     is_about_one = answer.name and len(answer.workloads) == 1
@@ -164,7 +164,7 @@ def _remarks(answer: Answer) -> Iterator[str]:
 def _rows(answer: Answer, finding: Finding) -> Iterator[str]:
     """Yield a row for each subject on the way to a cause, with the cause last."""
     steps = finding.steps
-    last = [step for step in steps if isinstance(step.to, Diagnosis)] or steps[-MAX_ROWS:]
+    last = [step for step in steps if step.kind] or steps[-MAX_ROWS:]
     at_fault = {step.subject.workload for step in last}
     waiters = [workload for workload in finding.workloads if workload not in at_fault]
     # Nobody knows whether the revision that Flux has yet to apply is enough for the waiters.
@@ -184,9 +184,7 @@ def _rows(answer: Answer, finding: Finding) -> Iterator[str]:
         before = name
     if shown is not steps:
         seen = {step.subject.workload for step in shown}
-        names = sorted(
-            _called(answer, workload) for workload in finding.workloads if workload not in seen
-        )
+        names = sorted(_called(answer, item) for item in finding.workloads if item not in seen)
         words = f"{len(names)} more workloads are not up because of this: {', '.join(names)}."
         yield ""
         lines = wrap(escaped(words, len(words)), WIDTH, break_on_hyphens=False)
@@ -203,12 +201,15 @@ def _called(answer: Answer, resource: Object, name: str = "") -> str:
 
 def _name(answer: Answer, subject: Subject) -> str:
     # A route or a release often has the name of the workload in the next row.
-    name = (
-        str(subject)
-        if subject.workload.kind in (*_ROUTES, *RELEASES, "Namespace")
-        else subject.name
-    )
-    return _called(answer, subject.workload, name)
+    needs_kind = subject.workload.kind in (*_ROUTES, *RELEASES, "Namespace")
+    return _called(answer, subject.workload, str(subject) if needs_kind else subject.name)
+
+
+def _label(answer: Answer, node: Subject | Diagnosis) -> str:
+    """Return the sentence of a cause, or the kind and the name of a subject."""
+    if isinstance(node, Diagnosis):
+        return node.sentence
+    return _called(answer, node.workload, str(node))
 
 
 def as_json(answer: Answer) -> Iterator[str]:
@@ -218,14 +219,12 @@ def as_json(answer: Answer) -> Iterator[str]:
         return [_called(answer, resource, str(resource)) for resource in objects]
 
     def fields(step: Step) -> dict[str, object]:
-        to = (
-            None
-            if isinstance(step.to, Diagnosis)
-            else _called(answer, step.to.workload, str(step.to))
-        )
-        quotes = [escaped(quote, MAX_QUOTE_LENGTH) for quote in step.quotes]
-        subject = _called(answer, step.subject.workload, str(step.subject))
-        return {"from": subject, "to": to, "text": step.full_text, "quotes": quotes}
+        return {
+            "from": _label(answer, step.subject),
+            "to": None if step.kind else _label(answer, step.to),
+            "text": step.full_text,
+            "quotes": [escaped(quote, MAX_QUOTE_LENGTH) for quote in step.quotes],
+        }
 
     causes = [
         {
@@ -254,15 +253,10 @@ def as_json(answer: Answer) -> Iterator[str]:
 
 def mermaid(answer: Answer) -> Iterator[str]:
     """Yield the lines of a diagram of who waits for whom, with the causes marked."""
-
-    def box(node: Subject | Diagnosis) -> Box:
-        return Box(
-            node.sentence
-            if isinstance(node, Diagnosis)
-            else _called(answer, node.workload, str(node))
-        )
-
-    steps = (step for finding in answer.findings for step in finding.steps)
-    arrows = (Arrow(box(step.subject), step.text, box(step.to)) for step in steps)
+    arrows = (
+        Arrow(Box(_label(answer, step.subject)), step.text, Box(_label(answer, step.to)))
+        for finding in answer.findings
+        for step in finding.steps
+    )
     causes = [finding.cause.sentence for finding in answer.findings] or [headline(answer)]
     return Diagram((Box(cause, is_marked=True) for cause in causes), arrows).mermaid()

@@ -108,8 +108,7 @@ def _is_left_over(cluster: Cluster, subject: Subject, pod: Pod) -> bool:
         # During a surge, the status counts only the older pod on each node.
         all_old = len(set(revisions)) == 1 and not number(status, "updatedNumberScheduled")
         return all_old or (is_older and _updates_on_delete(workload))
-    # The youngest pod may only replace an old one. The condition names the newest ReplicaSet, if
-    # any.
+    # The youngest pod may only replace an old one. The condition names the newest ReplicaSet.
     if f'"{controller_of(pod.manifest)[1]}"' in text(workload.condition("Progressing"), "message"):
         is_older = False
     is_held = workload.condition("ReplicaFailure") or part(workload.manifest, "spec").get("paused")
@@ -159,12 +158,11 @@ def _failed_job(cluster: Cluster, subject: Subject, pods: list[Pod]) -> list[Ste
     command = cluster.command(job.namespace, words)
     advice = "then fix it, and create the job again" if end else ""
     cause = Diagnosis(Kind.JOB, f"the job {name} {state}", (job,), command, advice)
-    reason = f"{text(end, 'reason')}: {text(end, 'message')}"
-    failed = Step(
-        subject, "has failed", cause, (reason if end else f"{failures} pods have failed",)
-    )
     if evicted:
         return [replace(PendingPod(cluster, evicted).other(), to=cause)]
+    reason = f"{text(end, 'reason')}: {text(end, 'message')}"
+    quotes = (reason if end else f"{failures} pods have failed",)
+    failed = Step(subject, "has failed", cause, quotes)
     if crashed is None or text(end, "reason") == "DeadlineExceeded":
         return [failed]
     found = _crash(cluster, crashed)
