@@ -56,10 +56,8 @@ class History:
         """Record the current state of a job."""
         record = self._records[name] = Record(text(job, "metadata", "creationTimestamp"), name)
         if verdict.cause == Cause.FAILED:
-            times = (
-                text(condition, "lastTransitionTime")
-                for condition in parts(job, "status", "conditions")
-            )
+            conditions = parts(job, "status", "conditions")
+            times = (text(condition, "lastTransitionTime") for condition in conditions)
             record.failed = max(times, default="")
             verdict = verdict.replace(seen=f"{verdict.seen} and was deleted, so create it again")
         if verdict.final or record.failed is not None:
@@ -79,9 +77,7 @@ class History:
                 # A job may start several pods one after the other. Only those after the failure are
                 # new attempts.
                 ended = parts(pod, "status", "containerStatuses")
-                times = (
-                    text(container, "state", "terminated", "finishedAt") for container in ended
-                )
+                times = (text(status, "state", "terminated", "finishedAt") for status in ended)
                 record.failed = max([record.created, *times])
                 seen = "has failed and was deleted, so run its job again"
                 self._keep(record, verdict.replace(seen=seen))
@@ -119,11 +115,9 @@ class History:
 
     def results(self) -> Iterator[tuple[str, Verdict]]:
         """Yield the name and the result of each object whose result outlasts it."""
-        return (
-            (name, record.result)
-            for name, record in self._records.items()
-            if record.result is not None
-        )
+        for name, record in self._records.items():
+            if record.result is not None:
+                yield name, record.result
 
 
 def _slot(pod: Json, owner: Json) -> tuple[str, str]:

@@ -15,11 +15,9 @@ _FORM = "kube://[NAMESPACE/]KIND"
 
 
 def read_names(target: Target) -> tuple[str, str, str]:
-    """Return the namespace, the kind and the name in the path `[NAMESPACE/]KIND/NAME`. Raises
-    Wrong.
+    """Return the three parts of the path `[NAMESPACE/]KIND/NAME`. Raises Wrong.
 
-    If the target is about several objects, its path is only `[NAMESPACE/]KIND`, and the name is
-    empty.
+    If the target is about several objects, its path ends with the kind, and the name is empty.
     """
     parts = target.path.split("/")
     several = bool(target.text("selector") or target.flag("all") or target.flag("all-namespaces"))

@@ -25,7 +25,7 @@ from service_precheck.kubernetes import rights
 from service_precheck.kubernetes.access import Access
 from service_precheck.kubernetes.client import Client, Gone
 from service_precheck.kubernetes.discovery import forget, kind_of, missing_kind
-from service_precheck.kubernetes.kinds import Query, is_always_served
+from service_precheck.kubernetes.kinds import is_always_served
 from service_precheck.kubernetes.locate import locate
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.net.attempt import Attempt
@@ -49,9 +49,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         try:
             objects.list(client)
         except Gone as error:
-            raise blocked(
-                Cause.OVERLOADED, f"the list of {objects.what} expired before it was complete"
-            ) from error
+            seen = f"the list of {objects.what} expired before it was complete"
+            raise blocked(Cause.OVERLOADED, seen) from error
         except NotReady as error:
             raise objects.explain(error) from error
         return objects.verdict()
@@ -74,10 +73,8 @@ def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
                     version = objects.version
                     for _ in objects.watch(client):
                         yield from objects.changed_verdict()
-                    if (
-                        objects.version == version
-                        and clock.monotonic() - began < MIN_WATCH_INTERVAL_SECONDS
-                    ):
+                    was_short = clock.monotonic() - began < MIN_WATCH_INTERVAL_SECONDS
+                    if was_short and objects.version == version:
                         # The watch ended before it sent anything, and the next one might do the
                         # same. So list the objects again.
                         objects.version = ""
@@ -97,18 +94,13 @@ def _locate(target: Target, attempt: Attempt) -> Access:
 
 
 class _Objects:
-    """The objects of a target, as the API server reports them.
-
-    `version` is the newest version that the server has sent, or an empty text before the first
-    list.
-    """
+    """The objects of a target. `version` is the newest that the server has sent, or ""."""
 
     def __init__(self, target: Target, namespace: str, attempt: Attempt) -> None:
         self._address = target.address()
         self._spec = Spec.from_target(target)
         self._namespace = namespace
         self._history = History(attempt.memory)
-        self._query: Query | None = None
         self._view: View | None = None
         self._last_contact = clock.monotonic()
         self._last_verdict: Verdict | None = None
@@ -133,29 +125,33 @@ class _Objects:
 
     def list(self, client: Client) -> None:
         """Request the list of all objects, and forget their previous state."""
-        query, view = self._prepare(client)
+        view = self._prepare(client)
         view.clear()
         try:
-            self.version = client.list(query, view.take)
+            self.version = client.list(view.query, view.take)
         except NotReady as error:
             if error.verdict.cause != Cause.MISSING_OBJECT:
                 raise
-            raise self._not_served(query, client, error) from error
+            kind = view.query.kind
+            if is_always_served(kind):
+                # So this is not an API server, and its reply proves nothing about the object.
+                hint = "check the path of the server in the kubeconfig file"
+                raise blocked(Cause.UNEXPECTED_STATUS, error.verdict.seen, hint) from error
+            forget(self._spec.kind, client)
+            raise missing_kind(f"{kind.name}.{kind.group}") from error
         view.drop_replaced()
         self._last_contact = clock.monotonic()
 
     def watch(self, client: Client) -> Iterator[None]:
         """Apply each change that the server reports, until it ends the watch."""
-        query, view = self._prepare(client)
-        for event in client.watch(query, self.version):
+        view = self._prepare(client)
+        for event in client.watch(view.query, self.version):
             self._last_contact = clock.monotonic()
             resource = part(event, "object")
             kind = event.get("type")
             if kind not in ("ADDED", "MODIFIED", "DELETED", "BOOKMARK"):
-                raise blocked(
-                    Cause.PROTOCOL,
-                    f"the API server sent an unknown event {printable(str(kind), 60)!r}",
-                )
+                seen = f"the API server sent an unknown event {printable(str(kind), 60)!r}"
+                raise blocked(Cause.PROTOCOL, seen)
             if kind != "BOOKMARK":
                 view.take(resource, gone=kind == "DELETED")
                 view.drop_replaced()
@@ -164,28 +160,17 @@ class _Objects:
             del event, resource
             yield
 
-    def _prepare(self, client: Client) -> tuple[Query, View]:
-        """Return the query and the view. The first call looks up the kind of the objects."""
-        if self._query is None or self._view is None:
+    def _prepare(self, client: Client) -> View:
+        """Return the view. The first call looks up the kind of the objects."""
+        if self._view is None:
             spec = self._spec
             kind = kind_of(spec.kind, client)
             if spec.namespace and not kind.namespaced:
                 hint = f"remove {spec.namespace}/ from the target"
                 raise blocked(Cause.UNSUPPORTED, f"a {kind.name} has no namespace", hint)
-            self._query = spec.query(kind, self._namespace, _node() if spec.same_node else "")
-            self._view = View(spec, kind, self._query, self._history)
-        return self._query, self._view
-
-    def _not_served(self, query: Query, client: Client, error: NotReady) -> NotReady:
-        """Return the exception for a list to which the server replied with the status 404."""
-        kind = query.kind
-        if is_always_served(kind):
-            # Every API server has this kind. So this is not an API server, and its reply proves
-            # nothing about the object.
-            hint = "check the path of the server in the kubeconfig file"
-            return NotReady(error.verdict.replace(cause=Cause.UNEXPECTED_STATUS, hint=hint))
-        forget(self._spec.kind, client)
-        return missing_kind(f"{kind.name}.{kind.group}")
+            query = spec.query(kind, self._namespace, _node() if spec.same_node else "")
+            self._view = View(spec, kind, query, self._history)
+        return self._view
 
     def explain(self, error: NotReady) -> NotReady:
         """Return the error with more details.
@@ -195,7 +180,9 @@ class _Objects:
         """
         verdict = error.verdict
         if verdict.cause == Cause.FORBIDDEN:
-            return NotReady(verdict.replace(hint=self._grant(verdict.seen)))
+            user = verdict.seen.partition('User "')[2].partition('"')[0] or "USER"
+            grant = rights.commands(rights.rule(self._view.query), user) if self._view else ""
+            return NotReady(verdict.replace(hint=grant))
         if verdict.cause == Cause.MISSING_OBJECT:
             # Only a list proves that an object is gone. It may exist under another spelling of its
             # kind.
@@ -203,25 +190,13 @@ class _Objects:
         if verdict.cause in (Cause.LOCAL, Cause.UNSUPPORTED):
             return error
         ago = seconds(clock.monotonic() - self._last_contact)
+        known = f"the state of {self.what} is unknown"
         if self._last_verdict is not None:
             known = f"last known state, {ago} ago: {self._last_verdict.seen}"
-        else:
-            known = f"the state of {self.what} is unknown"
         # Remove hints about TLS, because they name options that `kube:` does not have.
         hint = "" if verdict.cause in TLS_CAUSES else verdict.hint
-        return NotReady(
-            verdict.replace(seen=f"{verdict.seen}; {known}", hint=hint, inconclusive=True)
-        )
-
-    def _grant(self, refusal: str) -> str:
-        """Return the commands that grant the missing permission to the user.
-
-        `refusal` is the server's message, which contains the name of the user.
-        """
-        if self._query is None:
-            return ""
-        user = refusal.partition('User "')[2].partition('"')[0] or "USER"
-        return rights.commands(rights.rule(self._query), user)
+        seen = f"{verdict.seen}; {known}"
+        return NotReady(verdict.replace(seen=seen, hint=hint, inconclusive=True))
 
 
 def _node() -> str:

@@ -36,11 +36,12 @@ class View:
     def __init__(self, spec: Spec, kind: Kind, query: Query, history: History) -> None:
         self._spec = spec
         self._kind = kind
-        self._query = query
+        self.query = query
         self._criterion = spec.judged_by(kind)
-        # The verdict on each object, by the object's name. For a service, there is a set of ready
-        # endpoints for each EndpointSlice instead.
-        self._seen: dict[str, Verdict | frozenset[str]] = {}
+        # The verdict on each object, by the object's name.
+        self._seen: dict[str, Verdict] = {}
+        # For a service, the ready endpoints of each EndpointSlice instead.
+        self._slices: dict[str, frozenset[str]] = {}
         # The names of the selected objects that Kubernetes is deleting. They do not count, but they
         # still exist.
         self._ending: set[str] = set()
@@ -55,7 +56,7 @@ class View:
         elif not self._spec.name:
             words = [self._kind.plural, self._spec.selector and f"with {self._spec.selector}"]
         if self._kind.namespaced:
-            words.append(f"in {self._query.namespace or 'all namespaces'}")
+            words.append(f"in {self.query.namespace or 'all namespaces'}")
         if self._spec.same_node:
             words.append("on this node")
         return printable(" ".join(filter(None, words)), 200)
@@ -69,9 +70,8 @@ class View:
         """The goal for the objects, such as `are ready` or `match Ready=false`."""
         spec = self._spec
         if self._criterion is Criterion.KEYS:
-            return (
-                f"have the key{'s' * (len(spec.keys) > 1)} {printable(', '.join(spec.keys), 200)}"
-            )
+            keys = printable(", ".join(spec.keys), 200)
+            return f"have the key{'s' * (len(spec.keys) > 1)} {keys}"
         if self._criterion is not Criterion.FIELDS:
             return "exist" if spec.exists else "are ready"
         if self._kind.plural == "secrets":
@@ -79,11 +79,9 @@ class View:
         return f"match {printable(' and '.join((*spec.conditions, *spec.paths)), 200)}"
 
     def clear(self) -> None:
-        """Forget all objects, except for the results that outlast them.
-
-        Call this before reading a new list.
-        """
+        """Forget all objects before a new list, except for the results that outlast them."""
         self._seen.clear()
+        self._slices.clear()
         self._ending.clear()
         self._history.clear()
 
@@ -99,28 +97,26 @@ class View:
         self._history.forget(name, resource)
         if gone:
             self._seen.pop(name, None)
+            self._slices.pop(name, None)
         elif ends and self._criterion is not Criterion.ABSENT and not self._spec.name:
             self._seen.pop(name, None)
             self._ending.add(name)
         elif self._criterion is Criterion.ENDPOINTS:
-            self._seen[name] = _ready_endpoints(resource)
+            self._slices[name] = _ready_endpoints(resource)
         elif ends and self._spec.exists:
             self._seen[name] = ready("exists, but is being deleted")
         elif ends:
             self._seen[name] = Verdict(Cause.NOT_READY, "is being deleted")
         else:
             self._seen[name] = verdict = self._judge(resource)
-            kind = self._query.kind.name if self._criterion is Criterion.RULES else ""
+            kind = self.query.kind.name if self._criterion is Criterion.RULES else ""
             if kind == "job":
                 self._history.note_job(name, resource, verdict)
             elif kind == "pod" and not self._spec.name:
                 self._history.note_pod(name, resource, verdict)
 
     def drop_replaced(self) -> None:
-        """Stop counting the objects that newer ones have replaced.
-
-        Call this after a list and after each change.
-        """
+        """After a list or a change, stop counting the objects that newer ones have replaced."""
         for name in self._history.drop_replaced(self._seen):
             self._seen.pop(name, None)
 
@@ -134,7 +130,7 @@ class View:
         if self._criterion is Criterion.FIELDS:
             hidden = self._kind.plural == "secrets"
             return compare_fields(resource, self._spec.conditions, self._spec.paths, hidden=hidden)
-        verdict = judge(self._query.kind, resource)
+        verdict = judge(self.query.kind, resource)
         if self._spec.failed == "fail" and is_past_deadline(resource):
             return verdict.replace(cause=Cause.FAILED, final=True)
         if verdict.final and not verdict.ready:
@@ -155,9 +151,7 @@ class View:
         """Return the verdict on all objects together."""
         if self._criterion is Criterion.ENDPOINTS:
             return self._endpoints()
-        seen = {
-            name: verdict for name, verdict in self._seen.items() if isinstance(verdict, Verdict)
-        }
+        seen = dict(self._seen)
         for name, verdict in self._history.results():
             # A complete job does not count while Kubernetes is deleting it.
             if not (verdict.ready and name in self._ending):
@@ -167,9 +161,8 @@ class View:
                 return verdict.replace(seen=f"{self._named(name)} {verdict.seen}")
             return ready(f"there {self._are} no {self.what}")
         if not seen and self._ending:
-            return Verdict(
-                Cause.NOT_READY, f"the last {self.what} are being deleted", inconclusive=True
-            )
+            words = f"the last {self.what} are being deleted"
+            return Verdict(Cause.NOT_READY, words, inconclusive=True)
         if not seen:
             hint = _MISSING_JOB if self._kind.name == "job" else ""
             absence = f"there {self._are} no {self.what}"
@@ -187,9 +180,8 @@ class View:
         """
         good = [name for name, verdict in seen.items() if verdict.ready]
         min_ready = self._spec.min_ready
-        all_of_them = len(seen) if self._spec.needs_all or not min_ready else 0
         counted = f"{len(good)} of {len(seen)} {self.what} {self._goal}"
-        if len(good) >= max(min_ready, all_of_them):
+        if len(good) >= self._spec.needed(len(seen)):
             ended = all(seen[name].final for name in good)
             return Verdict(None, counted, final=ended)
         bad = {name: verdict for name, verdict in seen.items() if not verdict.ready}
@@ -200,7 +192,7 @@ class View:
         if len(bad) > MAX_NAMED_OBJECTS:
             reasons.append(f"and {len(bad) - MAX_NAMED_OBJECTS} more")
         final = next((verdict for verdict in bad.values() if verdict.final), None)
-        if final is not None and all_of_them:
+        if final is not None and (self._spec.needs_all or not min_ready):
             return final.replace(seen=f"among {self.what}, {'; '.join(reasons)}")
         has_own_verb = self._spec.exists or self._criterion in (Criterion.KEYS, Criterion.FIELDS)
         must = "must" if has_own_verb else "must be"
@@ -216,29 +208,25 @@ class View:
         """Return the name of the gate's own pod if the target may select it, else ""."""
         # In a pod, the host's name is the name of the pod.
         own = os.environ.get("HOSTNAME", "")
-        if self._query.kind.name != "pod" or not own:
+        if self.query.kind.name != "pod" or not own:
             return ""
         namespace = own_namespace()
         if self._spec.all_namespaces:
             return f"{namespace}/{own}"
-        return own if namespace == self._query.namespace else ""
+        return own if namespace == self.query.namespace else ""
 
     def _named(self, name: str) -> str:
         return self.what if self._spec.name else printable(f"{self._kind.name} {name}", 200)
 
     def _endpoints(self) -> Verdict:
-        """Return whether enough endpoints of a service are ready.
-
-        A pod with two addresses counts once.
-        """
-        slices = [state for state in self._seen.values() if isinstance(state, frozenset)]
-        if not slices:
+        """Return whether enough endpoints are ready. A pod with two addresses counts once."""
+        if not self._slices:
             hint = (
                 "check that the service exists and that its selector matches pods; "
                 "an ExternalName service has no endpoints, so wait for its HOST:PORT"
             )
             return Verdict(Cause.MISSING_OBJECT, f"{self.what} has no endpoints", hint)
-        count = len(frozenset().union(*slices))
+        count = len(frozenset().union(*self._slices.values()))
         seen = f"{self.what} has {count} ready endpoint{'s' * (count != 1)}"
         min_ready = self._spec.min_ready or 1
         if count >= min_ready:
