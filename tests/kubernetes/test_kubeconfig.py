@@ -262,9 +262,9 @@ def test_unusable_file_is_local(tmp_path: Path, ask: Ask, text: str, expected_te
         ({"server": "http://exämple.org"}, {}, "server of cluster c in {} is neither"),
         ({"server": "https://[::1"}, {}, "server of cluster c in {} is neither"),
         ({"server": "https://h:99999"}, {}, "server of cluster c in {} is neither"),
-        ({"server": "ftp://h"}, {}, "HOST:PORT: ftp://h"),
+        ({"server": "ftp://h"}, {}, "server of cluster c in {} is neither"),
         # These used to end in a look-up of an empty name, or of the name https.
-        ({"server": "k8s://10.0.0.1:6443"}, {}, "HOST:PORT: k8s://10.0.0.1:6443"),
+        ({"server": "k8s://10.0.0.1:6443"}, {}, "server of cluster c in {} is neither"),
         ({"server": "a+b://h"}, {}, "server of cluster c in {} is neither"),
         ({"server": "://h"}, {}, "server of cluster c in {} is neither"),
         ({"server": "https:/h"}, {}, "server of cluster c in {} is neither"),

@@ -25,7 +25,7 @@ from service_precheck.system import clock
 
 from .access import Access
 from .kinds import Query
-from .list_reader import MAX_OBJECT_BYTES, ListReader, not_an_object
+from .list_reader import MAX_OBJECT_BYTES, ListReader, not_an_object, too_large
 from .long_strings import without_long_strings
 from .objects import Json, number, part, text
 
@@ -37,13 +37,12 @@ MAX_OBJECTS = 10_000
 MIN_WATCH_SECONDS = 300
 # If the server does not end a watch in time, the client ends it this many seconds later.
 WATCH_GRACE_SECONDS = 30.0
+# The pause after these errors, unless the server asks for another one.
+_RETRY_SECONDS = {Cause.FORBIDDEN: 5.0, Cause.OVERLOADED: 1.0}
 
 
 class Gone(Exception):
-    """Raised when the server no longer has the requested version of a list (410 Gone).
-
-    The caller must then list the objects again.
-    """
+    """Raised if the server no longer has the requested version (410). List the objects again."""
 
 
 class Client:
@@ -73,7 +72,12 @@ class Client:
 
     def get(self, path: str) -> Json:
         """Return the JSON object that the API server has at a path."""
-        return self._read_object(self._request(path, "application/json"))
+        response = self._request(path, "application/json")
+        raw, is_whole = response.read_body(MAX_OBJECT_BYTES)
+        if not is_whole:
+            raise too_large(self._peer, "a reply")
+        self._end_response(response)
+        return self._parse(raw)
 
     def list(self, query: Query, take: Callable[[Json], None]) -> str:
         """Pass each object of a list to `take`, and return the version of the list. Raises Gone.
@@ -82,12 +86,10 @@ class Client:
         """
         path = f"{query.path()}&limit={OBJECTS_PER_PAGE}"
         accept = _accept(query, "PartialObjectMetadataList")
-        next_page = ""
-        count = 0
+        next_page, count = "", 0
         while True:
-            response = self._request(
-                path + (next_page and f"&continue={quote(next_page, safe='')}"), accept
-            )
+            rest = next_page and f"&continue={quote(next_page, safe='')}"
+            response = self._request(path + rest, accept)
             page = ListReader(self._peer, _body(response, query))
             for resource in page.items():
                 count += 1
@@ -126,10 +128,7 @@ class Client:
                     yield self._take_event(line)
             line += start
             if len(line) > MAX_OBJECT_BYTES:
-                raise blocked(
-                    Cause.PROTOCOL,
-                    f"{self._peer} sent an event of more than {MAX_OBJECT_BYTES >> 20} MiB",
-                )
+                raise too_large(self._peer, "an event")
 
     @property
     def _peer(self) -> str:
@@ -141,10 +140,9 @@ class Client:
         line.clear()
         if event.get("type") == "ERROR":
             status = part(event, "object")
-            code = number(status, "code")
-            if code == 410:
+            if number(status, "code") == 410:
                 raise Gone
-            raise self._error(code, status, None)
+            raise self._error(number(status, "code"), status)
         return event
 
     def _parse(self, raw: bytes) -> Json:
@@ -152,27 +150,13 @@ class Client:
             raise not_an_object(self._peer, raw)
         return value
 
-    def _read_object(self, response: Response) -> Json:
-        raw, is_whole = response.read_body(MAX_OBJECT_BYTES)
-        if not is_whole:
-            raise blocked(
-                Cause.PROTOCOL,
-                f"{self._peer} sent a reply of more than {MAX_OBJECT_BYTES >> 20} MiB",
-            )
-        self._end_response(response)
-        return self._parse(raw)
-
     def _end_response(self, response: Response) -> None:
         """Close the connection if the server does not keep it open for the next request."""
         if not response.reusable:
             self._disconnect()
 
     def _request(self, path: str, accept: str) -> Response:
-        """Send a request and return the successful response.
-
-        If the server refuses the token and there is a newer one, send the request again with the
-        newer token.
-        """
+        """Return the successful response to a request. After a refusal, try any newer token."""
         self._token = self.access.token(None)
         while True:
             response = self._send(path, accept)
@@ -185,7 +169,9 @@ class Client:
                     continue
             if response.status == 410:
                 raise Gone
-            error = self._refused(response, path)
+            raw = response.read_start(65_536)
+            plain: Json = {"message": raw.decode("utf-8", "replace").strip()}
+            error = self._error(response.status, json.parse_object(raw) or plain, response, path)
             self._end_response(response)
             raise error
 
@@ -222,47 +208,25 @@ class Client:
             self._stream.close()
             self._stream = None
 
-    def _refused(self, response: Response, path: str) -> NotReady:
-        """Return the error for a response whose status is not 200."""
-        raw = response.read_start(65_536)
-        try:
-            body = json.parse(raw)
-        except ValueError:
-            body = raw[:200].decode("utf-8", "replace").strip()
-        status = body if isinstance(body, dict) else {"message": body}
-        if response.status == 404:
-            full_path = f"{self.access.path}{path}".partition("?")[0]
-            message = printable(text(status, "message"), 300)
-            seen = (
-                f"{self._peer} returned {response} for "
-                f"{printable(full_path, 300)}{message and f': {message}'}"
-            )
-            return blocked(Cause.MISSING_OBJECT, seen)
-        return self._error(response.status, status, response)
-
-    def _error(self, code: int, status: Json, response: Response | None) -> NotReady:
-        """Return the error that a Status object describes.
-
-        The object comes from a watch event or a response.
-        """
+    def _error(
+        self, code: int, status: Json, response: Response | None = None, path: str = ""
+    ) -> NotReady:
+        """Return the error for a Status object, from a watch or from the response for a path."""
         message = printable(text(status, "message"), 300)
-        seen = f"{self._peer} returned {response or code}{message and f': {message}'}"
+        seen, detail = f"{self._peer} returned {response or code}", message and f": {message}"
+        if response and code == 404:
+            full_path = printable(f"{self.access.path}{path}".partition("?")[0], 300)
+            return blocked(Cause.MISSING_OBJECT, f"{seen} for {full_path}{detail}")
         settings = self.access.settings
-        logged_in = bool(self._token or (settings is not None and settings.cert))
-        cause = http1.cause_of(code, logged_in=logged_in)
-        if not cause:
-            cause = Cause.NOT_READY if code in (500, 504) else Cause.UNEXPECTED_STATUS
-        if cause == Cause.FORBIDDEN:
-            return blocked(cause, seen, retry_after=5.0)
-        if cause not in (Cause.OVERLOADED, Cause.NOT_READY):
-            return blocked(cause, seen)
-        retry_after = None if response is None else response.retry_after()
-        if retry_after is None and (seconds := number(status, "details", "retryAfterSeconds")):
-            max_seconds = http1.max_retry_seconds(code)
-            retry_after = min(float(seconds), max_seconds)
-        if retry_after is None and cause == Cause.OVERLOADED:
-            retry_after = 1.0
-        return blocked(cause, seen, retry_after=retry_after)
+        cause = http1.cause_of(code, logged_in=bool(self._token or (settings and settings.cert)))
+        cause = cause or (Cause.NOT_READY if code in (500, 504) else Cause.UNEXPECTED_STATUS)
+        delay = _RETRY_SECONDS.get(cause)
+        if cause in (Cause.OVERLOADED, Cause.NOT_READY):
+            if response and (asked := response.retry_after()) is not None:
+                delay = asked
+            elif seconds := number(status, "details", "retryAfterSeconds"):
+                delay = min(float(seconds), http1.max_retry_seconds(code))
+        return blocked(cause, f"{seen}{detail}", retry_after=delay)
 
 
 def _body(response: Response, query: Query) -> Iterator[bytes]:
@@ -271,9 +235,6 @@ def _body(response: Response, query: Query) -> Iterator[bytes]:
 
 
 def _accept(query: Query, form: str) -> str:
-    """Return the Accept header for a query.
-
-    If the query needs only metadata, the header requests only metadata.
-    """
+    """Return the Accept header for a query. `form` is the type for objects with only metadata."""
     short = f"application/json;as={form};g=meta.k8s.io;v=v1," if query.metadata_only else ""
     return f"{short}application/json"

@@ -11,6 +11,8 @@ seconds, even if many targets need that kind.
 
 from __future__ import annotations
 
+import re
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
@@ -19,7 +21,7 @@ from service_precheck.system import clock, threads
 
 from .client import Client
 from .kinds import Kind, built_in
-from .objects import Json, parts, text
+from .objects import Json, parts, text, values_at
 
 RETRY_SECONDS = 10.0
 
@@ -30,10 +32,7 @@ _lock = threads.ModuleLock()
 
 
 def kind_of(word: str, client: Client) -> Kind:
-    """Return the kind that `word` names.
-
-    Raises NotReady, with the cause `missing-object` if there is none.
-    """
+    """Return the kind that `word` names. Raises NotReady, such as `missing-object`."""
     if known := built_in(word):
         return known
     key = _key(word, client)
@@ -54,10 +53,7 @@ def kind_of(word: str, client: Client) -> Kind:
 
 
 def forget(word: str, client: Client) -> None:
-    """Forget a kind that was deleted or that changed its version.
-
-    The next `kind_of` searches for it again.
-    """
+    """Forget a kind that is gone or has a new version, so that `kind_of` searches again."""
     _found.pop(_key(word, client), None)
 
 
@@ -76,15 +72,21 @@ def split_kind(word: str) -> tuple[str, str, str]:
     """Return the name, the version or "", and the group in `KIND.GROUP` or `KIND.VERSION.GROUP`."""
     name, _, rest = word.partition(".")
     version, _, group = rest.partition(".")
-    return (name, version, group) if _is_version(version) and group else (name, "", rest)
+    # A version looks like `v1` or `v2beta3`.
+    return (name, version, group) if re.match(r"v\d", version) and group else (name, "", rest)
 
 
 def _discover(word: str, client: Client) -> Kind:
     name, given, group = split_kind(word)
     versions = [given] if given else _versions(_get(client, f"/apis/{group}"))
     for version in versions:
-        if found := _find(name, group, version, _get(client, f"/apis/{group}/{version}")):
-            return found
+        for resource in parts(_get(client, f"/apis/{group}/{version}"), "resources"):
+            plural, kind = text(resource, "name"), text(resource, "kind").lower()
+            singular = text(resource, "singularName") or kind
+            names = (plural, singular, kind, *values_at(resource, "shortNames.*"))
+            if plural and "/" not in plural and name in names:
+                namespaced = resource.get("namespaced") is True
+                return Kind(printable(singular, 63), plural, group, version, namespaced)
     raise missing_kind(word)
 
 
@@ -103,31 +105,3 @@ def _versions(group: Json) -> list[str]:
     preferred = text(group, "preferredVersion", "version")
     others = [text(version, "version") for version in parts(group, "versions")]
     return list(dict.fromkeys(filter(None, [preferred, *others])))
-
-
-def _find(name: str, group: str, version: str, listed: Json) -> Kind | None:
-    """Return the kind called `name` if a version's list of resources contains it, else None."""
-    resources = parts(listed, "resources")
-    for resource in resources:
-        plural = text(resource, "name")
-        if "/" not in plural and plural and name in _names(resource):
-            singular = text(resource, "singularName") or text(resource, "kind").lower()
-            namespaced = resource.get("namespaced") is True
-            return Kind(printable(singular, 63), plural, group, version, namespaced)
-    return None
-
-
-def _names(resource: Json) -> set[str]:
-    """Return all names of a resource: plural, singular, kind and short names."""
-    short = resource.get("shortNames")
-    return {
-        text(resource, "name"),
-        text(resource, "singularName"),
-        text(resource, "kind").lower(),
-        *(name for name in (short if isinstance(short, list) else ()) if isinstance(name, str)),
-    }
-
-
-def _is_version(word: str) -> bool:
-    """Return whether `word` is a version, such as `v1` or `v2beta3`, and not a group."""
-    return word[:1] == "v" and word[1:2].isdecimal()

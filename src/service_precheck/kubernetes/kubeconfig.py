@@ -29,8 +29,8 @@ from .objects import Json
 from .plugin import INFO_VARIABLE, Login, Plugin, plugin
 
 _UNSUPPORTED = ("as", "username", "auth-provider")
+_AUTHORITY = "certificate-authority"
 _SUPPORTED = "use a token, a client certificate or an exec plugin"
-_ASCII = "write the name in its ASCII form, which starts with xn--"
 
 
 def read_access(files: list[str], context: str, attempt: Attempt) -> Access:
@@ -49,9 +49,8 @@ def read_access(files: list[str], context: str, attempt: Attempt) -> Access:
         raise cluster.error("proxy-url", "is not supported", cause=Cause.UNSUPPORTED)
     for name in _UNSUPPORTED:
         if user.has(name):
-            raise user.error(
-                name, "is a login method that is not supported", _SUPPORTED, Cause.UNSUPPORTED
-            )
+            problem = "is a login method that is not supported"
+            raise user.error(name, problem, _SUPPORTED, Cause.UNSUPPORTED)
     namespace = chosen.text("namespace") or "default"
     if not is_namespace(namespace):
         raise chosen.error("namespace", "is not a valid name for a namespace")
@@ -78,48 +77,29 @@ def _server(cluster: Entry, user: Entry) -> http1.Location:
     address = server
     if "://" not in server:
         # Like client-go, use TLS if any setting of the cluster or the user is about TLS.
-        settings = ("certificate-authority", "insecure-skip-tls-verify", "client-certificate")
-        secure = any(
-            entry.has(name) or entry.has(f"{name}-data")
-            for entry in (cluster, user)
-            for name in settings
-        )
-        address = f"{'https' if secure else 'http'}://{server}"
+        is_secure = cluster.has("insecure-skip-tls-verify") or _has_file(cluster, _AUTHORITY)
+        is_secure = is_secure or _has_file(user, "client-certificate")
+        address = f"{'https' if is_secure else 'http'}://{server}"
     authority = address.partition("://")[2].partition("/")[0]
     if "@" in authority:
-        raise cluster.error(
-            "server", "contains a login before the @", _SUPPORTED, Cause.UNSUPPORTED
-        )
+        raise cluster.error("server", "contains a login", _SUPPORTED, Cause.UNSUPPORTED)
     place = follow(http1.Location("https", "", 443, "/"), address)
     # `follow` returns no host for `://HOST`. In `https:/HOST`, the host would be `https`.
     if place is None or not place.host or authority.endswith(":") or " " in server:
-        hint = "" if server.isascii() else _ASCII
-        shown = f": {printable(server, 100)}" if _is_harmless(server) else ""
-        raise cluster.error("server", f"is neither https://HOST:PORT nor HOST:PORT{shown}", hint)
+        # The address may contain a password, so the error does not repeat it.
+        raise cluster.error("server", "is neither https://HOST:PORT nor HOST:PORT")
     return place
-
-
-def _is_harmless(server: str) -> bool:
-    """Return whether an address is safe to show, because it cannot contain a password."""
-    scheme, _, rest = server.partition("://")
-    _, *after_colons = (rest if scheme.isalnum() else server).split(":")
-    port_or_ipv6 = frozenset("0123456789abcdefABCDEF[]./")
-    return not set(server) & {"@", "?"} and all(map(port_or_ipv6.issuperset, after_colons))
 
 
 def _tls_settings(access: Access, cluster: Entry, user: Entry, login: Login | None) -> Settings:
     server_name = cluster.text("tls-server-name")
     if server_name and not (is_name(server_name) or is_address(server_name)):
-        hint = "" if server_name.isascii() else _ASCII
-        raise cluster.error("tls-server-name", "is not a host name", hint)
+        raise cluster.error("tls-server-name", "is not a host name")
     insecure = cluster.flag("insecure-skip-tls-verify")
-    if insecure and (
-        cluster.has("certificate-authority") or cluster.has("certificate-authority-data")
-    ):
+    if insecure and _has_file(cluster, _AUTHORITY):
         hint = "remove one of them; kubectl refuses both together"
-        why = "contradicts certificate-authority"
-        raise cluster.error("insecure-skip-tls-verify", why, hint)
-    ca = _file(access, cluster, "certificate-authority", certificate_error)
+        raise cluster.error("insecure-skip-tls-verify", f"contradicts {_AUTHORITY}", hint)
+    ca = _file(access, cluster, _AUTHORITY, certificate_error)
     if login is not None and login.certificate:
         cert, key = (_hold(access, pem.encode()) for pem in (login.certificate, login.key))
     else:
@@ -136,6 +116,10 @@ def _tls_settings(access: Access, cluster: Entry, user: Entry, login: Login | No
         insecure=insecure,
         alpn_optional=True,
     )
+
+
+def _has_file(entry: Entry, name: str) -> bool:
+    return entry.has(name) or entry.has(f"{name}-data")
 
 
 def _file(access: Access, entry: Entry, name: str, find_error: Callable[[str], str]) -> str:
@@ -157,10 +141,7 @@ def _file(access: Access, entry: Entry, name: str, find_error: Callable[[str], s
 
 
 def _hold(access: Access, data: bytes) -> str:
-    """Write data to a file in memory, and return the path of the file.
-
-    The file disappears at the end of the `with` block of `access`.
-    """
+    """Return the path of a file in memory that has this data for as long as `access` is open."""
     return access.files.enter_context(memory_file(data))
 
 
@@ -192,18 +173,14 @@ def _plugin(user: Entry, cluster: Entry) -> Plugin | None:
         "spec": settings,
     }
     variable = (INFO_VARIABLE, json.dumps(info))
-    # Like kubectl, resolve a path relative to the kubeconfig file, but look for a bare name in
-    # PATH.
+    # As in kubectl, a path starts at the kubeconfig file, but a bare name is in PATH.
     path = spec.path("command") if "/" in command else command
     hint = printable(" ".join(spec.lines("installHint").split()), 200)
     return plugin(path, spec.texts("args"), (*spec.pairs("env"), variable), hint)
 
 
 def _cluster_info(cluster: Entry) -> Json:
-    """Return the description of a cluster that an exec plugin receives.
-
-    It is the type `Cluster` of the API group client.authentication.k8s.io.
-    """
+    """Return the `Cluster` of client.authentication.k8s.io, which an exec plugin receives."""
     ca = cluster.data("certificate-authority-data")
     if not ca and (path := cluster.path("certificate-authority")):
         ca = read_whole(path, MAX_FILE_BYTES).encode()

@@ -90,10 +90,7 @@ class Entry:
             raise self.error(name, "is not valid base64") from error
 
     def path(self, name: str) -> str:
-        """Return the path in a field.
-
-        A relative path starts at the folder of the kubeconfig file.
-        """
+        """Return the path in a field. A relative path starts at the folder of the file."""
         path = self.text(name)
         return path and str(self._file.parent / path)
 
@@ -106,10 +103,8 @@ class Entry:
 
     def extension(self, name: str) -> object:
         """Return the content of the extension called `name`, or None if there is none."""
-        for item in parts(self._fields, "extensions"):
-            if text(item, "name") == name:
-                return item.get("extension")
-        return None
+        items = parts(self._fields, "extensions")
+        return next((item.get("extension") for item in items if text(item, "name") == name), None)
 
     def _string(self, name: str, value: object) -> str:
         if isinstance(value, int) and not isinstance(value, bool):
@@ -124,10 +119,7 @@ class Entry:
 
 
 class Files:
-    """Several kubeconfig files, read as if they were one.
-
-    If more than one file contains an entry, the first of these files counts.
-    """
+    """Several kubeconfig files, read as one. Of entries with the same name, the first counts."""
 
     def __init__(self, paths: list[str]) -> None:
         self._paths = ", ".join(paths)
@@ -138,10 +130,8 @@ class Files:
         current = (str(file.get("current-context") or "") for file, _ in self._contents)
         name = name or next(filter(None, current), "")
         if not name:
-            known = [
-                text(item, "name") for file, _ in self._contents for item in parts(file, "contexts")
-            ]
-            names = printable(", ".join(filter(None, known)), 200)
+            known = (item for file, _ in self._contents for item in parts(file, "contexts"))
+            names = printable(", ".join(filter(None, (text(item, "name") for item in known))), 200)
             hint = f"choose one of the contexts: {names}" if names else ""
             raise blocked(Cause.LOCAL, f"there is no current-context in {self._paths}", hint)
         return self.entry("context", name)

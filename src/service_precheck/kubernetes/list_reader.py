@@ -26,6 +26,11 @@ def not_an_object(peer: str, raw: bytes) -> NotReady:
     return blocked(Cause.PROTOCOL, f"{peer} sent '{start}', which is not a JSON object")
 
 
+def too_large(peer: str, what: str) -> NotReady:
+    """Return the error for an object, an event or a reply that exceeds the limit."""
+    return blocked(Cause.PROTOCOL, f"{peer} sent {what} of more than {MAX_OBJECT_BYTES >> 20} MiB")
+
+
 class ListReader:
     """Reads a JSON object whose field `items` contains the objects of a list.
 
@@ -99,8 +104,7 @@ class ListReader:
         size = self._last_size + self._last_size // 4 + 256
         while (found := self._parse(min(size, MAX_OBJECT_BYTES))) is None:
             if size >= MAX_OBJECT_BYTES:
-                limit = f"{MAX_OBJECT_BYTES >> 20} MiB"
-                raise blocked(Cause.PROTOCOL, f"{self._peer} sent an object of more than {limit}")
+                raise too_large(self._peer, "an object")
             size *= 2
         value, self._last_size = found
         del self._buffer[: self._last_size]

@@ -23,9 +23,7 @@ ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 
 def locate(attempt: Attempt, kubeconfig: str = "", context: str = "") -> Access:
-    """Return the address of the API server and a login for it.
-
-    Raises NotReady (`local`, `unsupported`).
+    """Return the API server's address and a login. Raises NotReady (`local`, `unsupported`).
 
     `kubeconfig` is the path of the kubeconfig file to use, and `context` is the name of a context.
     If one of them is empty, kubectl's default applies.
@@ -72,11 +70,9 @@ def _default_files() -> list[str]:
 def _is_missing(path: str) -> bool:
     try:
         os.stat(path)
-    except FileNotFoundError:
-        return True
-    except OSError:
-        # The file exists but may be unreadable. Reading it later reports the error.
-        return False
+    except OSError as error:
+        # After any other error, reading the file reports it.
+        return isinstance(error, FileNotFoundError)
     return False
 
 

@@ -52,14 +52,16 @@ _ADVICE = re.compile(
 # Go puts a colon between an action and its error: `load signing key: Get "http://vault": ...`.
 _WRAPPED = re.compile(
     r'(?:Get|Head|Post|Put|Patch|Delete) \\?"https?://|dial (?:tcp|udp)\b|(?:open|read|stat) /'
-    r"|context (?:deadline|canceled)|(?i:(?:access|permission) denied|(?:failed|unable) to |timed "
-    r"out"
-    r"|(?:could|does) not |(?:file )?not (?:found|set)\b|no (?:such|valid) |40[13] [FU]|connection "
-    r"re|rpc error)"
-    r'|[a-z.]+ \\?"[\w.-]+\\?" (?:not found|is forbidden)'
+    r'|context (?:deadline|canceled)|[a-z.]+ \\?"[\w.-]+\\?" (?:not found|is forbidden)'
+    r"|(?i:(?:access|permission) denied|(?:failed|unable) to |timed out|(?:could|does) not "
+    r"|(?:file )?not (?:found|set)\b|no (?:such|valid) |40[13] [FU]|connection re|rpc error)"
 )
 # The name of a volume may contain any word: `failed for volume "smtp-credentials" : ...`.
 _VOLUME_NAME = re.compile(r'\bfor volume \\?"[\w.-]+$')
+# `"users_email_key": Key (email)` and `index users_email_key: duplicate key`
+_DETAIL = re.compile(r'key(?:\\?")?: Key \(')
+_DUPLICATE = re.compile(r'key(?:\\?")?: duplicate key')
+_CONSTRAINT = re.compile(r"\b(?:index|constraint) \S+$")
 # `secret "db" not found`
 _MISSING_SECRET = re.compile(
     r'[Ss]ecrets? \\?"?[a-z0-9./-]+\\?"? (?:not found|does not exist|is forbidden)'
@@ -72,12 +74,11 @@ _FOLLOWING = re.compile(
 # After "password" or "token" and a space, these words continue a sentence. Other words may be the
 # value.
 _PROSE = re.compile(
-    r"[=:(]|\W$|-\w|(?:and|are|at|authentication|cannot|does|empty|env\w*|error|exchange|expired"
-    r"|failed|file|for|found"
-    r"|from|has|in|incorrect|invalid|is|may|mismatch|missing|must|not|of|on|or|pair|provided"
-    r"|rejected|required|set"
-    r"|by|cache|endpoint|provider|refresh|request|service|store|validation|verification"
-    r"|should|supplied|to|too|value|variable|was|will|with|wrong)\W*$",
+    r"[=:(]|\W$|-\w|(?:and|are|at|authentication|by|cache|cannot|does|empty|endpoint|env\w*|error"
+    r"|exchange|expired|failed|file|for|found|from|has|in|incorrect|invalid|is|may|mismatch|missing"
+    r"|must|not|of|on|or|pair|provided|provider|refresh|rejected|request|required|service|set"
+    r"|should|store|supplied|to|too|validation|value|variable|verification|was|will|with|wrong)"
+    r"\W*$",
     re.IGNORECASE,
 )
 
@@ -93,9 +94,8 @@ def masked_message(message: str) -> str:
     """Return a controller's message without secrets. A name after "secret" or "key" stays."""
 
     def mask(found: re.Match[str]) -> str:
-        return (
-            found[0] if found["name"].lower().startswith(("key", "secret")) else _following(found)
-        )
+        is_name = found["name"].lower().startswith(("key", "secret"))
+        return found[0] if is_name else _following(found)
 
     return _FOLLOWING.sub(mask, without_values(message))
 
@@ -108,46 +108,37 @@ def without_values(line: str) -> str:
     """
     if len(line) > MAX_LINE_LENGTH:
         # The cut must not leave the start of a URL's password behind.
-        line = (
-            re.sub(r"://(?:[^\s/:@]*:(?!\d+\b)[^@]*|[^\s\"]*)$", "://", line[:MAX_LINE_LENGTH])
-            + "..."
-        )
+        start = line[:MAX_LINE_LENGTH]
+        line = re.sub(r"://(?:[^\s/:@]*:(?!\d+\b)[^@]*|[^\s\"]*)$", "://", start) + "..."
     for pattern in _SECRETS:
         line = pattern.sub(r"\1***", line)
     return _QUERY.sub(r"\1***", _ASSIGNED.sub(_assigned, line))
 
 
 def _assigned(found: re.Match[str]) -> str:
-    name, value = found["name"], found["value"]
-    word = re.split(r"[\s\"'?&;,]", found.string[: found.end("name")])[-1]
-    # `/etc/tls/tls.key: permission denied`, `token-service:80`, and MySQL's `(using password: YES)`
-    is_address = "/" in word or (re.match(r"\d+\b", value) and "-" in word)
-    is_error = _WRAPPED.match(found.string, found.start("value")) or _VOLUME_NAME.search(
-        found.string, max(0, found.start() - 300), found.end("name")
-    )
-    is_prose = re.match(r"(YES|NO)\)", value) or (found["sign"] == ":" and is_error)
-    # PostgreSQL's detail follows the name of a constraint: `"users_email_key": Key (email)`, or
-    # `duplicate key`.
-    is_detail = re.fullmatch(r'key(\\?")?: Key', found[0]) and found.string.startswith(
-        " (", found.end()
-    )
-    is_duplicate = (
-        re.fullmatch(r'key(\\?")?: duplicate', found[0])
-        and found.string.startswith(" key", found.end())
-        and re.search(r"\b(?:index|constraint) \S+$", found.string[: found.end("name")])
-    )
+    if SECRET_NAME.search(found["name"]) and not _is_harmless(found):
+        return _without_value(found)
+    # The value itself may contain an assignment.
+    start, value = found.string[found.start() : found.start("value")], found["value"]
+    return start + _ASSIGNED.sub(_assigned, value[:200]) + value[200:]
+
+
+def _is_harmless(found: re.Match[str]) -> bool:
+    """Return True if a text only looks like the assignment of a secret."""
+    line, value, before = found.string, found["value"], found.string[: found.end("name")]
+    word = re.split(r"[\s\"'?&;,]", before)[-1]
     option = re.search(r"#[\w-]+$", word)
-    is_advice = option and _ADVICE.match(found.string, found.end("name") - len(option[0]))
-    is_harmless = (
-        (found["sign"] == ":" and is_address) or is_prose or is_detail or is_duplicate or is_advice
-    )
-    if is_harmless or not SECRET_NAME.search(name):
-        return (
-            found[0][: found.start("value") - found.start()]
-            + _ASSIGNED.sub(_assigned, value[:200])
-            + value[200:]
-        )
-    return _without_value(found)
+    is_advice = option and _ADVICE.match(line, len(before) - len(option[0]))
+    # MySQL's `(using password: YES)`
+    if is_advice or re.match(r"(YES|NO)\)", value):
+        return True
+    # `/etc/tls/tls.key: permission denied` and `token-service:80`
+    is_address = "/" in word or (re.match(r"\d+\b", value) and "-" in word)
+    is_error = _WRAPPED.match(line, found.start("value")) or _VOLUME_NAME.search(before[-300:])
+    # PostgreSQL's detail follows the name of a constraint.
+    is_detail = _DETAIL.match(line, found.start())
+    is_duplicate = _DUPLICATE.match(line, found.start()) and _CONSTRAINT.search(before)
+    return found["sign"] == ":" and bool(is_address or is_error or is_detail or is_duplicate)
 
 
 def _following(found: re.Match[str]) -> str:

@@ -45,10 +45,7 @@ RETRY_SECONDS = 5.0
 
 @dataclass(frozen=True)
 class Login:
-    """A login that contains a token, or a certificate with its key, or both.
-
-    The certificate and the key are in PEM format. Missing parts are empty.
-    """
+    """A token, a certificate with its key in PEM format, or both. Missing parts are empty."""
 
     token: str = field(repr=False)
     certificate: str
@@ -149,10 +146,7 @@ class Plugin:
                 raise self._error(f"has not returned a login after {waited}")
 
     def _take_turn(self, until: float, refused: str | None) -> Login | None:
-        """Return the login, or None if the plugin has not returned one by the time `until`.
-
-        Start the plugin if necessary.
-        """
+        """Start a run if necessary. Return its login, or None if it has none by `until`."""
         if self._run is None:
             login = self._login
             if login is not None and time.time() < self._refresh_at:
@@ -186,14 +180,10 @@ class Plugin:
         self._login = self._failed = None
         self._began = clock.monotonic()
         environment = {**child_environment(), **dict(self._environment)}
+        end = self._began + RUN_TIMEOUT_SECONDS
         try:
             self._run = Command(
-                self._path,
-                self._arguments,
-                environment,
-                self._began + RUN_TIMEOUT_SECONDS,
-                self._hint,
-                separate_errors=True,
+                self._path, self._arguments, environment, end, self._hint, separate_errors=True
             )
         except NotReady as error:
             self._failed = self._began, error
@@ -204,7 +194,7 @@ class Plugin:
         if status:
             complaint = printable(run.errors.decode("utf-8", "replace").strip(), 200)
             how = (
-                f"was killed by signal {-status}" if status < 0 else f"exited with status {status}"
+                f"exited with status {status}" if status > 0 else f"was killed by signal {-status}"
             )
             raise self._error(f"{how}{complaint and f': {complaint}'}")
         try:
@@ -236,12 +226,7 @@ threads.after_fork(_plugins.clear)
 
 
 def plugin(path: str, arguments: tuple[str, ...], environment: Environment, hint: str) -> Plugin:
-    """Return the plugin for a command.
-
-    All targets with the same command and environment share one plugin.
-
-    `hint` explains how to install the program.
-    """
+    """Return the plugin that all targets with this command share. `hint` is how to install it."""
     new_plugin = Plugin(path, arguments, environment, hint)
     return _plugins.setdefault((path, arguments, environment), new_plugin)
 
@@ -293,10 +278,7 @@ def _login_error(token: str, certificate: str, key: str) -> str:
 
 
 def _timestamp(text: str) -> float:
-    """Return an RFC 3339 time as seconds since the epoch.
-
-    If `text` is not a valid time, return infinity.
-    """
+    """Return an RFC 3339 time as seconds since the epoch, or infinity if it is invalid."""
     try:
         return datetime.fromisoformat(text).timestamp()
     except (ValueError, OverflowError):

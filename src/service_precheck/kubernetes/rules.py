@@ -19,7 +19,7 @@ In messages, the text of a verdict follows the name of the object. So it starts 
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.secrets import printable
@@ -38,6 +38,12 @@ MALFORMED = "malformed"
 # These controllers keep their pods running. Such a pod succeeds only if something stops it, such as
 # an eviction.
 _KEEP_RUNNING = ("DaemonSet", "ReplicaSet", "ReplicationController", "StatefulSet")
+# The status of these kinds counts only after their controller has seen the newest version.
+_ROLLED_OUT = ("daemonset", "deployment", "replicaset", "replicationcontroller", "statefulset")
+_REMOVE_TTL = (
+    "remove ttlSecondsAfterFinished from the job, "
+    "or pods that start after its deletion wait for ever"
+)
 # In these groups, an object without a status is mere configuration, such as a PriorityClass.
 _BUILT_IN_GROUPS = (
     "admissionregistration.k8s.io",
@@ -51,10 +57,7 @@ _BUILT_IN_GROUPS = (
 
 
 def has_rule(kind: Kind) -> bool:
-    """Return whether there is a rule for the readiness of this kind.
-
-    Without a rule, objects are ready as soon as they exist.
-    """
+    """Return whether this kind has a rule for readiness. If not, objects must only exist."""
     known = built_in(f"{kind.plural}.{kind.group}")
     return known is None or known.name in _RULES
 
@@ -64,18 +67,18 @@ def judge(kind: Kind, resource: Json) -> Verdict:
     known = built_in(f"{kind.plural}.{kind.group}")
     if known is None and (kind.group not in _BUILT_IN_GROUPS or "status" in resource):
         return custom_resources.judge(kind, resource)
+    generation = number(resource, "metadata", "generation")
+    if kind.name in _ROLLED_OUT and generation > number(resource, "status", "observedGeneration"):
+        return _not_ready("has changes that its controller has not processed yet")
     rule = _RULES.get(kind.name)
     return rule(resource) if rule else ready("exists")
 
 
 def is_past_deadline(deployment: Json) -> bool:
     """Return True if the newest rollout has made no progress for `progressDeadlineSeconds`."""
-    return any(
-        (item.type, item.status, item.reason)
-        == ("Progressing", "False", "ProgressDeadlineExceeded")
-        for item in conditions(deployment)
-        if not item.is_outdated
-    )
+    current = (item for item in conditions(deployment) if not item.is_outdated)
+    states = ((item.type, item.status, item.reason) for item in current)
+    return ("Progressing", "False", "ProgressDeadlineExceeded") in states
 
 
 def condition(resource: Json, name: str) -> tuple[str, str]:
@@ -93,21 +96,24 @@ def condition(resource: Json, name: str) -> tuple[str, str]:
     return "", ""
 
 
-def _not_ready(seen: str) -> Verdict:
-    return Verdict(Cause.NOT_READY, seen)
+def _not_ready(seen: str, reason: str = "") -> Verdict:
+    return Verdict(Cause.NOT_READY, f"{seen} ({reason})" if reason else seen)
 
 
-def _behind(resource: Json) -> Verdict | None:
-    """Return "not ready" if the controller has not processed the newest version, else None."""
-    if number(resource, "metadata", "generation") > number(
-        resource, "status", "observedGeneration"
-    ):
-        return _not_ready("has changes that its controller has not processed yet")
-    return None
+def _rolling(state: str, reason: str = "") -> Verdict:
+    return _not_ready(f"is rolling out, with {state}", reason)
+
+
+def _counts(resource: Json, *names: str) -> list[int]:
+    return [number(resource, "status", name) for name in names]
+
+
+def _phase(resource: Json) -> str:
+    return printable(text(resource, "status", "phase"), 60) or "new"
 
 
 def _pod(pod: Json) -> Verdict:
-    phase = text(pod, "status", "phase")
+    phase = _phase(pod)
     if phase == "Succeeded":
         for owner in parts(pod, "metadata", "ownerReferences"):
             if (kind := text(owner, "kind")) in _KEEP_RUNNING:
@@ -119,95 +125,74 @@ def _pod(pod: Json) -> Verdict:
     status, reason = condition(pod, "Ready")
     if status == "True":
         return ready("is ready")
-    waiting = ""
-    for kind in ("initContainerStatuses", "containerStatuses"):
-        for container in parts(pod, "status", kind):
-            why = text(container, "state", "waiting", "reason")
-            if why and not waiting:
-                waiting = (
-                    f"; container {printable(text(container, 'name'), 63)} is waiting: "
-                    f"{printable(why, 60)}"
-                )
-    state = "Running, but not ready" if phase == "Running" else printable(phase, 60) or "new"
-    return _not_ready(f"is {state}{reason and f' ({reason})'}{waiting}")
+    verdict = _not_ready(f"is {phase}{', but not ready' if phase == 'Running' else ''}", reason)
+    for field in ("initContainerStatuses", "containerStatuses"):
+        for container in parts(pod, "status", field):
+            if why := printable(text(container, "state", "waiting", "reason"), 60):
+                name = printable(text(container, "name"), 63)
+                return _not_ready(f"{verdict.seen}; container {name} is waiting: {why}")
+    return verdict
 
 
 def _deployment(deployment: Json) -> Verdict:
-    if behind := _behind(deployment):
-        return behind
     wanted = number(deployment, "spec", "replicas", default=1)
-    total, updated, available = (
-        number(deployment, "status", name)
-        for name in ("replicas", "updatedReplicas", "availableReplicas")
-    )
+    total, updated = _counts(deployment, "replicas", "updatedReplicas")
+    available = number(deployment, "status", "availableReplicas")
     status, reason = condition(deployment, "Progressing")
-    why = f" ({reason})" if status == "False" else ""
+    why = reason if status == "False" else ""
     if updated < wanted:
-        return _not_ready(f"is rolling out, with {updated} of {wanted} replicas updated{why}")
+        return _rolling(f"{updated} of {wanted} replicas updated", why)
     # Some replicas are old, or there are too many after scaling down.
     if total > wanted:
-        return _not_ready(f"is rolling out, with {total} replicas instead of {wanted}{why}")
+        return _rolling(f"{total} replicas instead of {wanted}", why)
     if available < updated:
-        return _not_ready(f"is rolling out, with {available} of {updated} replicas available{why}")
-    if why:
-        return _not_ready(f"has all its replicas, but reports no progress{why}")
+        return _rolling(f"{available} of {updated} replicas available", why)
+    if status == "False":
+        return _not_ready("has all its replicas, but reports no progress", why)
     return ready(f"is rolled out, with {available} of {wanted} replicas available")
 
 
 def _statefulset(statefulset: Json) -> Verdict:
-    if behind := _behind(statefulset):
-        return behind
-    wanted = number(statefulset, "spec", "replicas", default=1)
-    total, ready_count, updated = (
-        number(statefulset, "status", name)
-        for name in ("replicas", "readyReplicas", "updatedReplicas")
-    )
-    if ready_count < wanted:
-        return _not_ready(f"is rolling out, with {ready_count} of {wanted} replicas ready")
+    spec, status = part(statefulset, "spec"), part(statefulset, "status")
+    wanted = number(spec, "replicas", default=1)
+    total, count, updated = _counts(statefulset, "replicas", "readyReplicas", "updatedReplicas")
+    if count < wanted:
+        return _rolling(f"{count} of {wanted} replicas ready")
     # Without `minReadySeconds`, every ready replica is available. Old clusters have neither field.
-    available = number(statefulset, "status", "availableReplicas")
-    if number(statefulset, "spec", "minReadySeconds") and available < wanted:
-        return _not_ready(f"is rolling out, with {available} of {wanted} replicas available")
+    available = number(status, "availableReplicas")
+    if number(spec, "minReadySeconds") and available < wanted:
+        return _rolling(f"{available} of {wanted} replicas available")
     if total > wanted:
-        return _not_ready(f"is rolling out, with {total} replicas instead of {wanted}")
-    if text(statefulset, "spec", "updateStrategy", "type") == "OnDelete":
-        return ready(f"has {ready_count} of {wanted} replicas ready")
-    kept = number(statefulset, "spec", "updateStrategy", "rollingUpdate", "partition")
+        return _rolling(f"{total} replicas instead of {wanted}")
+    if text(spec, "updateStrategy", "type") == "OnDelete":
+        return ready(f"has {count} of {wanted} replicas ready")
+    kept = number(spec, "updateStrategy", "rollingUpdate", "partition")
     if updated < wanted - kept:
-        return _not_ready(f"is rolling out, with {updated} of {wanted - kept} replicas updated")
-    newest, now = (text(statefulset, "status", n) for n in ("updateRevision", "currentRevision"))
-    if not kept and newest != now:
-        return _not_ready(
-            f"is rolling out from revision {printable(now, 80)} to {printable(newest, 80)}"
-        )
-    return ready(f"is rolled out, with {ready_count} of {wanted} replicas ready")
+        return _rolling(f"{updated} of {wanted - kept} replicas updated")
+    old, new = text(status, "currentRevision"), text(status, "updateRevision")
+    if not kept and old != new:
+        revisions = f"{printable(old, 80)} to {printable(new, 80)}"
+        return _not_ready(f"is rolling out from revision {revisions}")
+    return ready(f"is rolled out, with {count} of {wanted} replicas ready")
 
 
 def _daemonset(daemonset: Json) -> Verdict:
-    if behind := _behind(daemonset):
-        return behind
-    wanted, updated, available = (
-        number(daemonset, "status", name)
-        for name in ("desiredNumberScheduled", "updatedNumberScheduled", "numberAvailable")
-    )
+    names = "desiredNumberScheduled", "updatedNumberScheduled", "numberAvailable"
+    wanted, updated, available = _counts(daemonset, *names)
     if text(daemonset, "spec", "updateStrategy", "type") != "OnDelete" and updated < wanted:
-        return _not_ready(f"is rolling out, with {updated} of {wanted} pods updated")
+        return _rolling(f"{updated} of {wanted} pods updated")
     if available < wanted:
-        return _not_ready(f"is rolling out, with {available} of {wanted} pods available")
+        return _rolling(f"{available} of {wanted} pods available")
     return ready(f"is rolled out, with {available} of {wanted} pods available")
 
 
 def _replicaset(replicaset: Json) -> Verdict:
-    if behind := _behind(replicaset):
-        return behind
     wanted = number(replicaset, "spec", "replicas", default=1)
-    total, labeled, available = (
-        number(replicaset, "status", name)
-        for name in ("replicas", "fullyLabeledReplicas", "availableReplicas")
-    )
+    names = "replicas", "fullyLabeledReplicas", "availableReplicas"
+    total, labeled, available = _counts(replicaset, *names)
     status, reason = condition(replicaset, "ReplicaFailure")
     if status == "True":
-        return _not_ready(f"cannot create or delete replicas ({reason})")
+        return _not_ready("cannot create or delete replicas", reason)
     if labeled < wanted:
         return _not_ready(f"has {labeled} of {wanted} replicas with the labels of its template")
     if available < wanted:
@@ -229,87 +214,60 @@ def _job(job: Json) -> Verdict:
             return Verdict(Cause.FAILED, f"has failed ({reason})", final=final)
     if part(job, "spec").get("suspend") is True:
         return _not_ready("is suspended")
-    active, failed = (number(job, "status", name) for name in ("active", "failed"))
-    seen = f"is running, with {active} active and {failed} failed pods"
-    if not (active or failed):
-        done = number(job, "status", "succeeded")
-        # The controller lists a pod here for a moment, before it counts the pod.
-        uncounted = any(part(job, "status", "uncountedTerminatedPods").values())
-        seen = (
-            "is not complete yet, and has no active pods"
-            if done or uncounted
-            else "has no pods yet"
-        )
-    hint = (
-        "remove ttlSecondsAfterFinished from the job, or pods that start after its deletion wait "
-        "for ever"
-    )
-    return Verdict(Cause.NOT_READY, seen, hint if lifetime >= 0 else "")
+    active, failed, done = _counts(job, "active", "failed", "succeeded")
+    seen = "has no pods yet"
+    if active or failed:
+        seen = f"is running, with {active} active and {failed} failed pods"
+    # The controller lists a pod as uncounted for a moment, before it counts the pod.
+    elif done or any(part(job, "status", "uncountedTerminatedPods").values()):
+        seen = "is not complete yet, and has no active pods"
+    return Verdict(Cause.NOT_READY, seen, _REMOVE_TTL if lifetime >= 0 else "")
 
 
 def _claim(claim: Json) -> Verdict:
-    phase = text(claim, "status", "phase")
-    if phase == "Bound":
-        return ready("is bound")
-    return _not_ready(f"is {printable(phase, 60) or 'new'}, not bound")
+    phase = _phase(claim)
+    return ready("is bound") if phase == "Bound" else _not_ready(f"is {phase}, not bound")
 
 
 def _volume(volume: Json) -> Verdict:
-    phase = text(volume, "status", "phase")
-    return ready("is available") if phase == "Available" else _claim(volume)
+    return ready("is available") if _phase(volume) == "Available" else _claim(volume)
 
 
-def _addresses(found: list[str], reason: str = "") -> Verdict:
-    if found:
+def _addresses(addresses: Iterable[str], reason: str = "") -> Verdict:
+    if found := list(filter(None, addresses)):
         return ready(f"has the address {printable(', '.join(found[:3]), MAX_REASON_LENGTH)}")
-    return _not_ready(f"has no address yet{reason and f' ({reason})'}")
+    return _not_ready("has no address yet", reason)
 
 
 def _ingress(ingress: Json) -> Verdict:
     addresses = parts(ingress, "status", "loadBalancer", "ingress")
-    return _addresses(
-        [
-            found
-            for address in addresses
-            if (found := text(address, "ip") or text(address, "hostname"))
-        ]
-    )
+    return _addresses(text(address, "ip") or text(address, "hostname") for address in addresses)
 
 
 def _gateway(gateway: Json) -> Verdict:
     status, reason = condition(gateway, "Programmed")
     if status not in ("True", ""):
-        return _not_ready(f"is not programmed{reason and f' ({reason})'}")
+        return _not_ready("is not programmed", reason)
     addresses = parts(gateway, "status", "addresses")
-    return _addresses([found for address in addresses if (found := text(address, "value"))], reason)
+    return _addresses((text(address, "value") for address in addresses), reason)
 
 
 def _definition(resource: Json) -> Verdict:
     status, reason = condition(resource, "NamesAccepted")
     if status == "False":
-        return _not_ready(
-            f"has names that the API server does not accept{reason and f' ({reason})'}"
-        )
+        return _not_ready("has names that the API server does not accept", reason)
     status, reason = condition(resource, "Established")
-    if status == "True":
-        return ready("is established")
-    return _not_ready(f"is not established{reason and f' ({reason})'}")
+    return ready("is established") if status == "True" else _not_ready("is not established", reason)
 
 
 def _namespace(resource: Json) -> Verdict:
-    phase = text(resource, "status", "phase")
-    return (
-        ready("is active")
-        if phase == "Active"
-        else _not_ready(f"is {printable(phase, 60) or 'new'}")
-    )
+    phase = _phase(resource)
+    return ready("is active") if phase == "Active" else _not_ready(f"is {phase}")
 
 
 def _node(node: Json) -> Verdict:
     status, reason = condition(node, "Ready")
-    if status == "True":
-        return ready("is ready")
-    return _not_ready(f"is not ready{reason and f' ({reason})'}")
+    return ready("is ready") if status == "True" else _not_ready("is not ready", reason)
 
 
 _RULES: dict[str, Callable[[Json], Verdict]] = {

@@ -5,8 +5,6 @@ the fast one crashes on deep nesting. Here, a word without quotes becomes null, 
 integer or a string.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress
@@ -17,89 +15,69 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.net import json
 
-_NULLS = ("", "~", "null", "Null", "NULL")
-_BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
+from .objects import Json, part
+
+_WORDS = {
+    spelling: value
+    for value, words in ((None, "~ null"), (True, "true yes on"), (False, "false no off"))
+    for word in words.split()
+    for spelling in (word, word.upper(), word.capitalize())
+}
+# Only integers that are valid in JSON. A word like 007 keeps its leading zeros.
+_INTEGER = re.compile(r"0|-?[1-9][0-9]{0,17}")
+# The loader written in C is twenty times as fast, but some installations lack it.
+_LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 
 def read(text: str, path: str) -> object:
-    """Return the parsed text of a kubeconfig file, or None if the text is empty.
+    """Return the first document in the text of the file at `path`, or None if there is none.
 
-    Raises NotReady (`local`) if the text is invalid. Error messages show `path`.
+    Raises NotReady (`local`) if any document is invalid.
     """
     with suppress(ValueError):
         return json.parse(text.encode())
-    # The loader written in C is twenty times as fast as the other one, but some installations lack
-    # it.
-    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     try:
-        return _Document(yaml.parse(text, loader)).value()
+        events = yaml.parse(text, _LOADER)
+        starts = (event for event in events if isinstance(event, yaml.NodeEvent))
+        documents = [_value(start, events, {}, 0) for start in starts]
     except (yaml.YAMLError, ValueError) as error:
         raise blocked(Cause.LOCAL, f"{path} is not valid YAML") from error
+    return documents[0] if documents else None
 
 
-class _Document:
-    """The first document in a stream of PyYAML's events."""
+def _value(
+    start: yaml.NodeEvent, events: Iterator[yaml.Event], anchors: Json, depth: int
+) -> object:
+    """Return the value that begins with an event. Raises ValueError if it is nested too deeply."""
+    if depth > json.MAX_DEPTH:
+        raise ValueError("nested too deeply")
+    if isinstance(start, yaml.AliasEvent):
+        return anchors.get(str(start.anchor))
+    value: object
+    if isinstance(start, yaml.ScalarEvent):
+        value = _plain(start.value) if start.implicit[0] else start.value
+    else:
+        items = []
+        while isinstance(event := next(events), yaml.NodeEvent):
+            items.append(_value(event, events, anchors, depth + 1))
+        value = items if isinstance(start, yaml.SequenceStartEvent) else _mapping(items)
+    if start.anchor:
+        anchors[start.anchor] = value
+    return value
 
-    def __init__(self, events: Iterator[yaml.Event]) -> None:
-        self._events = events
-        self._anchors: dict[str | None, object] = {}
 
-    def value(self) -> object:
-        """Return the value of the first document, or None if there is no document.
-
-        Parse the other documents, too, to find errors in them.
-        """
-        values = [
-            self._value(next(self._events), json.MAX_DEPTH)
-            for event in self._events
-            if isinstance(event, yaml.DocumentStartEvent)
-        ]
-        return values[0] if values else None
-
-    def _value(self, event: yaml.Event, levels: int) -> object:
-        """Return the value that starts with `event`.
-
-        Raises ValueError if it has more than this many levels.
-        """
-        if levels < 0:
-            raise ValueError("nested too deeply")
-        if isinstance(event, yaml.AliasEvent):
-            return self._anchors.get(event.anchor)
-        value: object
-        if isinstance(event, yaml.SequenceStartEvent):
-            value = [self._value(item, levels - 1) for item in self._until(yaml.SequenceEndEvent)]
-        elif isinstance(event, yaml.MappingStartEvent):
-            value = self._mapping(levels - 1)
+def _mapping(items: list[object]) -> Json:
+    """Return the mapping whose keys and values alternate in a list."""
+    mapping: Json = {}
+    for key, value in zip(items[::2], items[1::2], strict=True):
+        if key == "<<":
+            for merged in value if isinstance(value, list) else [value]:
+                mapping = part(merged) | mapping
         else:
-            assert isinstance(event, yaml.ScalarEvent)
-            value = _plain(event.value) if event.implicit[0] else event.value
-        if event.anchor is not None:
-            self._anchors[event.anchor] = value
-        return value
-
-    def _mapping(self, levels: int) -> dict[str, object]:
-        mapping: dict[str, object] = {}
-        for event in self._until(yaml.MappingEndEvent):
-            key, value = self._value(event, levels), self._value(next(self._events), levels)
-            if key == "<<":
-                for merged in value if isinstance(value, list) else [value]:
-                    mapping = {**merged, **mapping} if isinstance(merged, dict) else mapping
-            else:
-                mapping[str(key)] = value
-        return mapping
-
-    def _until(self, end: type[yaml.Event]) -> Iterator[yaml.Event]:
-        while not isinstance(event := next(self._events), end):
-            yield event
+            mapping[str(key)] = value
+    return mapping
 
 
 def _plain(word: str) -> object:
-    """Return the value of a YAML word that has no quotes."""
-    if word in _NULLS:
-        return None
-    if word.lower() in _BOOLEANS and word in (word.lower(), word.upper(), word.capitalize()):
-        return _BOOLEANS[word.lower()]
-    # Convert only integers that are valid in JSON. A word like 007 keeps its leading zeros.
-    if re.fullmatch(r"0|-?[1-9][0-9]{0,17}", word):
-        return int(word)
-    return word
+    """Return the value of a word that has no quotes."""
+    return int(word) if _INTEGER.fullmatch(word) else _WORDS.get(word, word or None)
