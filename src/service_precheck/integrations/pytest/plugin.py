@@ -5,8 +5,9 @@ from __future__ import annotations
 import sys
 import tempfile
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, NoReturn
 
 import pytest
 
@@ -23,7 +24,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     """Declare the marker."""
     config.addinivalue_line(
-        "markers", f"{MARKER}(*targets, timeout=None): wait until these targets are ready"
+        "markers", f"{MARKER}(*targets, timeout=SECONDS): wait until these targets are ready"
     )
 
 
@@ -36,26 +37,30 @@ def pytest_configure_node(node: Any) -> None:  # noqa: ANN401 xdist may not be i
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Wait for the targets of a test that is not skipped, before its fixtures start."""
-    try:
-        targets, timeout = item.config.getini(TARGETS), item.config.getini(TIMEOUT)
-    except (TypeError, pytest.UsageError):
-        # pytest's own message would repeat the value, which may contain a password.
-        failure = f'{TARGETS} must be a list of strings, and {TIMEOUT} a string like "30s"'
-    else:
-        failure = _wait(item, TARGETS, targets, timeout) if targets else ""
-    if failure:
-        # All other tests would fail with the same message.
-        item.session.shouldfail = f"stopping, because all tests need {TARGETS}"
-        pytest.fail(failure, pytrace=False)
+    targets, timeout = _settings(item)
+    if targets and (failure := _wait(item, TARGETS, targets, timeout)):
+        _stop(item, failure)
     for mark in item.iter_markers(MARKER):
         if not mark.args or mark.kwargs.keys() - {"timeout"}:
             usage = f'write @pytest.mark.{MARKER}("db:5432", ..., timeout=30)'
             pytest.fail(f"the marker takes targets and a timeout; {usage}", pytrace=False)
-        own = mark.kwargs.get("timeout")
-        if failure := _wait(
-            item, f"the marker {MARKER}", mark.args, timeout if own is None else own
-        ):
+        limit = mark.kwargs.get("timeout", timeout)
+        if failure := _wait(item, f"the marker {MARKER}", mark.args, limit):
             pytest.fail(failure, pytrace=False)
+
+
+def _settings(item: pytest.Item) -> tuple[list[str], str]:
+    """Return the targets of all tests, and the time limit."""
+    # pytest's own error would repeat the value, which may contain a password.
+    with suppress(TypeError, pytest.UsageError):
+        return item.config.getini(TARGETS), item.config.getini(TIMEOUT)
+    _stop(item, f'{TARGETS} must be a list of strings, and {TIMEOUT} a string like "30s"')
+
+
+def _stop(item: pytest.Item, failure: str) -> NoReturn:
+    """Fail this test, and end the run, because all other tests would fail in the same way."""
+    item.session.shouldfail = f"stopping, because all tests need {TARGETS}"
+    pytest.fail(failure, pytrace=False)
 
 
 def _wait(item: pytest.Item, source: str, targets: Sequence[object], timeout: object) -> str:
