@@ -27,14 +27,11 @@ from service_precheck.targets.target import Target
 
 from .containers import PROBES, Where, command, commands_run, containers, files, variables
 from .evidence import Evidence, Origin
-from .gates import Gate, gate, gate_targets, is_gate, read_arguments
+from .gates import gate_targets, is_gate
 from .mentions import Mentions, targets_at
 from .names import LOCAL, named_by, place_of
 from .objects import INJECTION, Service, Stack, Workload, once_per_stack
 from .spelling import WORKLOAD, lookalikes
-
-# `why` still imports these names from here.
-__all__ = ["PROBES", "Gate", "Where", "containers", "gate", "is_gate", "read_arguments"]
 
 # An init container may run a database in the background to fill it.
 _STARTS_SERVER = re.compile(r"start|--fork|daemon")

@@ -16,9 +16,9 @@ from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import text
 from service_precheck.stack.model.containers import command
+from service_precheck.stack.model.gates import gate, read_arguments
 from service_precheck.stack.model.mentions import valid_targets
 from service_precheck.stack.model.names import LOCAL
-from service_precheck.stack.model.waits import gate, read_arguments
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 

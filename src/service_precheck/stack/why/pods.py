@@ -14,8 +14,8 @@ from functools import cached_property
 from service_precheck.kubernetes.masking import SECRET_NAME, masked
 from service_precheck.kubernetes.objects import Json, number, part, parts, text
 from service_precheck.stack.model.containers import commands_run
+from service_precheck.stack.model.gates import is_gate
 from service_precheck.stack.model.objects import HOOK, Object, Stack, Workload
-from service_precheck.stack.model.waits import is_gate
 from service_precheck.stack.shell.script import Command
 from service_precheck.stack.shell.waits import is_waiting, waits_of
 

@@ -12,9 +12,8 @@ from dataclasses import replace
 
 from service_precheck.kubernetes.objects import number, part, text
 from service_precheck.net.addresses import is_address
-from service_precheck.stack.model.containers import commands_run
+from service_precheck.stack.model.containers import PROBES, commands_run
 from service_precheck.stack.model.mentions import addresses_in, targets_at, valid_targets
-from service_precheck.stack.model.waits import PROBES
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
