@@ -1,5 +1,4 @@
-"""Secrets in text from outside are masked in every spelling, and no mask gives a secret away (fault
-68)."""
+"""Secrets in text from outside are masked in every spelling, and no mask gives a secret away."""
 
 from __future__ import annotations
 
@@ -49,7 +48,7 @@ def spellings(secret: str) -> list[str]:
 
 @pytest.mark.parametrize("secret", SECRETS)
 def test_every_spelling(secret: str) -> None:
-    """A secret is masked in every encoding that servers use (fault 68)."""
+    """A secret is masked in every encoding that servers use."""
     with Secrets((secret,)):
         for repeated in spellings(secret):
             assert printable(f"denied: {repeated}, sorry") == "denied: ***, sorry", repeated
@@ -70,8 +69,7 @@ def escapes_of(character: str) -> list[str]:
 
 @given(st.text("kZ7 +/=<>'\"üß€😀", min_size=3, max_size=20), st.data())
 def test_any_mix_of_escapes(rest: str, data: st.DataObject) -> None:
-    """A secret is masked whichever of its characters a server escapes, and however it does so
-    (fault 68)."""
+    """A secret is masked whichever of its characters a server escapes, and however it does so."""
     secret = f"Q{rest}"
     repeated = "".join(data.draw(st.sampled_from(escapes_of(c))) for c in secret)
     with Secrets((secret,)):
@@ -209,7 +207,7 @@ def test_only_the_own_secrets() -> None:
 
 
 def test_replaced_secrets_are_masked_for_a_while() -> None:
-    """After a password was replaced, a server may still repeat the old one (fault 68).
+    """After a password was replaced, a server may still repeat the old one.
 
     Memory does not grow, because the oldest secrets are forgotten.
     """
@@ -244,7 +242,7 @@ def test_replaced_secrets_are_masked_for_a_while() -> None:
     ],
 )
 def test_commands_for_terminals_and_ci_systems(text: str, shown: str) -> None:
-    """Text from outside cannot run a command of a terminal or a CI system (fault 67)."""
+    """Text from outside cannot run a command of a terminal or a CI system."""
     assert printable(text) == shown
     assert printable(shown) == shown
 

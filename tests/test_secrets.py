@@ -1,4 +1,4 @@
-"""Secrets never appear in any output, whatever fails (fault 68).
+"""Secrets never appear in any output, whatever fails.
 
 The tests put a canary, a unique text, in every place that can contain a secret. The servers repeat
 it wherever they can: in the status line, the headers, the page and the greeting. Some place it so
@@ -315,8 +315,7 @@ def groups(targets: list[str]) -> list[str]:
     ("output", "end"), [*((output, "timeout") for output in OUTPUTS), ("plain", "signal")]
 )
 def test_the_gates_output(output: str, end: str, bench: Bench, tmp_path: Path) -> None:
-    """However the gate ends, neither its output nor the termination log contains a secret (fault
-    68)."""
+    """However the gate ends, neither its output nor the termination log contains a secret."""
     log = tmp_path / "log"
     log.touch()
     targets = bench.targets
@@ -342,7 +341,7 @@ def test_the_gates_output(output: str, end: str, bench: Bench, tmp_path: Path) -
 
 @pytest.mark.parametrize("source", ["file", "variable"])
 def test_targets_from_a_file_or_variable(source: str, bench: Bench, tmp_path: Path) -> None:
-    """The gate also masks the secrets of targets from a file or a variable (fault 68)."""
+    """The gate also masks the secrets of targets from a file or a variable."""
     text = "\n".join(bench.targets[:60])
     listed = tmp_path / "listed"
     listed.write_text(text)
@@ -355,7 +354,7 @@ def test_targets_from_a_file_or_variable(source: str, bench: Bench, tmp_path: Pa
 
 @pytest.mark.parametrize("verb", [("check",), ("check", "--output=json"), ("explain",)])
 def test_the_toolbox(verb: tuple[str, ...], bench: Bench) -> None:
-    """`precheck check` and `precheck explain` mask secrets (fault 68)."""
+    """`precheck check` and `precheck explain` mask secrets."""
     done = run(*verb, *bench.targets, command=TOOLBOX, env=bench.env)
     assert done.status in (0, 1), done.stderr
     assert len(done.stdout) > 1000
@@ -369,7 +368,7 @@ WITH_USER = {
 
 @pytest.mark.parametrize("name", WITH_USER)
 def test_a_token_as_the_user(name: str, authority: Authority) -> None:
-    """A user without a password may be a token, so no message contains it (fault 68)."""
+    """A user without a password may be a token, so no message contains it."""
     recording = WITH_USER[name]
     rest = recording.target.partition("{place}")[2]
     text = f"{recording.scheme.name}://{CANARY}@{{place}}{rest}"
@@ -399,7 +398,7 @@ SENT = [
 
 @pytest.mark.parametrize(("name", "given"), SENT)
 def test_each_secret_alone(name: str, given: str, authority: Authority, tmp_path: Path) -> None:
-    """A secret is masked even if only one target contains it (fault 68)."""
+    """A secret is masked even if only one target contains it."""
     secret = tmp_path / "secret"
     secret.write_text(f"{CANARY}\n")
     form = scheme_of(name).form
@@ -490,7 +489,7 @@ def rejection(text: str) -> str:
 
 
 def test_each_invalid_target() -> None:
-    """The message about an invalid target does not contain its secret (fault 68)."""
+    """The message about an invalid target does not contain its secret."""
     targets = [text.replace("{c}", CANARY) for text in MALFORMED]
     for target in targets:
         assert found(rejection(target) or str(parse(target))) == [], target[:100]
@@ -500,7 +499,7 @@ def test_each_invalid_target() -> None:
 
 @pytest.mark.parametrize("program", ["gate", "check", "explain"])
 def test_invalid_targets(program: str, tmp_path: Path) -> None:
-    """Messages about wrong targets do not contain the targets' secrets (fault 68)."""
+    """Messages about wrong targets do not contain the targets' secrets."""
     log = tmp_path / "log"
     env = {"PRECHECK_TERMINATION_LOG": str(log)}
     start = {} if program == "gate" else {"command": TOOLBOX}
@@ -515,8 +514,8 @@ def test_invalid_targets(program: str, tmp_path: Path) -> None:
 
 
 def test_unknown_options() -> None:
-    """If you pass a secret to an option that does not exist, the message does not repeat the secret
-    (fault 68)."""
+    """If you pass a secret to an option that does not exist, the message does not repeat the
+    secret."""
     for words in (
         [f"--password={CANARY}"],
         [f"--timeout={CANARY}", "localhost"],
@@ -596,8 +595,8 @@ def test_a_user_without_a_password() -> None:
 
 
 def test_a_traceback() -> None:
-    """The traceback of a defect contains no secrets, and no commands for a terminal or a CI system
-    (faults 46d, 67, 68)."""
+    """The traceback of a defect contains no secrets, and no commands for a terminal or a CI
+    system."""
     script = (
         "import sys; sys.path.insert(0, {!r}); from service_precheck.cli import start; "
         "from service_precheck.protocols.http import probe as http\n"

@@ -58,7 +58,7 @@ def test_records_work_over_udp_and_tcp(names: ScriptedDNS) -> None:
 
 def test_missing_names_and_missing_types_differ(names: ScriptedDNS) -> None:
     """If a name does not exist, the answer is NXDOMAIN. If a name has no records of the requested
-    type, the answer is empty (faults 26, 27)."""
+    type, the answer is empty."""
     names.add("a.b.example", "A", "192.0.2.1")
     missing = ask(names, "c.example")
     assert missing.rcode() == dns.rcode.NXDOMAIN
@@ -74,7 +74,7 @@ def test_aliases(names: ScriptedDNS) -> None:
     """The server's answer contains the whole chain of aliases.
 
     If the chain leads to a name that does not exist, the answer is NXDOMAIN. A loop of aliases does
-    not hang the server (fault 30).
+    not hang the server.
     """
     names.add("www.example", "CNAME", "web.example")
     assert ask(names, "www.example").rcode() == dns.rcode.NXDOMAIN
@@ -98,7 +98,7 @@ def test_wildcards(names: ScriptedDNS) -> None:
 def test_scripts_take_turns_and_have_ranks(names: ScriptedDNS) -> None:
     """The script for an exact name overrides one for a suffix.
 
-    A script for one type overrides one for all types (faults 25, 36c).
+    A script for one type overrides one for all types.
     """
     names.add("a.example", "A", "192.0.2.1")
     names.script("*.example", Reply("REFUSED"))
@@ -114,7 +114,7 @@ def test_scripts_take_turns_and_have_ranks(names: ScriptedDNS) -> None:
 
 
 def test_silence_and_delay(names: ScriptedDNS) -> None:
-    """A late answer does not delay the answers to other queries (faults 28, 31)."""
+    """A late answer does not delay the answers to other queries."""
     names.script("silent.example", Reply(silent=True))
     names.script("late.example", Reply("SERVFAIL", delay=0.2))
     with pytest.raises(dns.exception.Timeout):
@@ -131,7 +131,7 @@ def test_silence_and_delay(names: ScriptedDNS) -> None:
 
 def test_truncated_answers(names: ScriptedDNS) -> None:
     """The server truncates an answer if the script says so, or if the answer is too long for UDP.
-    The complete answer is available over TCP (fault 29)."""
+    The complete answer is available over TCP."""
     names.script("cut.example", Reply(records=[("A", "192.0.2.1")], truncated=True))
     names.add("long.example", "A", *(f"192.0.2.{number}" for number in range(60)))
     for name, count in (("cut.example", 1), ("long.example", 60)):
@@ -155,7 +155,7 @@ def test_truncated_answers(names: ScriptedDNS) -> None:
 )
 def test_a_forged_answer_and_then_the_real_one(names: ScriptedDNS, forgery: Reply) -> None:
     """The server sends a forged answer before the real answer. A strict client fails at the forged
-    answer. A patient client waits for the real answer (fault 36b)."""
+    answer. A patient client waits for the real answer."""
     forged = replace(forgery, records=[("A", "6.6.6.6")])
     names.script("x.example", replace(forged, then=Reply(records=[("A", "192.0.2.1")])))
     assert values(ask(names, "x.example", patient=True)) == ["192.0.2.1"]
@@ -185,7 +185,7 @@ def test_closing_a_tcp_connection(names: ScriptedDNS) -> None:
 def test_one_cache(names: ScriptedDNS) -> None:
     """When the server acts as one cache, it hides a new record until the cached denial expires.
 
-    Until then, the denial's TTL counts down (fault 36e).
+    Until then, the denial's TTL counts down.
     """
     names.caches = 1
     names.negative_ttl = 1

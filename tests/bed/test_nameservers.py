@@ -74,7 +74,7 @@ def test_knot_counts_types(enter: Enter) -> None:
 def test_unbound_caches_denials(enter: Enter, names: ScriptedDNS) -> None:
     """Unbound repeats a cached denial and counts its TTL down.
 
-    When the TTL has passed, it sends the next query to its upstream server (fault 36e).
+    When the TTL has passed, it sends the next query to its upstream server.
     """
     server = enter(Unbound(names.address))
     names.script("late.example", Reply("NXDOMAIN", soa=3), Reply(records=[("A", "192.0.2.1")]))
@@ -111,7 +111,7 @@ def test_coredns_caches_denials(enter: Enter) -> None:
 
 
 def test_pausing_a_server(enter: Enter) -> None:
-    """A paused server does not answer until the test resumes it (fault 28)."""
+    """A paused server does not answer until the test resumes it."""
     server = enter(Bind("example"))
     server.daemon.pause()
     with pytest.raises(dns.exception.Timeout):

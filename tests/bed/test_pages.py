@@ -69,7 +69,7 @@ def test_answers_take_turns(pages: ScriptedHTTP) -> None:
 
 
 def test_answers_in_a_cycle(pages: ScriptedHTTP) -> None:
-    """With `cycle=True`, the server returns 500 and 200 again and again in turn (fault 16)."""
+    """With `cycle=True`, the server returns 500 and 200 again and again in turn."""
     pages.on("*", page(500), page(200), cycle=True)
     assert [get(pages, "/")[0] for _ in range(5)] == [500, 200, 500, 200, 500]
 
@@ -83,8 +83,8 @@ def test_request_bodies(pages: ScriptedHTTP) -> None:
 
 
 def test_large_responses(pages: ScriptedHTTP) -> None:
-    """The body, the decompressed body and the headers of a response can be as large as a test needs
-    (faults 20, 21, 22)."""
+    """The body, the decompressed body and the headers of a response can be as large as a test
+    needs."""
     pages.on("/giant", giant(3_000_000))
     pages.on("/bomb", bomb(5_000_000))
     pages.on("/head", long_head(1 << 20))
@@ -96,8 +96,7 @@ def test_large_responses(pages: ScriptedHTTP) -> None:
 
 
 def test_other_responses(pages: ScriptedHTTP) -> None:
-    """The client follows a redirect, reads a chunked body and finds a Retry-After header (fault
-    24)."""
+    """The client follows a redirect, reads a chunked body and finds a Retry-After header."""
     pages.on("/from", redirect("/to"))
     pages.on("/to", chunked(b"one", b"two"))
     pages.on("/busy", later(7))
@@ -143,8 +142,8 @@ def test_unix_socket(tmp_path: Path) -> None:
 
 
 def test_proxy(pages: ScriptedHTTP) -> None:
-    """The proxy forwards requests that contain a whole URL, opens tunnels, and lists its requests
-    (fault 23)."""
+    """The proxy forwards requests that contain a whole URL, opens tunnels, and lists its
+    requests."""
     pages.on("/x", page(200, b"here"))
     with Proxy() as proxy:
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({"http": proxy.url}))

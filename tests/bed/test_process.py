@@ -161,7 +161,7 @@ def test_another_user() -> None:
 @pytest.mark.system
 def test_pid_1() -> None:
     """If the program is process 1, the kernel ignores SIGTERM, unless the program handles the
-    signal (fault 46b)."""
+    signal."""
     with Gate(command=["sleep", "1000"], inside=[PID1]) as gate:
         assert gate.status_line("NSpid").split()[-1] == "1"
         while gate.status_line("Name") != "sleep":
@@ -178,8 +178,7 @@ def test_pid_1() -> None:
 
 @pytest.mark.system
 def test_memory_limit() -> None:
-    """The kernel kills a program that exceeds its memory limit, but not one that stays below it
-    (fault 40)."""
+    """The kernel kills a program that exceeds its memory limit, but not one that stays below it."""
     for size, status in ((4 << 20, 0), (64 << 20, 137)):
         with Cgroup(memory=32 << 20) as group:
             with Gate(f"b'x' * {size}", command=PYTHON, inside=[group]) as gate:
@@ -190,7 +189,7 @@ def test_memory_limit() -> None:
 
 @pytest.mark.system
 def test_cpu_limit() -> None:
-    """With a tenth of a CPU, a busy program takes about ten times as long (fault 41)."""
+    """With a tenth of a CPU, a busy program takes about ten times as long."""
     script = "import time\nwhile time.process_time() < 0.1: pass"
     with Cgroup(cpu=0.1) as group, Gate(script, command=PYTHON, inside=[group]) as gate:
         assert gate.wait().seconds > 0.4
@@ -199,8 +198,7 @@ def test_cpu_limit() -> None:
 
 @pytest.mark.system
 def test_process_limit() -> None:
-    """When a program has as many threads as its cgroup allows, it cannot start another one (fault
-    10b)."""
+    """When a program has as many threads as its cgroup allows, it cannot start another one."""
     script = "import _thread, time\nfor _ in range(9): _thread.start_new_thread(time.sleep, (9,))"
     with Cgroup(pids=4) as group, Gate(script, command=PYTHON, inside=[group]) as gate:
         done = gate.wait()

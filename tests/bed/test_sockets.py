@@ -24,7 +24,7 @@ def test_close() -> None:
 
 
 def test_reset() -> None:
-    """The client gets ECONNRESET, but not before the chosen time (fault 2)."""
+    """The client gets ECONNRESET, but not before the chosen time."""
     with Server(reset(after=0.05)) as server, connect(server) as client:
         before = time.monotonic()
         with pytest.raises(ConnectionResetError):
@@ -33,7 +33,7 @@ def test_reset() -> None:
 
 
 def test_hang() -> None:
-    """The server sends nothing to its client, but it stops at once when the test ends (fault 3)."""
+    """The server sends nothing to its client, but it stops at once when the test ends."""
     with Server() as server, connect(server) as client:
         server.wait_connections(1)
         client.settimeout(0.05)
@@ -43,7 +43,7 @@ def test_hang() -> None:
 
 
 def test_trickle() -> None:
-    """The greeting arrives byte by byte, so it takes some time until it is complete (fault 4)."""
+    """The greeting arrives byte by byte, so it takes some time until it is complete."""
     with Server(trickle(b"hello", every=0.02, then=close)) as server, connect(server) as client:
         before = time.monotonic()
         got = b""
@@ -54,7 +54,7 @@ def test_trickle() -> None:
 
 
 def test_babble() -> None:
-    """The server never stops sending data (fault 5)."""
+    """The server never stops sending data."""
     with Server(flood()) as server, connect(server) as client:
         got = 0
         while got < 4_000_000:
@@ -79,7 +79,7 @@ def test_say_answer_and_echo() -> None:
 
 
 def test_open_and_shut() -> None:
-    """The port refuses connections before `open` and after `shut` (fault 1)."""
+    """The port refuses connections before `open` and after `shut`."""
     with Server(opened=False) as server:
         with pytest.raises(ConnectionRefusedError):
             connect(server)
@@ -133,7 +133,7 @@ def test_unix_socket(tmp_path: Path) -> None:
 
 
 def test_full() -> None:
-    """The kernel neither accepts nor refuses a connection to a full port (fault 7)."""
+    """The kernel neither accepts nor refuses a connection to a full port."""
     with Full() as server, pytest.raises(TimeoutError):
         socket.create_connection((server.host, server.port), timeout=0.3)
 

@@ -38,24 +38,24 @@ def test_a_good_certificate(authority: Authority) -> None:
 
 def test_expired_or_not_valid_yet(authority: Authority) -> None:
     """The client refuses an expired certificate, and one that is not valid yet, with different
-    errors (fault 11)."""
+    errors."""
     assert "expired" in refusal(authority, authority.issue(days=-1))
     assert "not yet valid" in refusal(authority, authority.issue(starts=1))
 
 
 def test_another_name(authority: Authority) -> None:
-    """The client refuses a certificate for another server (fault 12)."""
+    """The client refuses a certificate for another server."""
     assert "mismatch" in refusal(authority, authority.issue("other.example"))
 
 
 def test_an_unknown_authority(authority: Authority) -> None:
-    """The client refuses a certificate from an unknown authority (fault 13)."""
+    """The client refuses a certificate from an unknown authority."""
     with Authority() as stranger:
         assert "unable to get local issuer" in refusal(authority, stranger.issue())
 
 
 def test_a_required_client_certificate(authority: Authority) -> None:
-    """If the server requires a client certificate, it closes connections without one (fault 14)."""
+    """If the server requires a client certificate, it closes connections without one."""
     for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
         tls = TLS(authority.issue(), demand=authority, maximum=version)
         with Server(say(b"hi"), tls=tls) as server:

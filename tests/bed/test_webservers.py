@@ -60,7 +60,7 @@ def over_unix(path: Path, target: str) -> tuple[int, bytes]:
 
 def test_nginx_locations(enter: Enter) -> None:
     """nginx can return any status, a redirect, a page that appears later, and a page that needs a
-    password (fault 17)."""
+    password."""
     nginx = enter(
         Nginx(
             """

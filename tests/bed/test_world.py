@@ -54,7 +54,7 @@ def test_a_server_in_a_world(world: World, host: str) -> None:
 
 @pytest.mark.parametrize("host", [FOUR, SIX])
 def test_drop(world: World, host: str) -> None:
-    """After `drop`, a connection to the port times out. Other ports still work (fault 7)."""
+    """After `drop`, a connection to the port times out. Other ports still work."""
     with (
         Server(host=host, place=world) as server,
         Server(host=host, place=world) as neighbour,
@@ -83,8 +83,7 @@ def test_drop(world: World, host: str) -> None:
     ],
 )
 def test_reject(world: World, host: str, how: str, expected: int) -> None:
-    """After `reject`, a connection fails with the error that belongs to the chosen ICMP message
-    (fault 6)."""
+    """After `reject`, a connection fails with the error that belongs to the chosen ICMP message."""
     with Server(host=host, place=world) as server:
         world.reject(host, server.port, how)
         assert failure(world, host, server.port) == expected
@@ -102,7 +101,7 @@ def test_reject_udp(world: World) -> None:
 
 
 def test_loss(world: World) -> None:
-    """With `loss` at 30%, some of a thousand packets are lost, but most arrive (fault 9)."""
+    """With `loss` at 30%, some of a thousand packets are lost, but most arrive."""
     world.loss(FOUR, 30, protocol="udp")
     with (
         world.socket(socket.AF_INET, socket.SOCK_DGRAM) as server,
@@ -123,22 +122,21 @@ def test_loss(world: World) -> None:
 
 def test_routes(world: World) -> None:
     """A client in a `World` gets ENETUNREACH for every other network. After `unroute`, it gets
-    EHOSTUNREACH for the given network (fault 6)."""
+    EHOSTUNREACH for the given network."""
     world.unroute("10.8.0.0/16")
     assert failure(world, "10.8.0.1", 80) == errno.EHOSTUNREACH
     assert failure(world, "192.0.2.1", 80) == errno.ENETUNREACH
 
 
 def test_a_world_without_ipv4() -> None:
-    """With `ipv4=False`, even 127.0.0.1 is unreachable (fault 34)."""
+    """With `ipv4=False`, even 127.0.0.1 is unreachable."""
     with World(SIX, ipv4=False) as world, Server(host=SIX, place=world) as server:
         world.connect(SIX, server.port).close()
         assert failure(world, "127.0.0.1", server.port) == errno.ENETUNREACH
 
 
 def test_files_in_etc(world: World) -> None:
-    """A program uses the name server in its own resolv.conf, even through the C library (fault
-    33)."""
+    """A program uses the name server in its own resolv.conf, even through the C library."""
     getent = need("getent", "libc-bin")
     with (
         ScriptedDNS(host=FOUR, port=53, place=world) as dns,
@@ -159,7 +157,7 @@ def test_files_in_etc(world: World) -> None:
 def test_missing_files() -> None:
     """A program can run without a resolv.conf.
 
-    The machine's own file does not change (fault 32).
+    The machine's own file does not change.
     """
     mine = Path("/etc/resolv.conf").exists()
     with Etc(None) as etc:

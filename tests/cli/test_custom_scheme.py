@@ -155,7 +155,7 @@ def test_a_package_that_fails_to_read_a_target(tmp_path: Path, defect: str, word
     """If the package's code fails while the gate reads a target, the gate reports a mistake.
 
     It names the package and the place, but does not repeat the exception's text, which may contain
-    a secret (fault 46d).
+    a secret.
     """
     module = f"""from service_precheck.plugin import Kind, Option, Scheme
 SMTP = Scheme(

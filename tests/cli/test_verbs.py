@@ -117,7 +117,7 @@ def test_reader_that_leaves_is_no_error() -> None:
     [(["--help"], 0), (["causes"], 0), (["check", "localhost"], 0), (["check", "file:///no"], 1)],
 )
 def test_full_or_closed_output_changes_no_status(words: list[str], status: int) -> None:
-    """If standard output is full or closed, the exit status stays the same (fault 44)."""
+    """If standard output is full or closed, the exit status stays the same."""
     with open("/dev/full", "wb") as full:
         done = subprocess.run(
             [*TOOLBOX, *words], stdout=full, stderr=subprocess.PIPE, timeout=50, check=False

@@ -39,8 +39,7 @@ def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
 
 
 def test_apps_start_after_their_dependencies(story: Namespace) -> None:
-    """No container restarts, and each app starts only after its dependencies are ready (fault
-    26)."""
+    """No container restarts, and each app starts only after its dependencies are ready."""
     restarts = story.restarts()
     assert set(restarts.values()) == {0}, restarts
     assert len(restarts) == 7

@@ -41,8 +41,7 @@ def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
 
 
 def test_daemons_start_after_their_dependencies(story: Namespace) -> None:
-    """No container restarts, and each daemon starts only after its dependencies are ready (fault
-    26)."""
+    """No container restarts, and each daemon starts only after its dependencies are ready."""
     restarts = story.restarts()
     assert set(restarts.values()) == {0}, restarts
     # Each of the two name nodes has four containers. Each of the other eight pods has two.

@@ -560,7 +560,7 @@ def test_absent(account: Account) -> None:
 
 
 def test_hints_grant_the_missing_permissions(namespace: Namespace, tmp_path: Path) -> None:
-    """A gate that lacks a permission prints the commands that grant this permission (fault 50).
+    """A gate that lacks a permission prints the commands that grant this permission.
 
     The gate prints the commands once for each target. It opens after the test has run them.
     """
@@ -589,8 +589,7 @@ def test_hints_grant_the_missing_permissions(namespace: Namespace, tmp_path: Pat
 
 
 def test_token_rotation_costs_one_request(account: Account) -> None:
-    """After the token file changes, the gate sends at most one request with the old token (fault
-    49)."""
+    """After the token file changes, the gate sends at most one request with the old token."""
     namespace = account.namespace
     valid = account.token.read_text()
     account.token.write_text("stale.token.text")
@@ -684,8 +683,7 @@ def test_kind_is_installed_later(
 
 
 def test_half_open_watch(cluster: Cluster, account: Account) -> None:
-    """If the network silently drops all packets of a watch, the gate notices within 30 s (fault
-    51).
+    """If the network silently drops all packets of a watch, the gate notices within 30 s.
 
     After the network works again, the gate starts a new watch.
     """

@@ -39,8 +39,7 @@ def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
 
 
 def test_nothing_restarts(story: Namespace) -> None:
-    """All servers and apps start together and become ready, and no container restarts (fault
-    26)."""
+    """All servers and apps start together and become ready, and no container restarts."""
     restarts = story.restarts()
     assert set(restarts.values()) == {0}, restarts
     assert len(restarts) == 10

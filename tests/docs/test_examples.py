@@ -227,8 +227,7 @@ def test_airflow_workers_have_a_monitor(tmp_path: Path) -> None:
 @pytest.mark.system
 @pytest.mark.parametrize("story", ["mysql/shop.yaml", "zookeeper/names.yaml"])
 def test_names_manifests_run(story: str, enter: Enter) -> None:
-    """The gates of two examples wait until all names resolve, and then exit with status 0 (fault
-    26)."""
+    """The gates of two examples wait until all names resolve, and then exit with status 0."""
     (container,) = gates(EXAMPLES / "kubernetes" / story)
     args = container["args"]
     world = enter(World("10.96.0.10"))

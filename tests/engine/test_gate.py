@@ -100,7 +100,7 @@ def test_quick_targets_follow_a_slow_last_check(
 
 def test_gate_stays_closed_if_a_ready_target_is_lost(sim: Simulation) -> None:
     """If the target a is no longer ready when b becomes ready, the gate reports that and does not
-    open (fault 46c)."""
+    open."""
     sim.up("a", 0.0, 20.0, 40.0)
     sim.up("b", 30.0)
     outcome = sim.run("x://a", "x://b")
@@ -593,7 +593,7 @@ def test_number_of_probes_is_bounded(sim: Simulation, length: float, max_probes:
 
 def test_process_stopped_past_its_time_limit(sim: Simulation) -> None:
     """If the time limit passes while the process is suspended, the gate probes once more before it
-    decides (fault 46)."""
+    decides."""
     sim.up("a", 30.0)
     sim.stop(5.0, 60.0)
     outcome = sim.run("x://a", timeout=10.0)
@@ -603,7 +603,7 @@ def test_process_stopped_past_its_time_limit(sim: Simulation) -> None:
 
 def test_process_stopped_past_its_time_limit_gives_up(sim: Simulation) -> None:
     """If the time limit passes while the process is suspended, and one more attempt fails, the gate
-    gives up (fault 46)."""
+    gives up."""
     sim.returns("a", DOWN)
     sim.stop(5.0, 60.0)
     outcome = sim.run("x://a", timeout=10.0)
@@ -614,7 +614,7 @@ def test_process_stopped_past_its_time_limit_gives_up(sim: Simulation) -> None:
 
 def test_process_stopped_past_the_time_limit_of_a_target(sim: Simulation) -> None:
     """If the time limit of a target or group passes while the process is suspended, the gate makes
-    one more attempt (fault 46)."""
+    one more attempt."""
     sim.up("a", 30.0)
     sim.up("b", 30.0)
     sim.stop(5.0, 60.0)
@@ -623,7 +623,7 @@ def test_process_stopped_past_the_time_limit_of_a_target(sim: Simulation) -> Non
 
 def test_process_stopped_before_its_time_limit(sim: Simulation) -> None:
     """If the process is suspended and continues before its time limit, this does not extend the
-    limit (fault 46)."""
+    limit."""
     sim.returns("a", DOWN)
     sim.stop(5.0, 60.0)
     outcome = sim.run("x://a", timeout=100.0)
@@ -673,7 +673,7 @@ def test_gate_without_targets_opens(sim: Simulation) -> None:
 def test_a_defect_in_a_probe_is_a_verdict(sim: Simulation, error: type[BaseException]) -> None:
     """An unexpected exception in an attempt becomes a verdict with the exception's type and place.
 
-    The gate keeps waiting, and opens when the target becomes ready (fault 46d).
+    The gate keeps waiting, and opens when the target becomes ready.
     """
 
     def broken(t: float) -> Verdict:
@@ -697,7 +697,7 @@ def test_a_defect_in_a_probe_is_a_verdict(sim: Simulation, error: type[BaseExcep
 def test_an_attempt_knows_how_long_connections_stayed_open() -> None:
     """Each attempt receives the longest lifetime that earlier attempts have seen.
 
-    It decides how long to watch a new connection (fault 2).
+    It decides how long to watch a new connection.
     """
     received = []
 
@@ -716,7 +716,7 @@ def test_an_attempt_knows_how_long_connections_stayed_open() -> None:
 def test_a_defect_does_not_prove_that_a_target_is_gone(sim: Simulation) -> None:
     """If the probe has a defect, nobody knows whether the target is gone.
 
-    So `not(...)` is not ready (fault 46d).
+    So `not(...)` is not ready.
     """
 
     def broken(_: float) -> Verdict:
@@ -727,7 +727,7 @@ def test_a_defect_does_not_prove_that_a_target_is_gone(sim: Simulation) -> None:
 
 
 def test_probe_must_return_a_verdict(sim: Simulation) -> None:
-    """If a probe returns something else than a verdict, it has a defect (fault 46d)."""
+    """If a probe returns something else than a verdict, it has a defect."""
     sim.script("a", lambda _: True)  # type: ignore[arg-type, return-value]
     outcome = sim.run("x://a", timeout=1.0)
     (verdict,) = (state.verdict for state in outcome.states)
@@ -738,7 +738,7 @@ def test_probe_must_return_a_verdict(sim: Simulation) -> None:
 
 def test_defect_after_a_refused_login(sim: Simulation) -> None:
     """If a probe returns nothing after a refused login, this is a defect, and the gate retries on
-    its normal schedule (fault 46d)."""
+    its normal schedule."""
     refused = Verdict(Cause.AUTH_REFUSED, "login refused")
     sim.script("a", lambda t: refused if t < 0.5 else None)  # type: ignore[arg-type, return-value]
     assert sim.run("x://a", timeout=20.0).status == ExitStatus.TIMED_OUT
@@ -747,7 +747,7 @@ def test_defect_after_a_refused_login(sim: Simulation) -> None:
 
 
 def test_lack_of_memory_is_a_local_cause(sim: Simulation) -> None:
-    """If an attempt runs out of memory, the cause is `local`, and the gate retries (fault 40)."""
+    """If an attempt runs out of memory, the cause is `local`, and the gate retries."""
     calls = []
 
     def starved(_: float) -> Verdict:

@@ -56,8 +56,7 @@ Gate(root, Settings(interval=0.001), Report(2, False, True), workers=workers.Wor
 @pytest.mark.timeout(400)
 @pytest.mark.slow
 def test_many_attempts() -> None:
-    """The memory and the number of open descriptors do not grow with the number of attempts (faults
-    10, 40)."""
+    """The memory and the number of open descriptors do not grow with the number of attempts."""
     with ExitStack() as stack:
         closed = stack.enter_context(Server(hang, opened=False)).address
         names = stack.enter_context(ScriptedDNS())

@@ -70,7 +70,7 @@ def test_targets_with_the_same_name_share_denials(
 ) -> None:
     """Three targets with the same name need hardly more queries than one.
 
-    Each of them still finds the name within the usual delay (fault 26).
+    Each of them still finds the name within the usual delay.
     """
     alone = wait(monkeypatch, appears, seed, "x://db.")
     three = wait(monkeypatch, appears, seed, *(f"x://db.#name={n}" for n in range(3)))

@@ -54,7 +54,7 @@ def test_watched_target_is_always_fresh(sim: Simulation) -> None:
 
 def test_watch_reports_a_lost_target(sim: Simulation) -> None:
     """If a watched target is no longer ready, the watch reports that at once and the gate does not
-    open (fault 46c)."""
+    open."""
     sim.reports("a", (0.0, UP), (20.0, DOWN), (40.0, UP))
     sim.up("b", 30.0)
     assert sim.run("w://a", "x://b").waited == 40.0
@@ -70,8 +70,8 @@ def test_broken_watch_starts_again_on_the_schedule(sim: Simulation) -> None:
 
 
 def test_watch_starts_again_after_a_refused_login(sim: Simulation) -> None:
-    """After a refused login, the next attempt is a watch, too, so that it costs no extra request
-    (fault 49)."""
+    """After a refused login, the next attempt is a watch, too, so that it costs no extra
+    request."""
     refused = NotReady(Verdict(Cause.AUTH_REFUSED, "login refused"))
     sim.reports("a", (0.0, DOWN), (10.0, refused), (30.0, UP))
     assert sim.run("w://a").waited == 30.0
@@ -81,7 +81,7 @@ def test_watch_starts_again_after_a_refused_login(sim: Simulation) -> None:
 
 def test_a_defect_in_a_watch_is_a_verdict(sim: Simulation) -> None:
     """After an unexpected exception in a watch, the gate starts a new watch, and opens when it
-    reports that the target is ready (fault 46d)."""
+    reports that the target is ready."""
     sim.reports("a", (0.0, DOWN), (10.0, ZeroDivisionError()), (30.0, UP))
     assert sim.run("w://a").waited == 30.0
     assert causes(sim, "w://a") == ["refused", "local", None]

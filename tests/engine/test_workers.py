@@ -99,7 +99,7 @@ def test_exception_is_a_result() -> None:
 def test_caller_works_if_no_thread_can_start(monkeypatch: pytest.MonkeyPatch) -> None:
     """If no thread can start, `take` does the jobs in the calling thread, in order.
 
-    `shortage` says why no thread can start (fault 10b).
+    `shortage` says why no thread can start.
     """
 
     def none_left(*_: object) -> None:

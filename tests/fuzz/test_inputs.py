@@ -57,15 +57,15 @@ def run() -> Iterator[Run]:
 
 @pytest.mark.parametrize("file", sorted(FOUND.glob("*/*")), ids=lambda file: file.name)
 def test_inputs_that_once_broke_the_code(file: Path, run: Run) -> None:
-    """Each of these inputs broke the code when the fuzzer found it (fault 67)."""
+    """Each of these inputs broke the code when the fuzzer found it."""
     run(lambda: HARNESSES[file.parent.name].run(file.read_bytes()))
 
 
 @pytest.mark.parametrize("name", HARNESSES)
 @pytest.mark.slow
 def test_new_inputs(name: str, run: Run) -> None:
-    """Whatever a server sends or a file contains, the code only raises the errors that it promises
-    (fault 67)."""
+    """Whatever a server sends or a file contains, the code only raises the errors that it
+    promises."""
     harness, random = HARNESSES[name], Random(name)
     inputs = [harness.change(random.choice(harness.seeds), random) for _ in range(NEW)]
 

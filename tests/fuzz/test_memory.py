@@ -1,7 +1,7 @@
 """Replies that are as long as we accept, and full of values that take up much more memory than they
 have bytes.
 
-The gate must stay within its memory limit, even with several such targets (fault 40).
+The gate must stay within its memory limit, even with several such targets.
 """
 
 from __future__ import annotations
@@ -96,8 +96,7 @@ def mysql_rows() -> bytes:
     ],
 )
 def test_memory_for_a_long_reply(name: str, replaced: tuple[int, int], reply: bytes) -> None:
-    """However a server fills its replies, the probe needs only a few times as much memory (fault
-    40)."""
+    """However a server fills its replies, the probe needs only a few times as much memory."""
     harness = HARNESSES[name]
     _, *connections = harness.seeds[0].split(NEXT_CONNECTION)
     connection, at = replaced

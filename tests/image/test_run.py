@@ -116,7 +116,7 @@ def test_waits_within_a_small_pods_limits(
     pod_files: dict[str, Path],
     tmp_path: Path,
 ) -> None:
-    """The gate works within a small pod's limits (faults 40 to 43).
+    """The gate works within a small pod's limits.
 
     It has 32 MiB of memory, little CPU time, a read-only root file system and any user ID.
     """
@@ -140,7 +140,7 @@ def test_a_signal_ends_process_one(
     cluster: ScriptedDNS,
     pod_files: dict[str, Path],
 ) -> None:
-    """As PID 1, the gate ends with status 143 or 130 after a signal (fault 46b).
+    """As PID 1, the gate ends with status 143 or 130 after a signal.
 
     The kernel drops all signals for which PID 1 has no handler.
     """
@@ -153,7 +153,7 @@ def test_a_signal_ends_process_one(
 def test_a_signal_ends_a_gate_with_a_dead_dns_server(
     start: Start, world: World, pod_files: dict[str, Path]
 ) -> None:
-    """The gate reacts to SIGTERM while it waits for a dead DNS server (faults 28 and 38)."""
+    """The gate reacts to SIGTERM while it waits for a dead DNS server."""
     world.drop(RESOLVER)
     with start("never.namespace", "-v", world=world, files=pod_files) as gate:
         gate.wait_output("never.namespace")
@@ -183,7 +183,7 @@ def test_connects_to_a_port(start: Start, world: World, pod_files: dict[str, Pat
 def test_a_page_over_tls_within_48_mib(
     start: Start, world: World, pod_files: dict[str, Path], authority: Authority
 ) -> None:
-    """48 MiB of memory is enough to load a page over TLS (fault 40).
+    """48 MiB of memory is enough to load a page over TLS.
 
     Your own root certificates can replace the public ones.
     """
@@ -284,8 +284,7 @@ def test_exits_cleanly_with_a_running_thread(start: Start) -> None:
 
 
 def test_nothing_can_be_written(start: Start) -> None:
-    """The container of these tests has a read-only root file system and no capabilities (fault
-    42)."""
+    """The container of these tests has a read-only root file system and no capabilities."""
     code = (
         "import os\n"
         "status = dict(line.split(':\\t') for line in open('/proc/self/status') if ':\\t' in "

@@ -30,7 +30,7 @@ from tests.kubernetes.scripted import (
 
 def test_client_reads_a_rotated_token_after_one_refusal(api: ApiServer, tmp_path: Path) -> None:
     """If the server refuses a token, and the token's file has changed since the client read it, the
-    client sends the new token at once (fault 49)."""
+    client sends the new token at once."""
     token = tmp_path / "token"
     token.write_text("first-token\n")
     config = kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}", tokenFile="token")
@@ -46,7 +46,7 @@ def test_client_reads_a_rotated_token_after_one_refusal(api: ApiServer, tmp_path
 
 def test_client_sends_a_refused_token_only_once(api: ApiServer, tmp_path: Path, ask: Ask) -> None:
     """If the server refuses a token, the client does not repeat the request, and the cause is
-    `auth-refused` (fault 49). If there is no token, the cause is `auth-required`."""
+    `auth-refused`. If there is no token, the cause is `auth-required`."""
     config = kubeconfig(tmp_path, f"http://127.0.0.1:{api.port}", token="a-token")
     api.lists = [status(401, "Unauthorized")]
     verdict = ask(f"kube://cm/a#kubeconfig={config}")

@@ -121,7 +121,7 @@ def test_error_without_any_login(tmp_path: Path, ask: Ask, monkeypatch: pytest.M
 
 @pytest.mark.system
 def test_user_without_name_and_home() -> None:
-    """The client works for a user without an entry in /etc/passwd and without HOME (fault 43)."""
+    """The client works for a user without an entry in /etc/passwd and without HOME."""
     need_root("another user")
     with Gate("kube://cm/a", "--timeout", "1s", user=54321) as gate:
         done = gate.wait(20)

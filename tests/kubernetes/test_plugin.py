@@ -146,7 +146,7 @@ def test_plugin_repeats_its_secrets(
     tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """If the plugin repeats its arguments and its environment, the verdict masks the secrets in
-    them (fault 68)."""
+    them."""
     monkeypatch.setenv("CLOUD_API_KEY", "canary-1a")
     FakePlugin(tmp_path, 'echo "$0 $*; $ONE $CLOUD_API_KEY $KUBERNETES_EXEC_INFO" >&2; exit 1')
     spec = {
@@ -275,7 +275,7 @@ def test_plugin_ends_with_a_library_call(tmp_path: Path) -> None:
 def test_plugin_runs_once_more_after_a_refusal(api: ApiServer, tmp_path: Path, ask: Ask) -> None:
     """If the server refuses the token, the plugin runs once more.
 
-    If the server also refuses the new token, the plugin does not run again (fault 49).
+    If the server also refuses the new token, the plugin does not run again.
     """
     program = FakePlugin(
         tmp_path, f"""echo '{{"status": {{"token": "token-'$(wc -l < {tmp_path}/runs)'"}}}}'"""

@@ -299,8 +299,7 @@ def test_defect_in_a_probe_is_a_verdict(
     monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     """If a probe has a defect, the library raises no other exception than usual, and prints
-    nothing. The verdict contains the exception's type and place. The package's threads end (fault
-    46d)."""
+    nothing. The verdict contains the exception's type and place. The package's threads end."""
 
     def probe(_target: Target, _attempt: Attempt) -> NoReturn:
         raise ZeroDivisionError

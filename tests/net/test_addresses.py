@@ -26,8 +26,8 @@ from service_precheck.net.addresses import endpoint, family_of
     ],
 )
 def test_families(text: str, family: int | None) -> None:
-    """An IPv6 address may contain the name or the number of a network interface, but nothing else
-    (fault 67)."""
+    """An IPv6 address may contain the name or the number of a network interface, but nothing
+    else."""
     assert family_of(text) == family
 
 

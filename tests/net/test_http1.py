@@ -200,7 +200,7 @@ def test_incomplete_responses_are_closed_early(raw: bytes) -> None:
 
 
 def test_interim_responses_are_bounded() -> None:
-    """We refuse an endless series of interim responses after 64 KiB (fault 22)."""
+    """We refuse an endless series of interim responses after 64 KiB."""
     assert cause(b"HTTP/1.1 100 Continue\r\n\r\n" * 10_000) == "protocol"
 
 
@@ -285,7 +285,7 @@ def test_check_header(name: str, value: str) -> None:
 def test_retry_after() -> None:
     """Retry-After may be a number of seconds or a date.
 
-    Other values are ignored (fault 67). Only for the status 429 can the pause be long.
+    Other values are ignored. Only for the status 429 can the pause be long.
     """
 
     def after(text: str, status: int = 429) -> float | None:

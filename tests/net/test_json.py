@@ -50,8 +50,7 @@ def test_any_bytes(raw: bytes) -> None:
     ids=["[", "{", "both"],
 )
 def test_deeply_nested_json(levels: int, start: str, end: str) -> None:
-    """Deeply nested JSON raises ValueError instead of exhausting the small stack of a thread (fault
-    67).
+    """Deeply nested JSON raises ValueError instead of exhausting the small stack of a thread.
 
     Brackets in strings do not count.
     """
@@ -72,7 +71,7 @@ def test_brackets_in_strings_are_not_levels() -> None:
 
 def test_incomplete_characters() -> None:
     """We replace each escape that stands for half a character, because such a text cannot be
-    encoded (fault 67)."""
+    encoded."""
     raw = rb'{"\udfff": ["a\ud800b", "\uD83D\ude00", "\\ud800"]}'
     assert json.parse(raw) == {"\ufffd": ["a\ufffdb", "\U0001f600", r"\ud800"]}
 
@@ -80,7 +79,7 @@ def test_incomplete_characters() -> None:
 @pytest.mark.parametrize("length", [40, 41, 4300, 60_000])
 def test_long_numbers(length: int) -> None:
     """We read very long integers as floats, because CPython cannot convert integers of more than
-    4300 digits to text (fault 67)."""
+    4300 digits to text."""
     value = json.parse(b"9" * length)
     assert isinstance(value, int if length == 40 else float)
     assert float(value)

@@ -53,7 +53,7 @@ def ask(mesh: Mesh, target: str) -> tuple[Verdict, float]:
 @pytest.mark.system
 @pytest.mark.parametrize(("host", "port"), SERVERS)
 def test_a_closed_port_behind_a_proxy(mesh: Mesh, host: str, port: int) -> None:
-    """The proxy accepts a connection to a closed port, then closes it (fault 2b).
+    """The proxy accepts a connection to a closed port, then closes it.
 
     The hint must not suggest `#settle=10ms`, which would make a closed port ready.
     """
@@ -67,7 +67,7 @@ def test_a_closed_port_behind_a_proxy(mesh: Mesh, host: str, port: int) -> None:
 @pytest.mark.system
 @pytest.mark.parametrize(("host", "port"), SERVERS)
 def test_a_silent_server_behind_a_proxy(mesh: Mesh, host: str, port: int) -> None:
-    """A port is ready once the proxy has kept a connection open for two seconds (fault 2b).
+    """A port is ready once the proxy has kept a connection open for two seconds.
 
     The verdict states what this proves.
     """
@@ -97,7 +97,7 @@ def test_a_server_that_speaks_first_behind_a_proxy(mesh: Mesh, delay: float) -> 
 
 @pytest.mark.system
 def test_a_host_that_never_answers_behind_a_proxy(mesh: Mesh) -> None:
-    """With `settle`, the gate waits until the proxy gives up (fault 2b).
+    """With `settle`, the gate waits until the proxy gives up.
 
     The time may be longer than the time limit of an attempt.
     """
@@ -118,7 +118,7 @@ def test_a_port_that_the_mesh_excludes(mesh: Mesh) -> None:
 @pytest.mark.system
 @pytest.mark.parametrize(("host", "port"), SERVERS)
 def test_a_proxy_that_is_not_running(host: str, port: int) -> None:
-    """A classic sidecar starts only after the gate, which then waits for ever (fault 2b).
+    """A classic sidecar starts only after the gate, which then waits for ever.
 
     Until the proxy runs, the kernel refuses all connections. The hint names the settings that help.
     """
@@ -203,7 +203,7 @@ def test_no_search_for_a_proxy_in_front_of_this_machine(monkeypatch: pytest.Monk
 @pytest.mark.system
 def test_an_address_that_cannot_be_checked_is_not_local(monkeypatch: pytest.MonkeyPatch) -> None:
     """Without a free file descriptor or a route, the gate cannot find out whether an address
-    belongs to this machine. It then still searches for a proxy (fault 2b)."""
+    belongs to this machine. It then still searches for a proxy."""
 
     def fail(*_: object) -> NoReturn:
         raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))

@@ -112,7 +112,7 @@ def test_writes_more_than_fits_into_the_send_buffer(enter: Enter, connect: Conne
 
 
 def test_writing_ends_at_the_deadline(enter: Enter, connect: Connect) -> None:
-    """If the server never reads the request, writing ends at the deadline (fault 3)."""
+    """If the server never reads the request, writing ends at the deadline."""
 
     def ignore(connection: Connection) -> None:
         connection.wait(30)
@@ -180,7 +180,7 @@ def test_fault_5_an_endless_greeting_is_bounded(enter: Enter, connect: Connect) 
 
 
 def test_reading_endless_data_stops_at_the_deadline(enter: Enter, connect: Connect) -> None:
-    """If the server never stops sending, reading ends at the deadline (fault 5)."""
+    """If the server never stops sending, reading ends at the deadline."""
     client = connect(enter(Server(flood())), timeout=0.3)
 
     def drain() -> None:
@@ -263,7 +263,7 @@ def test_writing_to_a_closed_connection_is_closed_early(enter: Enter, connect: C
 def test_settle_reports_a_connection_that_closes_at_once(
     behaviour: Callable[[Connection], None], how: str, enter: Enter, connect: Connect
 ) -> None:
-    """`settle` notices a server that accepts the connection, then closes or resets it (fault 2)."""
+    """`settle` notices a server that accepts the connection, then closes or resets it."""
     server = enter(Server(behaviour))
     seen = verdict(lambda: connect(server).settle(5.0))
     assert seen.cause == "closed-early"
@@ -288,7 +288,7 @@ def test_a_refused_address_does_not_delay_the_next(enter: Enter) -> None:
 
 @pytest.mark.system
 def test_a_silent_address_does_not_delay_the_next(enter: Enter) -> None:
-    """If one address drops all packets, we try the next one after 250 ms (fault 8)."""
+    """If one address drops all packets, we try the next one after 250 ms."""
     world = enter(World("10.53.0.2", "10.53.0.3"))
     server = enter(Server(echo, host="10.53.0.2", place=world))
     world.drop("10.53.0.3", server.port)
@@ -364,7 +364,7 @@ def test_a_deadline_in_a_month_works(enter: Enter, connect: Connect) -> None:
 
 def test_fault_10_no_file_descriptor_left_is_local(enter: Enter) -> None:
     """If the process has no free file descriptor, the cause is `local`, because the server is not
-    to blame. If one address fails for a local reason, we still try the next one (fault 10)."""
+    to blame. If one address fails for a local reason, we still try the next one."""
     server = enter(Server(echo))
     limits = resource.getrlimit(resource.RLIMIT_NOFILE)
     descriptors = []
@@ -474,7 +474,7 @@ def test_reading_certificates_for_too_long_is_local(
 ) -> None:
     """Reading all public root certificates may take seconds if the gate has little CPU time.
 
-    That is not the server's fault (fault 41).
+    That is not the server's fault.
     """
     slow = tmp_path / "ca.pem"
     os.mkfifo(slow)

@@ -26,8 +26,8 @@ from tests.bed.tls import TLS, Authority
 def test_forty_handshakes_at_once(enter: Enter, authority: Authority) -> None:
     """Forty handshakes share one context.
 
-    Half of the servers require a client certificate, and each verdict belongs to its own connection
-    (fault 14).
+    Half of the servers require a client certificate, and each verdict belongs to its own
+    connection.
     """
     shared = Shared()
     certificate = authority.issue()

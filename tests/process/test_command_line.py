@@ -99,7 +99,7 @@ def test_a_time_limit_exits_with_124(closed: str) -> None:
 
 @pytest.mark.parametrize("limit", ["--timeout=1s", "#timeout=1s"])
 def test_a_time_limit_during_the_first_attempt(limit: str) -> None:
-    """The output says how far the first attempt got before the time limit (fault 3)."""
+    """The output says how far the first attempt got before the time limit."""
     with Server(hang) as server:
         target = f"http://{server.address}/"
         done = run(*((target, limit) if limit.startswith("--") else (target + limit,)))
@@ -265,7 +265,7 @@ def test_a_failed_dependency_exits_with_1(closed: str) -> None:
 def test_a_defect_in_a_probe(closed: str, output: str) -> None:
     """An unexpected exception in a probe is a verdict on one target.
 
-    The log contains the traceback once, and the gate keeps waiting (fault 46d).
+    The log contains the traceback once, and the gate keeps waiting.
     """
     words = ("odd://x", closed, "--timeout=500ms", "--interval=50ms", f"--output={output}")
     done = with_probe("1 / 0", *words)
@@ -483,7 +483,7 @@ def test_unreadable_sources(tmp_path: Path) -> None:
 
 def test_ten_megabytes_of_targets() -> None:
     """If the list of targets is ten megabytes long, the gate reports a clear error and uses little
-    memory (fault 67)."""
+    memory."""
     with Gate("--from", "-", stdin=subprocess.PIPE, metered=True) as gate:
         try:
             for _ in range(160):
@@ -513,7 +513,7 @@ def test_ten_megabytes_of_targets() -> None:
 def test_strange_targets(text: str) -> None:
     """Control characters, deep nesting and very long texts in a target are mistakes.
 
-    The output shows such a target escaped and shortened (fault 67).
+    The output shows such a target escaped and shortened.
     """
     message = error_for(text)
     assert message.replace("\n", "").isprintable()
@@ -521,7 +521,7 @@ def test_strange_targets(text: str) -> None:
 
 
 def test_an_argument_that_is_not_utf_8() -> None:
-    """An argument that is not valid UTF-8 leads to an error message, not to a crash (fault 67)."""
+    """An argument that is not valid UTF-8 leads to an error message, not to a crash."""
     done = run(
         command=["sh", "-c", 'exec "$0" "$@" "$(printf "\\377\\376")"', *Gate("x").argv[:-1]]
     )

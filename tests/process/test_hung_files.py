@@ -39,7 +39,7 @@ WORDS = {
 
 @pytest.mark.parametrize("words", WORDS.values(), ids=WORDS)
 def test_a_signal_while_a_file_hangs(words: list[str]) -> None:
-    """SIGTERM ends the gate although it waits for a file (faults 38, 46e)."""
+    """SIGTERM ends the gate although it waits for a file."""
     with Gate(*words, inside=[HUNG]) as gate:
         while signal.SIGTERM not in gate.signals("SigCgt"):
             time.sleep(0.001)
@@ -50,34 +50,32 @@ def test_a_signal_while_a_file_hangs(words: list[str]) -> None:
 
 @pytest.mark.parametrize("words", WORDS.values(), ids=WORDS)
 def test_the_time_limit_while_a_file_hangs(words: list[str]) -> None:
-    """The time limit ends the gate although it waits for a file (fault 46e)."""
+    """The time limit ends the gate although it waits for a file."""
     assert run(*words, "--timeout=1s", inside=[HUNG], timeout=1 + SOON).status == 124
 
 
 def test_a_mistake_while_the_termination_log_hangs() -> None:
-    """The gate reports a mistake in the input even if it cannot write the termination log (fault
-    46e)."""
+    """The gate reports a mistake in the input even if it cannot write the termination log."""
     done = run("db:x", "--termination-log=/mnt/log", inside=[HUNG], timeout=SOON)
     assert done.status == 2
     assert "the port is not valid" in done.stderr
 
 
 def test_other_targets_while_files_hang() -> None:
-    """The gate probes the other targets as usual (fault 46e)."""
+    """The gate probes the other targets as usual."""
     with Server(hang) as server, Gate(*TARGETS, server.address, inside=[HUNG]) as gate:
         gate.wait_output(f"ready: {server.address} accepts", SOON)
 
 
 def test_the_log_says_that_an_attempt_hangs() -> None:
-    """A few seconds after the time limit of an attempt that hangs, the cause is `local` (fault
-    46e)."""
+    """A few seconds after the time limit of an attempt that hangs, the cause is `local`."""
     with Gate(f"{TARGETS[0]}#attempt-timeout=100ms", inside=[HUNG]) as gate:
         gate.wait_output("the attempt does not end, although its time limit has passed [local]")
         gate.wait_output("check that the file systems with the target's files respond")
 
 
 def test_a_single_check_while_a_file_hangs() -> None:
-    """`precheck check` ends although an attempt hangs (fault 46e)."""
+    """`precheck check` ends although an attempt hangs."""
     target = f"{TARGETS[0]}#attempt-timeout=100ms"
     done = run("check", target, command=TOOLBOX, inside=[HUNG], timeout=30)
     assert done.status == 1
@@ -87,7 +85,7 @@ def test_a_single_check_while_a_file_hangs() -> None:
 def test_a_credential_file_that_hangs_later(tmp_path: Path) -> None:
     """After a refused login, the gate checks once a second whether the credentials have changed.
 
-    It reacts to signals even if the file system hangs during this check (fault 46e).
+    It reacts to signals even if the file system hangs during this check.
     """
     secret, other = tmp_path / "secret", tmp_path / "other"
     (tmp_path / "real").write_text("wrong")

@@ -43,7 +43,7 @@ def open_port() -> Iterator[str]:
 
 @pytest.mark.system
 def test_32_mib_of_memory(open_port: str) -> None:
-    """32 MiB of memory is enough to probe names and ports (fault 40)."""
+    """32 MiB of memory is enough to probe names and ports."""
     with Cgroup(memory=32 << 20) as group:
         assert run("localhost", open_port, inside=[group]).status == 0
         closed_ports = [f"127.0.0.{host}:1" for host in range(1, 101)]
@@ -53,7 +53,7 @@ def test_32_mib_of_memory(open_port: str) -> None:
 @pytest.mark.system
 def test_48_mib_of_memory(open_port: str, authority: Authority) -> None:
     """48 MiB of memory is enough to probe names, ports, pages and TLS, even with the memory that
-    the kernel uses for the gate (fault 40)."""
+    the kernel uses for the gate."""
     with ExitStack() as stack:
         pages = stack.enter_context(ScriptedHTTP())
         pages.on("/", page(200, b"x" * 100_000))
@@ -73,8 +73,7 @@ def test_48_mib_of_memory(open_port: str, authority: Authority) -> None:
 
 @pytest.mark.system
 def test_little_cpu_time(open_port: str, closed: str) -> None:
-    """With a twentieth of a CPU, the gate still opens, gives up and handles signals
-    (fault 41)."""
+    """With a twentieth of a CPU, the gate still opens, gives up and handles signals."""
     with Cgroup(cpu=0.05) as group:
         assert run("localhost", open_port, inside=[group]).status == 0
         done = run(open_port, closed, "--timeout=2s", inside=[group])
@@ -88,7 +87,7 @@ def test_little_cpu_time(open_port: str, closed: str) -> None:
 
 @pytest.mark.system
 def test_little_cpu_time_and_a_late_server(closed: str) -> None:
-    """With a twentieth of a CPU, the gate still notices a server that starts later (fault 41)."""
+    """With a twentieth of a CPU, the gate still notices a server that starts later."""
     with Cgroup(cpu=0.05) as group, Server(hang, opened=False) as server, Server(hang) as other:
         targets = [f"127.0.0.1:{server.port}", f"127.0.0.1:{other.port}"]
         with Gate(*targets, inside=[group]) as gate:
@@ -114,7 +113,7 @@ def requires_a_long_computation(connection: Connection) -> None:
 @pytest.mark.system
 def test_a_signal_during_a_login() -> None:
     """With a twentieth of a CPU, computing this login takes 6 s. SIGTERM ends the gate much sooner,
-    because the main thread does not compute (faults 38, 41)."""
+    because the main thread does not compute."""
     delays = []
     with Server(requires_a_long_computation) as server, ExitStack() as stack:
         target = f"postgresql://app:some-word@{server.address}/shop"
@@ -138,7 +137,7 @@ def test_a_signal_during_a_login() -> None:
 
 @pytest.mark.system
 def test_a_read_only_file_system(open_port: str) -> None:
-    """The gate works on a read-only file system, because it needs no temporary files (fault 42)."""
+    """The gate works on a read-only file system, because it needs no temporary files."""
     need_root("a mount namespace")
     if SOURCE.stat().st_dev != Path("/").stat().st_dev:
         pytest.skip("needs the sources on the root file system")
@@ -157,7 +156,7 @@ def test_a_read_only_file_system(open_port: str) -> None:
 @pytest.mark.parametrize("user", [12345, 2**31 - 2])
 def test_a_user_without_a_name(user: int, open_port: str, closed: str, tmp_path: Path) -> None:
     """The gate works for a user without an entry in the passwd file. It can also start a command as
-    this user (fault 43)."""
+    this user."""
     log = tmp_path / "log"
     log.touch()
     done = run(open_port, "localhost", "--", "id", "-u", user=user, cwd="/")
@@ -168,8 +167,7 @@ def test_a_user_without_a_name(user: int, open_port: str, closed: str, tmp_path:
 
 @pytest.mark.system
 def test_a_user_without_capabilities(open_port: str) -> None:
-    """The gate needs no capabilities. It also works if the process must not gain new privileges
-    (fault 43)."""
+    """The gate needs no capabilities. It also works if the process must not gain new privileges."""
     need_root("another user")
     # This user cannot read root's home folder, which may contain Python, the sources and libraries.
     folders = {sys.base_prefix: "python", SOURCE: "src", sysconfig.get_path("purelib"): "lib"}
@@ -189,7 +187,7 @@ def test_a_user_without_capabilities(open_port: str) -> None:
 @pytest.mark.parametrize("more", [0, 1])
 def test_few_threads(more: int, open_port: str, closed: str) -> None:
     """If the gate can start few threads or none, it probes the targets one after the other. All
-    verdicts are still right (fault 10b)."""
+    verdicts are still right."""
     with ExitStack() as stack:
         ports = [f"127.0.0.1:{stack.enter_context(Server(hang)).port}" for _ in range(8)]
         group = stack.enter_context(Cgroup(pids=1 + more))
@@ -209,7 +207,7 @@ def test_few_threads(more: int, open_port: str, closed: str) -> None:
 def test_no_threads_and_a_signal(closed: str) -> None:
     """If no other thread can start, the main thread makes the attempts.
 
-    A signal still ends the gate (faults 10b, 38).
+    A signal still ends the gate.
     """
     with Cgroup(pids=1) as group, Full() as full:
         with Gate(f"127.0.0.1:{full.port}", closed, inside=[group]) as gate:
@@ -221,7 +219,7 @@ def test_no_threads_and_a_signal(closed: str) -> None:
 @pytest.mark.parametrize("limit", [5, 6, 9])
 def test_few_descriptors(limit: int, open_port: str, closed: str) -> None:
     """If no file descriptor is free for an attempt, the cause is `local`, and the gate retries
-    later. No verdict blames a server (fault 10)."""
+    later. No verdict blames a server."""
     with ExitStack() as stack:
         ports = [f"127.0.0.1:{stack.enter_context(Server(hang)).port}" for _ in range(20)]
         names = stack.enter_context(ScriptedDNS())
@@ -245,7 +243,7 @@ def test_few_descriptors(limit: int, open_port: str, closed: str) -> None:
 
 
 def test_descriptors_are_reused() -> None:
-    """Ten file descriptors are enough to probe twenty ports (fault 10)."""
+    """Ten file descriptors are enough to probe twenty ports."""
     with ExitStack() as stack:
         ports = [f"127.0.0.1:{stack.enter_context(Server(hang)).port}" for _ in range(20)]
         done = run(*ports, "localhost", command=["prlimit", "--nofile=10", *GATE])
@@ -253,8 +251,7 @@ def test_descriptors_are_reused() -> None:
 
 
 def test_no_descriptor_leaks(closed: str) -> None:
-    """The number of open descriptors does not grow, however many attempts the gate makes (fault
-    10)."""
+    """The number of open descriptors does not grow, however many attempts the gate makes."""
     with ExitStack() as stack:
         hanging = stack.enter_context(Server(hang))
         names = stack.enter_context(ScriptedDNS())
@@ -297,8 +294,7 @@ def test_threads_start_on_demand(closed: str) -> None:
 
 
 def test_changes_of_the_wall_clock() -> None:
-    """A time limit of one second lasts one second, even if the system's clock jumps by hours
-    (fault 37)."""
+    """A time limit of one second lasts one second, even if the system's clock jumps by hours."""
     jumping = (
         "import time, itertools; jumps = itertools.count(1); real = time.time; "
         "time.time = lambda: real() + 3600 * next(jumps); "
@@ -314,7 +310,7 @@ def test_changes_of_the_wall_clock() -> None:
 
 
 def test_deadlines_do_not_use_the_wall_clock() -> None:
-    """The code that sets and enforces deadlines never reads the system's clock (fault 37)."""
+    """The code that sets and enforces deadlines never reads the system's clock."""
     patterns = ("engine/*", "system/*", "net/dns/*", "net/attempt", "net/connect", "net/stream")
     for pattern in patterns:
         for path in SOURCE.glob(f"service_precheck/{pattern}.py"):

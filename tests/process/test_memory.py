@@ -60,7 +60,7 @@ def mesh_pod(name: str) -> Object:
 def test_fifty_pods_of_a_mesh(tmp_path: Path) -> None:
     """The API server sends 50 pods at once.
 
-    The gate keeps only one of them in memory (fault 40).
+    The gate keeps only one of them in memory.
     """
     pods = [mesh_pod(f"web-{n}") for n in range(50)]
     assert 22_000 < len(json.dumps(pods[0])) < 26_000
@@ -80,7 +80,7 @@ def test_fifty_pods_of_a_mesh(tmp_path: Path) -> None:
 def test_keys_of_large_configmaps(value: str, tmp_path: Path) -> None:
     """To find a key, the gate does not keep the values.
 
-    An emoji would make each four times larger, and escapes six times (fault 40).
+    An emoji would make each four times larger, and escapes six times.
     """
     data = {"dashboard": value, "last": ""}
     with closing(ApiServer()) as api:
@@ -92,7 +92,7 @@ def test_keys_of_large_configmaps(value: str, tmp_path: Path) -> None:
 
 
 def test_a_service_with_5000_endpoints(tmp_path: Path) -> None:
-    """A large service has 50 EndpointSlices with 100 endpoints each (fault 40)."""
+    """A large service has 50 EndpointSlices with 100 endpoints each."""
     slices: list[Object] = [
         {
             "metadata": {"name": f"web-{n}"},
@@ -125,7 +125,7 @@ def test_a_service_with_5000_endpoints(tmp_path: Path) -> None:
 @pytest.mark.parametrize("form", ["bundle", "folder", "SSL_CERT_FILE", "SSL_CERT_DIR"])
 def test_forty_pages_over_tls(form: str, authority: Authority, enter: Enter) -> None:
     """Forty targets share one copy of the public root certificates, which may be in a file or in a
-    folder (fault 40)."""
+    folder."""
     bundle = authority.folder / "bundle.pem"
     bundle.write_bytes(BUNDLE.read_bytes() + authority.file.read_bytes())
     folder = authority.folder / "folder"
@@ -159,7 +159,7 @@ LISTS = b"[" + b"[[[[]]]]," * 7000 + b"1]"
     ids=["headers", "lists"],
 )
 def test_tiny_values_on_several_pages(reply: bytes, cause: str, enter: Enter) -> None:
-    """Ten pages at once contain as many tiny values as fit into 64 KiB (fault 40)."""
+    """Ten pages at once contain as many tiny values as fit into 64 KiB."""
     server = enter(Server(answer(b"\r\n\r\n", reply)))
     targets = [f"http://{server.address}/{n}#json=status:UP" for n in range(10)]
     done = run_in_48_mib(*targets, "--timeout=3s")

@@ -34,8 +34,8 @@ MOMENTS = 3
 # On a busy machine, the gate may take this many seconds to end.
 SOON = 5.0
 SIGNALS = [
-    pytest.param(signal.SIGTERM, 143, id="fault 38"),
-    pytest.param(signal.SIGINT, 130, id="fault 39"),
+    pytest.param(signal.SIGTERM, 143, id="SIGTERM"),
+    pytest.param(signal.SIGINT, 130, id="SIGINT"),
 ]
 
 Start = Callable[[ExitStack], Gate]
@@ -160,8 +160,8 @@ def await_handlers(gate: Gate) -> None:
 @pytest.mark.parametrize(("number", "status"), SIGNALS)
 @pytest.mark.parametrize("phase", PHASES)
 def test_a_signal_at_any_moment(phase: str, number: int, status: int) -> None:
-    """A signal ends the gate, whatever it is doing. The test sends the signal at random moments
-    in each phase. SIGTERM works even while the Python interpreter starts (faults 38, 39)."""
+    """A signal ends the gate, whatever it is doing. The test sends the signal at random moments in
+    each phase. SIGTERM works even while the Python interpreter starts."""
     with ExitStack() as stack:
         gates = [PHASES[phase](stack) for _ in range(MOMENTS)]
         now = time.monotonic()
@@ -177,7 +177,7 @@ def test_a_signal_at_any_moment(phase: str, number: int, status: int) -> None:
 
 @pytest.mark.parametrize(("number", "status"), SIGNALS)
 def test_a_signal_while_services_are_probed(number: int, status: int, authority: Authority) -> None:
-    """A signal ends the gate during slow exchanges in all protocols (faults 38, 39)."""
+    """A signal ends the gate during slow exchanges in all protocols."""
     with ExitStack() as stack:
         silent = stack.enter_context(Server(hang))
         targets = [
@@ -198,7 +198,7 @@ def test_a_signal_while_services_are_probed(number: int, status: int, authority:
 def test_a_signal_for_process_1(phase: str, number: int, status: int) -> None:
     """If the gate is process 1, the kernel drops all signals until the gate handles them.
 
-    After that, a signal ends the gate (fault 46b).
+    After that, a signal ends the gate.
     """
     plain = Gate.__init__
 
@@ -228,8 +228,7 @@ def test_sigquit_for_process_1() -> None:
 
 @pytest.mark.system
 def test_a_signal_while_dns_is_silent(world: World) -> None:
-    """A signal ends the gate while it waits for a DNS server that a network policy may block
-    (fault 38)."""
+    """A signal ends the gate while it waits for a DNS server that a network policy may block."""
     world.drop("10.53.0.2")
     with Etc(resolv_conf("10.53.0.2")) as etc:
         inside: list[Wrapper] = [world, etc]
@@ -256,8 +255,8 @@ def alive(group: int) -> bool:
 
 @pytest.mark.parametrize(("number", "status"), SIGNALS)
 def test_commands_end_with_the_gate(number: int, status: int, tmp_path: Path) -> None:
-    """When a signal ends the gate, the gate kills the programs of `exec` targets and their children
-    (faults 38, 39)."""
+    """When a signal ends the gate, the gate kills the programs of `exec` targets and their
+    children."""
     script = f"echo > {tmp_path}/$$; sleep 1000 & sleep 1000 & wait"
     target = f"exec:///bin/sh#arg=-c#arg={script}#attempt-timeout=100ms"
     with ExitStack() as stack:
@@ -289,7 +288,7 @@ def started(gate: Gate) -> bool:
 
 def test_a_starting_command_ends_with_the_gate(tmp_path: Path) -> None:
     """If a signal arrives while the gate starts the program of an `exec` target, this program ends
-    too (fault 39)."""
+    too."""
     program = tmp_path / "slow-to-leave"
     program.symlink_to("/bin/sleep")
     for _ in range(3):
@@ -354,7 +353,7 @@ def test_a_second_signal() -> None:
 
 def test_a_paused_gate_that_can_open() -> None:
     """If the time limit passes while the gate is suspended, the gate probes once more when it
-    continues. It opens if the server has started in the meantime (fault 46)."""
+    continues. It opens if the server has started in the meantime."""
     with Server(hang, opened=False) as server:
         with Gate(f"127.0.0.1:{server.port}", "--timeout=1s") as gate:
             gate.wait_output("[refused]")
@@ -367,7 +366,7 @@ def test_a_paused_gate_that_can_open() -> None:
 
 def test_a_paused_gate_that_gives_up() -> None:
     """If the time limit passes while the gate is suspended, the gate makes one more attempt before
-    it gives up (fault 46)."""
+    it gives up."""
     with Server(hang, opened=False) as server:
         with Gate(f"{server.address}#attempt-timeout=500ms", "-v", "--timeout=1s") as gate:
             gate.wait_output("[refused]")

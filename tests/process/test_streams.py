@@ -66,7 +66,7 @@ def pipes() -> Iterator[None]:
 @pytest.mark.parametrize("make", [full_pipe, broken_pipe, full_device, read_only])
 def test_unwritable_output(make: Callable[[], int], output: list[str]) -> None:
     """The exit status stays right if the output goes to a full or broken pipe, a full disk, or a
-    read-only descriptor (fault 44)."""
+    read-only descriptor."""
     stream = make()
     _open.append(stream)
     for arguments, status in (
@@ -83,7 +83,7 @@ def test_unwritable_output(make: Callable[[], int], output: list[str]) -> None:
 @pytest.mark.parametrize("output", OUTPUTS, ids=" ".join)
 def test_closed_streams(closed: str, output: list[str]) -> None:
     """If a standard stream is closed when the gate starts, no socket may get its descriptor number.
-    Otherwise a server would receive the gate's output (fault 44)."""
+    Otherwise a server would receive the gate's output."""
     received = []
     with Server(hang) as server:
         for arguments, status in (
@@ -99,7 +99,7 @@ def test_closed_streams(closed: str, output: list[str]) -> None:
 
 @pytest.mark.parametrize(("argument", "status"), [("--help", 0), ("htp://x", 2)])
 def test_help_and_mistakes_without_output(argument: str, status: int) -> None:
-    """The exit status stays right if nobody can read the help or an error (fault 44)."""
+    """The exit status stays right if nobody can read the help or an error."""
     for make in (full_pipe, broken_pipe, full_device):
         _open.append(stream := make())
         assert run(argument, stdout=stream, stderr=stream).status == status
@@ -107,7 +107,7 @@ def test_help_and_mistakes_without_output(argument: str, status: int) -> None:
 
 
 def test_closed_streams_stay_closed_for_the_command() -> None:
-    """If standard output is closed for the gate, it is also closed for the command (fault 44)."""
+    """If standard output is closed for the gate, it is also closed for the command."""
     look = "[ -e /proc/$$/fd/1 ] || echo closed >&2"
     words = [*GATE, "-q", "localhost", "--", "bash", "-c", look]
     done = run(command=["sh", "-c", 'exec "$@" >&-', "sh", *words])
@@ -181,7 +181,7 @@ def test_the_termination_log_has_at_most_one_kibibyte(log: Path) -> None:
 
 def test_an_unwritable_termination_log(tmp_path: Path) -> None:
     """The exit status stays the same if the termination log is full, read-only, missing, a folder
-    or a pipe (fault 45)."""
+    or a pipe."""
     fifo = tmp_path / "fifo"
     os.mkfifo(fifo)
     missing = tmp_path / "missing"

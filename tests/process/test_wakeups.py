@@ -41,7 +41,7 @@ def test_few_wake_ups_during_an_attempt() -> None:
 
 def test_a_signal_that_interrupts_another_thread() -> None:
     """The kernel may interrupt any thread for a signal, and the main thread has to wake up to
-    handle it (fault 38)."""
+    handle it."""
     with Server(hang) as server:
         with Gate(f"{server.address}#expect=x#attempt-timeout=1h", "-q") as gate:
             server.wait_connections(1)

@@ -30,7 +30,7 @@ def is_gone(target: str) -> bool:
 
 @pytest.mark.parametrize("status", [200, 401, 403, 429, 500, 502, 503, 504])
 def test_page_with_an_error_is_not_gone(pages: ScriptedHTTP, status: int) -> None:
-    """A server that returns an error still runs, or a proxy in front of it does (fault 46f)."""
+    """A server that returns an error still runs, or a proxy in front of it does."""
     pages.on("/", page(status))
     assert not is_gone(f"{pages.url}/")
 

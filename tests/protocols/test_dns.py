@@ -44,15 +44,14 @@ def test_a_bare_name_is_ready_when_it_resolves(names: ScriptedDNS) -> None:
 
 
 def test_an_ipv6_address_is_enough(names: ScriptedDNS) -> None:
-    """A name that has only an IPv6 address is ready (fault 34)."""
+    """A name that has only an IPv6 address is ready."""
     names.add(DB, "AAAA", "fd00::9")
     assert probe("db.shop", names).seen == "resolves to fd00::9"
     assert probe("dns://db.shop#type=A", names).cause == "no-addresses"
 
 
 def test_a_headless_service_without_ready_pods_is_not_ready(names: ScriptedDNS) -> None:
-    """If a headless service has no ready pods, its name does not exist or has no address (fault
-    36).
+    """If a headless service has no ready pods, its name does not exist or has no address.
 
     In both cases, the target is not ready.
     """
@@ -227,7 +226,7 @@ def test_a_wildcard_in_a_search_domain_is_not_ready(names: ScriptedDNS) -> None:
 
 
 def test_an_address_in_etc_hosts_is_ready(names: ScriptedDNS, tmp_path: Path) -> None:
-    """If an address comes from /etc/hosts, the verdict names that file (fault 33)."""
+    """If an address comes from /etc/hosts, the verdict names that file."""
     hosts = tmp_path / "hosts"
     hosts.write_text("10.9.0.1 db.shop\n")
     assert probe("db.shop", names, hosts=hosts).seen == f"resolves to 10.9.0.1 in {hosts}"
@@ -242,7 +241,7 @@ def test_the_verdict_contains_the_real_name_of_an_alias(names: ScriptedDNS) -> N
 
 def test_a_silent_dns_server_is_reported(names: ScriptedDNS) -> None:
     """If a DNS server does not reply, the attempt ends at its time limit, and the verdict names the
-    server (fault 28)."""
+    server."""
     names.script("*", Reply(silent=True))
     verdict = probe("db.shop", names, timeout=0.4)
     assert verdict.cause == "resolver-timeout"
@@ -252,7 +251,7 @@ def test_a_silent_dns_server_is_reported(names: ScriptedDNS) -> None:
 def test_control_characters_in_records_are_escaped(names: ScriptedDNS) -> None:
     """A TXT record may contain control characters.
 
-    The verdict escapes them, so that they cannot change your terminal (fault 67).
+    The verdict escapes them, so that they cannot change your terminal.
     """
     names.add("text.example", "TXT", '"\\027[31m\\000\\226\\128\\174"')
     seen = probe("dns://text.example#type=TXT", names).seen

@@ -143,7 +143,7 @@ def test_the_command_inherits_environment_and_working_directory(
 def test_secrets_in_the_environment_are_masked(
     name: str, value: str, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """If a command prints a variable that contains passwords, the verdict masks them (fault 68)."""
+    """If a command prints a variable that contains passwords, the verdict masks them."""
     monkeypatch.setenv(name, value)
     seen = ask(shell(f'echo "is:" ${name}; exit 1')).seen
     assert "***" in seen
@@ -345,7 +345,7 @@ def test_a_program_that_cannot_start_is_local(
 
 def test_no_file_descriptor_left_is_local(ask: Ask) -> None:
     """If no file descriptor is left, the command does not start, and the gate leaves no descriptor
-    open (fault 10)."""
+    open."""
     limits = resource.getrlimit(resource.RLIMIT_NOFILE)
     before = descriptors()
     ask("exec:///bin/true")

@@ -166,8 +166,7 @@ def leaks() -> Iterator[None]:
 
 @pytest.mark.parametrize("name", TEXTS)
 def test_the_server_accepts_and_sends_nothing(name: str, ask: Ask, authority: Authority) -> None:
-    """If a server accepts the connection and sends nothing, the attempt ends at its deadline (fault
-    3).
+    """If a server accepts the connection and sends nothing, the attempt ends at its deadline.
 
     The cause is `no-reply`.
     """
@@ -184,7 +183,7 @@ def test_the_server_accepts_and_sends_nothing(name: str, ask: Ask, authority: Au
 def test_the_server_accepts_and_closes(
     name: str, behaviour: Behaviour, ask: Ask, authority: Authority
 ) -> None:
-    """If a server closes or resets the connection, the cause is `closed-early` (fault 2)."""
+    """If a server closes or resets the connection, the cause is `closed-early`."""
     with Server(behaviour) as server:
         verdict = ask(at(TEXTS[name], server.address, authority), 5)
     assert_not_ready(verdict)
@@ -193,7 +192,7 @@ def test_the_server_accepts_and_closes(
 
 @pytest.mark.parametrize("name", TEXTS)
 def test_the_port_is_closed(name: str, ask: Ask, authority: Authority) -> None:
-    """If the port is closed, the cause is `refused` (fault 1)."""
+    """If the port is closed, the cause is `refused`."""
     with Server(hang, opened=False) as server:
         verdict = ask(at(TEXTS[name], server.address, authority), 5)
     assert verdict.cause == "refused"
@@ -207,7 +206,7 @@ def test_the_server_never_stops_sending(
     name: str, chunk: bytes, ask: Ask, authority: Authority
 ) -> None:
     """If a server never stops sending, the target is not ready, and the probe keeps only a little
-    of the data (fault 5)."""
+    of the data."""
     with Server(flood(chunk * (16_384 // len(chunk)))) as server:
         target = at(TEXTS[name], server.address, authority)
         ask(target, TIMEOUT_SECONDS)
@@ -288,7 +287,7 @@ def test_the_server_expects_tls(name: str, ask: Ask, authority: Authority) -> No
 def test_the_server_does_not_speak_tls(
     name: str, other: str, ask: Ask, authority: Authority
 ) -> None:
-    """If the target uses TLS and the server does not, the target is not ready (fault 15).
+    """If the target uses TLS and the server does not, the target is not ready.
 
     The probe never sends the password.
     """
@@ -475,7 +474,7 @@ def test_the_kind_line_accepts_only_one_printable_line(text: str) -> None:
 
 @recorded
 def test_the_server_sends_one_byte_at_a_time(name: str, ask: Ask, authority: Authority) -> None:
-    """If a server sends one byte at a time, the attempt still ends at its deadline (fault 4).
+    """If a server sends one byte at a time, the attempt still ends at its deadline.
 
     The cause is `no-reply`.
     """
@@ -564,8 +563,7 @@ def test_the_server_reports_the_opposite(name: str, ask: Ask, authority: Authori
 @recorded
 @pytest.mark.slow
 def test_the_server_sends_random_changes(name: str, ask: Ask, authority: Authority) -> None:
-    """Whatever a server changes in its replies, the probe returns a verdict and never crashes
-    (fault 67).
+    """Whatever a server changes in its replies, the probe returns a verdict and never crashes.
 
     Among other things, the server changes lengths, and inserts long numbers, NUL bytes and halves
     of characters.

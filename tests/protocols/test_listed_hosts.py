@@ -38,7 +38,7 @@ def test_the_log_names_a_host_before_it_gets_the_login(
 ) -> None:
     """A sentinel lists a server, and the gate logs in there, as clients do.
 
-    The log names this server although it never replies, and does so only once (fault 36i).
+    The log names this server although it never replies, and does so only once.
     """
     primary = enter(Server(hang))
     first = enter(Server(sentinel("localhost", primary.port)))
@@ -102,8 +102,7 @@ def test_the_login_of_a_proxy_after_a_redirect(names: ScriptedDNS, enter: Enter)
 def test_listed_names_do_not_fill_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:
     """A server can list new hosts without end.
 
-    The resolver remembers only the last ones, but never forgets the names in the targets (fault
-    36h).
+    The resolver remembers only the last ones, but never forgets the names in the targets.
     """
     clock = Clock(monkeypatch)
     zone = Zone(clock, lambda *_: denial(None))

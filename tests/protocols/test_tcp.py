@@ -64,13 +64,13 @@ def test_a_port_that_accepts_is_ready(ask: Ask) -> None:
 
 
 def test_an_ipv6_address_has_brackets(ask: Ask) -> None:
-    """In the target and in the verdict, an IPv6 address has brackets (fault 34)."""
+    """In the target and in the verdict, an IPv6 address has brackets."""
     with Server(hang, host="::1") as server:
         assert ask(f"[::1]:{server.port}").seen == f"[::1]:{server.port} accepts connections"
 
 
 def test_a_closed_port_refuses(ask: Ask) -> None:
-    """The gate reports a closed port at once, without waiting for the deadline (fault 1)."""
+    """The gate reports a closed port at once, without waiting for the deadline."""
     with Server(hang, opened=False) as server:
         verdict = ask(server.address)
         assert (verdict.cause, verdict.seen) == (
@@ -87,7 +87,7 @@ def test_a_closed_port_refuses(ask: Ask) -> None:
 def test_a_connection_that_closes_at_once_is_not_ready(
     ask: Ask, behaviour: Behaviour, seen: str
 ) -> None:
-    """If a port closes each connection at once, the target is not ready (fault 2).
+    """If a port closes each connection at once, the target is not ready.
 
     A proxy without a backend behaves like this.
     """
@@ -108,8 +108,7 @@ def after(seconds: float, then: Behaviour) -> Behaviour:
 
 @pytest.mark.parametrize("lifetime", [0.012, 0.05, 0.09])
 def test_a_connection_that_closes_soon_is_not_ready(ask: Ask, lifetime: float) -> None:
-    """A port forward or a distant proxy may need up to 100 ms before it closes the connection
-    (fault 2).
+    """A port forward or a distant proxy may need up to 100 ms before it closes the connection.
 
     The first attempt already notices this.
     """
@@ -137,14 +136,14 @@ def test_the_hint_does_not_repeat_a_short_settle(ask: Ask) -> None:
 
 
 def test_settle_sets_how_long_a_connection_must_stay_open(ask: Ask) -> None:
-    """`settle` replaces the usual 100 ms, and may exceed the time limit of an attempt (fault 2)."""
+    """`settle` replaces the usual 100 ms, and may exceed the time limit of an attempt."""
     with Server(after(1.0, close)) as server:
         assert ask(server.address).ready
         assert ask(f"{server.address}#settle=30s", timeout=0.5).cause == "closed-early"
 
 
 def test_a_target_that_closes_connections_is_watched_for_longer() -> None:
-    """After a connection has closed early, the next attempt watches its own for longer (fault 2).
+    """After a connection has closed early, the next attempt watches its own for longer.
 
     Here, all connections close after more than the usual 100 ms.
     """
@@ -181,8 +180,7 @@ def test_expect_finds_text_in_a_greeting(ask: Ask) -> None:
 
 
 def test_another_greeting_is_unexpected(ask: Ask) -> None:
-    """If the greeting does not contain the text in `expect`, the verdict quotes the greeting
-    (faults 2, 67).
+    """If the greeting does not contain the text in `expect`, the verdict quotes the greeting.
 
     Control characters in it are escaped.
     """
@@ -196,8 +194,7 @@ def test_another_greeting_is_unexpected(ask: Ask) -> None:
 
 
 def test_a_missing_greeting_is_no_reply(ask: Ask) -> None:
-    """If a server accepts the connection but sends no greeting, the cause is `no-reply` (fault
-    3)."""
+    """If a server accepts the connection but sends no greeting, the cause is `no-reply`."""
     with Server(hang) as server:
         verdict = ask(f"{server.address}#expect=220", timeout=0.3)
         assert verdict.cause == "no-reply"
@@ -206,7 +203,7 @@ def test_a_missing_greeting_is_no_reply(ask: Ask) -> None:
 
 def test_a_close_instead_of_a_greeting_is_closed_early(ask: Ask) -> None:
     """If a server closes or resets the connection before it sends a greeting, the cause is
-    `closed-early` (fault 2)."""
+    `closed-early`."""
     with Server(close) as server:
         assert ask(f"{server.address}#expect=220").cause == "closed-early"
     with Server(reset()) as server:
@@ -214,7 +211,7 @@ def test_a_close_instead_of_a_greeting_is_closed_early(ask: Ask) -> None:
 
 
 def test_a_slow_greeting_does_not_extend_the_deadline(ask: Ask) -> None:
-    """A server that sends one byte every 100 ms does not extend the deadline (fault 4)."""
+    """A server that sends one byte every 100 ms does not extend the deadline."""
     with Server(trickle(b"x" * 1000, every=0.1)) as server:
         begun = time.monotonic()
         verdict = ask(f"{server.address}#expect=220", timeout=0.6)
@@ -224,7 +221,7 @@ def test_a_slow_greeting_does_not_extend_the_deadline(ask: Ask) -> None:
 
 
 def test_an_endless_greeting_is_cut(ask: Ask) -> None:
-    """If a greeting never ends, the gate reads only 4 KiB (fault 5).
+    """If a greeting never ends, the gate reads only 4 KiB.
 
     The verdict quotes only the beginning of the greeting.
     """
@@ -291,7 +288,7 @@ def test_a_variable_contains_no_escapes(value: str, form: str, ask: Ask) -> None
 
 
 def test_an_invalid_escape_is_an_error() -> None:
-    """If `send` contains an invalid escape, the error does not show the text (fault 68).
+    """If `send` contains an invalid escape, the error does not show the text.
 
     The text may be a password.
     """
@@ -303,7 +300,7 @@ def test_an_invalid_escape_is_an_error() -> None:
 def test_sent_text_is_never_shown(ask: Ask) -> None:
     """The gate masks the text in `send` wherever it shows the target.
 
-    If a server repeats the text, the verdict masks it, too (fault 68).
+    If a server repeats the text, the verdict masks it, too.
     """
     with Server(echo) as server:
         text = f"{server.address}#send=AUTH s3cr3t-c4n4ry\\r\\n#expect=+OK"
@@ -336,7 +333,7 @@ def test_a_secret_in_quotes_or_tags_is_masked(text: str, ask: Ask) -> None:
 
 
 def test_a_full_connection_queue_is_a_timeout(ask: Ask) -> None:
-    """If a server's queue of connections is full, the attempt times out (fault 7).
+    """If a server's queue of connections is full, the attempt times out.
 
     The verdict contains the time limit.
     """
@@ -359,8 +356,7 @@ def test_a_full_connection_queue_is_a_timeout(ask: Ask) -> None:
     ],
 )
 def test_a_firewall_that_rejects(world: World, host: str, how: str, causes: set[str]) -> None:
-    """If a firewall rejects the connection, the cause depends on the packet that it sends back
-    (fault 6)."""
+    """If a firewall rejects the connection, the cause depends on the packet that it sends back."""
     with Server(hang, host=host, place=world) as server:
         world.reject(host, server.port, how)
         assert probe_inside(server.address, world, 30).cause in causes
@@ -369,7 +365,7 @@ def test_a_firewall_that_rejects(world: World, host: str, how: str, causes: set[
 @pytest.mark.system
 @pytest.mark.parametrize("host", [FOUR, SIX])
 def test_a_firewall_that_drops_packets(world: World, host: str) -> None:
-    """If a firewall drops packets, the cause is `connect-timeout` (fault 7).
+    """If a firewall drops packets, the cause is `connect-timeout`.
 
     After the firewall's rule is removed, the next attempt succeeds.
     """
@@ -382,7 +378,7 @@ def test_a_firewall_that_drops_packets(world: World, host: str) -> None:
 
 @pytest.mark.system
 def test_a_missing_route_is_unreachable(world: World) -> None:
-    """If there is no route to the server, the gate reports that at once (fault 6).
+    """If there is no route to the server, the gate reports that at once.
 
     The cause is `unreachable`.
     """
@@ -428,7 +424,7 @@ def test_many_addresses_are_watched_at_the_same_time() -> None:
 
 @pytest.mark.system
 def test_one_of_several_addresses_is_dead() -> None:
-    """If one address of a name does not work, another one is enough (fault 8).
+    """If one address of a name does not work, another one is enough.
 
     With `each`, all addresses must accept connections, and the verdict names the one that does not.
     """
@@ -457,7 +453,7 @@ def test_one_of_several_addresses_is_dead() -> None:
 
 @pytest.mark.system
 def test_a_name_with_ipv4_and_ipv6_addresses(world: World) -> None:
-    """If a name has an IPv4 and an IPv6 address, one of them is enough (faults 8, 34).
+    """If a name has an IPv4 and an IPv6 address, one of them is enough.
 
     If both fail, the verdict contains both.
     """
@@ -473,8 +469,7 @@ def test_a_name_with_ipv4_and_ipv6_addresses(world: World) -> None:
 
 
 def test_a_name_that_does_not_resolve_is_the_cause(names: ScriptedDNS) -> None:
-    """If a name does not resolve, the verdict reports that, and not a failed connection (faults 26,
-    27)."""
+    """If a name does not resolve, the verdict reports that, and not a failed connection."""
     resolver = Shared(Resolver(Set(servers=(names.address,))))
     assert probe("db.example.:80", resolver).cause == "name-not-found"
     names.add("text.example", "TXT", '"x"')
@@ -511,7 +506,7 @@ def test_a_closed_port_needs_one_query_a_second(
     names: ScriptedDNS, monkeypatch: pytest.MonkeyPatch, ttl: int
 ) -> None:
     """While a port refuses connections, all targets at this host use the addresses of the last
-    look-up. They do so for a second, but never longer than the TTL (fault 35)."""
+    look-up. They do so for a second, but never longer than the TTL."""
     clock = Clock(monkeypatch)
     names.add("db.example", "A", "127.0.0.2", ttl=ttl)
     ask = attempts(names)
@@ -532,7 +527,7 @@ def test_a_new_address_is_found_within_a_second(
     names: ScriptedDNS, enter: Enter, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """If the name has a new address while the old one still refuses connections, the gate finds the
-    server a second later (fault 35)."""
+    server a second later."""
     clock = Clock(monkeypatch)
     server = enter(Server(say(b"welcome"), host="127.0.0.3"))
     names.add("db.example", "A", "127.0.0.2", ttl=3600)
@@ -549,7 +544,7 @@ def test_an_old_address_never_makes_a_target_ready(names: ScriptedDNS, enter: En
     """After a refusal, the gate tries the old address again.
 
     By then, this address may belong to another server. If it accepts the connection, the gate looks
-    up the name before it sends anything (fault 35).
+    up the name before it sends anything.
     """
     stranger = enter(Server(say(b"welcome"), host="127.0.0.2", opened=False))
     target = f"db.example.:{stranger.port}#send=password#expect=welcome"
@@ -569,7 +564,7 @@ def test_an_old_address_never_makes_a_target_ready(names: ScriptedDNS, enter: En
 def test_a_port_that_opens_gets_one_connection(names: ScriptedDNS) -> None:
     """The gate uses the connection to the old address if the name still has this address.
 
-    After that, it looks up the name before each connection (fault 35).
+    After that, it looks up the name before each connection.
     """
     with Server(say(b"welcome"), host="127.0.0.2", opened=False) as server:
         target = f"db.example.:{server.port}"
@@ -588,8 +583,8 @@ def test_a_port_that_opens_gets_one_connection(names: ScriptedDNS) -> None:
 @pytest.mark.system
 def test_a_pod_that_moves_is_found_at_once(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     """If the old address no longer refuses connections, because its pod is gone, the same attempt
-    looks up the name and connects to the new address (fault 35). Even a short attempt has enough
-    time for this."""
+    looks up the name and connects to the new address. Even a short attempt has enough time for
+    this."""
     monkeypatch.setattr("service_precheck.net.connect.REFUSAL_SECONDS", 60.0)
     with (
         ScriptedDNS(host=FOUR, place=world) as inside,
@@ -607,8 +602,7 @@ def test_a_pod_that_moves_is_found_at_once(world: World, monkeypatch: pytest.Mon
 
 @pytest.mark.system
 def test_lost_packets(world: World) -> None:
-    """If 30% of packets are lost, most attempts still connect, and the others time out (fault
-    9)."""
+    """If 30% of packets are lost, most attempts still connect, and the others time out."""
     with Server(hang, host=FOUR, place=world) as server:
         world.loss(FOUR, 30)
         with ThreadPoolExecutor(12) as pool:
@@ -619,7 +613,7 @@ def test_lost_packets(world: World) -> None:
 
 
 def test_no_file_descriptor_left_is_local(ask: Ask) -> None:
-    """If no file descriptor is left, the cause is `local` (fault 10).
+    """If no file descriptor is left, the cause is `local`.
 
     Once there are descriptors again, the next attempt succeeds.
     """
@@ -649,7 +643,7 @@ def test_no_file_descriptor_left_is_local(ask: Ask) -> None:
 
 
 def test_every_descriptor_is_closed(ask: Ask) -> None:
-    """A hundred attempts with all kinds of outcomes leave no descriptor open (fault 10)."""
+    """A hundred attempts with all kinds of outcomes leave no descriptor open."""
     with (
         Server(hang) as good,
         Server(close) as bad,

@@ -171,7 +171,7 @@ def test_table_continues_after_ctrl_z(gate: START) -> None:
 
 
 def test_suspended_terminal_does_not_delay_the_gate(gate: START) -> None:
-    """The gate opens even if Ctrl-S suspends its terminal (fault 44)."""
+    """The gate opens even if Ctrl-S suspends its terminal."""
     with Server(hang, opened=False) as late:
         waiting = gate(late.address, tty=(80, 24))
         waiting.wait_output("waiting")
@@ -228,7 +228,7 @@ def test_table_in_a_file_keeps_the_old_content(gate: START, tmp_path: Path) -> N
 def test_table_without_standard_error_is_not_drawn(gate: START) -> None:
     """If standard error is closed, a probe's socket may get its descriptor number.
 
-    The gate must not draw the table there (fault 44).
+    The gate must not draw the table there.
     """
     with Server(echo) as up:
         shell = ["sh", "-c", 'exec "$@" 2>&-', "sh", *GATE]

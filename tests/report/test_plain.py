@@ -328,7 +328,7 @@ def test_hint_comes_at_once_where_waiting_rarely_helps() -> None:
 
 
 def test_names_cannot_break_out_of_a_line() -> None:
-    """Control characters in a name are escaped, and a long name is cut (fault 67)."""
+    """Control characters in a name are escaped, and a long name is cut."""
     strange = leaf("a\x1b[31m\nb" + "c" * 1000, Cause.REFUSED, "refused")
     (text,) = reasons((strange,))
     assert text.isprintable()

@@ -104,7 +104,7 @@ def test_line_after_a_cut_one_starts_on_a_new_line(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("text", ["line\n", "x" * 10_000 + "\n"])
 def test_full_disk_and_closed_reader_are_ignored(text: str) -> None:
-    """Writing to /dev/full or to a pipe without a reader raises nothing (fault 44)."""
+    """Writing to /dev/full or to a pipe without a reader raises nothing."""
     full = os.open("/dev/full", os.O_WRONLY)
     reading, writing = os.pipe()
     os.close(reading)
@@ -119,7 +119,7 @@ def test_full_disk_and_closed_reader_are_ignored(text: str) -> None:
 def test_descriptor_that_was_closed_gets_no_text() -> None:
     """If standard error is closed, a socket may get its descriptor number.
 
-    We never write our text to that socket (fault 44).
+    We never write our text to that socket.
     """
     script = (
         "import sys; sys.path.insert(0, sys.argv[1]); import os\n"

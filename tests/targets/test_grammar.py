@@ -241,7 +241,7 @@ STARTS = (
 @example("", "%")
 @example("", "file:///%ff%00%")
 def test_arbitrary_text_never_crashes(start: str, text: str) -> None:
-    """Any text is a valid target, or has mistakes with printable messages (fault 67)."""
+    """Any text is a valid target, or has mistakes with printable messages."""
     found: tuple[Mistake, ...] = ()
     try:
         node = parse_all([(start + text, "argument 1")])
@@ -258,7 +258,7 @@ def test_arbitrary_text_never_crashes(start: str, text: str) -> None:
 
 
 def test_ten_mebibytes() -> None:
-    """Even for 10 MiB of text, there are few messages, and they are short (fault 67)."""
+    """Even for 10 MiB of text, there are few messages, and they are short."""
     for text in (
         "a" * (10 << 20),
         "any(" + "a," * (5 << 20),
@@ -419,7 +419,7 @@ def test_which_scheme_a_bare_target_has() -> None:
     ],
 )
 def test_each_mistake_has_a_correction(text: str, message: str, advice: str) -> None:
-    """Each message states what is wrong and what to write instead (fault 67)."""
+    """Each message states what is wrong and what to write instead."""
     found = mistakes(text)
     assert any(message in mistake.wrong and advice in mistake.right for mistake in found), [
         str(mistake) for mistake in found
@@ -516,7 +516,7 @@ def shown_of(text: str) -> list[str]:
     "place", [place for place in PLACES if place[:4] in ("http", "tcp:", "any(", "all(")]
 )
 def test_a_target_shows_no_secret_of_its_own(place: str) -> None:
-    """The name and the address of a valid target do not contain its secret (fault 68)."""
+    """The name and the address of a valid target do not contain its secret."""
     if "password=" in place or "token={}#name" in place:
         assert shown_of(place.format(CANARY))
         return
@@ -527,7 +527,7 @@ def test_a_target_shows_no_secret_of_its_own(place: str) -> None:
 
 @pytest.mark.parametrize("place", PLACES)
 def test_no_secret_is_shown(place: str) -> None:
-    """Messages about a wrong target never contain its secret, wherever the secret is (fault 68)."""
+    """Messages about a wrong target never contain its secret, wherever the secret is."""
     good = place.format(CANARY)
     broken: tuple[Callable[[str], str], ...] = (
         lambda text: text + "#nosuch=1",
@@ -569,8 +569,7 @@ def test_no_secret_is_shown(place: str) -> None:
 def test_no_mutation_shows_a_secret(
     place: str, mutations: list[tuple[float, str]], canary: str
 ) -> None:
-    """The secret stays masked even if separators in wrong places change the target's structure
-    (fault 68)."""
+    """The secret stays masked even if separators in wrong places change the target's structure."""
     text = place
     for where, separator in mutations:
         at = int(where * len(text))
@@ -600,7 +599,7 @@ def test_no_mutation_shows_a_secret(
 )
 @pytest.mark.parametrize("secret", [CANARY, CHOPPED, "q-7\\x-y2"])
 def test_a_password_of_short_words_is_masked(text: str, secret: str) -> None:
-    """A password is masked even if all its words are short (fault 68)."""
+    """A password is masked even if all its words are short."""
     for shown in shown_of(text.format(secret)):
         assert secret not in shown
         assert repr(secret)[1:-1] not in shown

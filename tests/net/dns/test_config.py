@@ -151,7 +151,7 @@ def test_changed_files_are_read_again(tmp_path: Path) -> None:
     ("text", "problem"), [(None, "cannot be read"), ("options ndots:2\n", "lists no server")]
 )
 def test_a_missing_server_is_explained(tmp_path: Path, text: str | None, problem: str) -> None:
-    """If resolv.conf lists no server, the default is 127.0.0.1, and a note says why (fault 32)."""
+    """If resolv.conf lists no server, the default is 127.0.0.1, and a note says why."""
     path = tmp_path / "resolv.conf"
     if text is not None:
         path.write_text(text)

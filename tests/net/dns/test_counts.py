@@ -176,7 +176,7 @@ def test_no_query_is_sent_while_all_denials_are_cached(monkeypatch: pytest.Monke
 @pytest.mark.parametrize("name", ["db", "db.shop", "db-0.db.shop"])
 def test_several_candidates_with_cached_denials(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
     """If the denials of several names are cached, the resolver retries each name when its denial is
-    about to expire (fault 36e)."""
+    about to expire."""
     for suffix in ("shop.svc.cluster.local", "svc.cluster.local"):
         if (name, suffix) in (
             ("db", "svc.cluster.local"),

@@ -1,6 +1,6 @@
 """Tests for denials that a DNS server has cached.
 
-The resolver waits until they expire, but only if it is sure that there is a cache (fault 36e).
+The resolver waits until they expire, but only if it is sure that there is a cache.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def test_no_query_is_sent_while_a_denial_is_cached(
 ) -> None:
     """After three queries, the resolver knows that the denial comes from a cache. It sends the next
     queries in the last two seconds of the denial, and finds the name within 150 ms after the denial
-    ends. The denial's age and the cache's way of rounding do not matter (fault 36e)."""
+    ends. The denial's age and the cache's way of rounding do not matter."""
     clock = Clock(monkeypatch)
     cache = Cache(style, ttl, phase, lambda now: now >= 1000 + appears)
     if age:
@@ -117,7 +117,7 @@ def test_several_caches_behind_one_address_are_recognised(
     """If several caches answer queries in turn, the denial's lifetime jumps up and down.
 
     The resolver then follows its normal schedule. It finds the name as soon as a query reaches a
-    cache that has it (fault 36e).
+    cache that has it.
     """
     clock = Clock(monkeypatch)
     caches = [Cache(style, ttl, phase, lambda now: now >= 1000 + appears) for _ in ages]
@@ -145,7 +145,7 @@ def test_several_caches_behind_one_address_are_recognised(
 @pytest.mark.parametrize("ttl", [3, 5, 30, 900])
 def test_a_constant_lifetime_is_not_a_cache(monkeypatch: pytest.MonkeyPatch, ttl: int) -> None:
     """An authoritative server always sends the same lifetime, and so does CoreDNS without its
-    cache. After three queries, the resolver follows its normal schedule (fault 36e)."""
+    cache. After three queries, the resolver follows its normal schedule."""
     clock = Clock(monkeypatch)
     zone = Zone(clock, lambda name, _, now: found(name) if now >= 1020 else denial(ttl))
     result = poll(clock, zone, 60)

@@ -59,7 +59,7 @@ def test_a_good_answer_takes_one_query(names: ScriptedDNS) -> None:
 
 
 def test_ids_and_source_ports_are_random(names: ScriptedDNS) -> None:
-    """An attacker cannot guess the id and the source port of a query (RFC 5452, fault 36b)."""
+    """An attacker cannot guess the id and the source port of a query (RFC 5452)."""
     names.add(NAME, "A", "192.0.2.1")
     for _ in range(40):
         ask(names.address)
@@ -75,7 +75,7 @@ def test_the_error_of_a_server_is_reported(
     names: ScriptedDNS, rcode: str, shown_rcode: str
 ) -> None:
     """If a DNS server returns an error, the verdict names the server and the error. The resolver
-    reports this after a single query, without waiting for the deadline (fault 25)."""
+    reports this after a single query, without waiting for the deadline."""
     names.script(NAME, Reply(rcode))
     verdict = failure(names.address).verdict
     assert verdict.cause == "resolver-failure"
@@ -87,8 +87,7 @@ def test_the_error_of_a_server_is_reported(
 
 
 def test_after_an_error_the_next_server_is_used(names: ScriptedDNS, second: ScriptedDNS) -> None:
-    """If the first DNS server returns an error, the second one gets the query at once (fault
-    25)."""
+    """If the first DNS server returns an error, the second one gets the query at once."""
     names.script(NAME, Reply("SERVFAIL"))
     second.add(NAME, "A", "192.0.2.1")
     assert addresses(ask(names.address, second.address)) == ("192.0.2.1",)
@@ -97,7 +96,7 @@ def test_after_an_error_the_next_server_is_used(names: ScriptedDNS, second: Scri
 
 def test_a_denial_is_an_answer(names: ScriptedDNS, second: ScriptedDNS) -> None:
     """If the first DNS server replies that a name does not exist or has no addresses, the resolver
-    does not query the second server (faults 26, 27)."""
+    does not query the second server."""
     assert ask(names.address, second.address).rcode == message.NXDOMAIN
     names.add(NAME, "TXT", '"here"')
     answer = ask(names.address, second.address)
@@ -108,7 +107,7 @@ def test_a_denial_is_an_answer(names: ScriptedDNS, second: ScriptedDNS) -> None:
 
 def test_a_silent_server_does_not_delay_the_next(names: ScriptedDNS, second: ScriptedDNS) -> None:
     """If a DNS server is silent, the next one soon gets the query. (glibc would wait for five
-    seconds.) For later queries, the resolver tries the silent server last (fault 36d)."""
+    seconds.) For later queries, the resolver tries the silent server last."""
     names.script(NAME, Reply(silent=True))
     second.add(NAME, "A", "192.0.2.1")
     state = Servers()
@@ -127,15 +126,15 @@ def test_a_silent_server_does_not_delay_the_next(names: ScriptedDNS, second: Scr
 def test_a_closed_port_does_not_delay_the_next_server(second: ScriptedDNS) -> None:
     """If the port of a DNS server is closed, the kernel reports that.
 
-    The next server gets the query at once (fault 36d).
+    The next server gets the query at once.
     """
     second.add(NAME, "A", "192.0.2.1")
     assert addresses(ask(("127.0.0.1", free_port()), second.address)) == ("192.0.2.1",)
 
 
 def test_silence_ends_at_the_deadline(names: ScriptedDNS) -> None:
-    """A silent DNS server gets the query twice. After the deadline, the verdict names the server
-    (fault 28)."""
+    """A silent DNS server gets the query twice. After the deadline, the verdict names the
+    server."""
     names.script(NAME, Reply(silent=True))
     begun = time.monotonic()
     verdict = failure(names.address, within=1.5).verdict
@@ -146,7 +145,7 @@ def test_silence_ends_at_the_deadline(names: ScriptedDNS) -> None:
 
 
 def test_a_lost_packet_is_sent_again(names: ScriptedDNS) -> None:
-    """If the first query or its answer is lost, the second query succeeds (fault 9)."""
+    """If the first query or its answer is lost, the second query succeeds."""
     names.script(NAME, Reply(silent=True), Reply(records=[("A", "192.0.2.1")]))
     assert addresses(ask(names.address)) == ("192.0.2.1",)
     assert names.count() == 2
@@ -164,7 +163,7 @@ def test_a_server_needs_enough_time_to_count_as_silent(
 ) -> None:
     """A server that had only 50 ms to answer does not count as silent.
 
-    The resolver still sends the next query to this server first (fault 31).
+    The resolver still sends the next query to this server first.
     """
     names.script(NAME, Reply(silent=True), rdtype="AAAA")
     names.add(NAME, "A", "192.0.2.1")
@@ -177,7 +176,7 @@ def test_a_server_needs_enough_time_to_count_as_silent(
 
 def test_closed_ports_are_not_silence() -> None:
     """If the ports of all DNS servers are closed, the cause is not a timeout. The verdict names all
-    servers (fault 28)."""
+    servers."""
     port, other = free_port(), free_port()
     verdict = failure(("127.0.0.1", port), ("127.0.0.1", other)).verdict
     assert verdict.cause == "resolver-failure"
@@ -199,7 +198,7 @@ def test_closed_ports_are_not_silence() -> None:
     ],
 )
 def test_forged_answers_are_ignored(names: ScriptedDNS, forgery: dict[str, object]) -> None:
-    """The resolver ignores a forged answer, and accepts the real one that follows (fault 36b)."""
+    """The resolver ignores a forged answer, and accepts the real one that follows."""
     false = [("A", "203.0.113.66")]
     real = Reply(records=[("A", "192.0.2.1")])
     forged: Reply = Reply(records=false, then=real, **forgery)  # type: ignore[arg-type]
@@ -209,14 +208,13 @@ def test_forged_answers_are_ignored(names: ScriptedDNS, forgery: dict[str, objec
 
 
 def test_forged_answers_alone_are_silence(names: ScriptedDNS) -> None:
-    """If only forged answers arrive, the resolver reports the same cause as for a silent server
-    (fault 36b)."""
+    """If only forged answers arrive, the resolver reports the same cause as for a silent server."""
     names.script(NAME, Reply(records=[("A", "203.0.113.66")], id_off=1))
     assert failure(names.address, within=0.6).verdict.cause == "resolver-timeout"
 
 
 def test_a_truncated_answer_is_fetched_over_tcp(names: ScriptedDNS) -> None:
-    """After a truncated answer, the same server gets the query again, over TCP (fault 29)."""
+    """After a truncated answer, the same server gets the query again, over TCP."""
     many = [f"192.0.2.{i}" for i in range(1, 200)]
     names.add(NAME, "A", *many)
     assert sorted(addresses(ask(names.address))) == sorted(many)
@@ -225,7 +223,7 @@ def test_a_truncated_answer_is_fetched_over_tcp(names: ScriptedDNS) -> None:
 
 def test_tcp_fails_after_a_truncated_answer(names: ScriptedDNS) -> None:
     """If a DNS server truncates its answer over UDP and then fails over TCP, the verdict mentions
-    TCP (fault 29)."""
+    TCP."""
     names.script(NAME, Reply(truncated=True, hang_up=True))
     verdict = failure(names.address).verdict
     assert verdict.cause == "resolver-failure"
@@ -241,7 +239,7 @@ def _still_truncated(wire: bytes, query: Query) -> bytes:
 
 def test_silence_over_tcp_ends_at_the_deadline(names: ScriptedDNS) -> None:
     """If the server truncates its answer and then stays silent over TCP, the verdict comes at the
-    deadline (faults 28, 29)."""
+    deadline."""
     names.script(NAME, Reply(truncated=True, delay=0.0), Reply(silent=True))
     verdict = failure(names.address, within=0.5).verdict
     assert verdict.cause == "resolver-timeout"
@@ -258,7 +256,7 @@ def test_silence_over_tcp_ends_at_the_deadline(names: ScriptedDNS) -> None:
 )
 def test_a_firewall_blocks_only_tcp(world: World, fault: str, cause: str, problem: str) -> None:
     """After a truncated answer, the resolver repeats its query over TCP. If a firewall blocks TCP,
-    the verdict says so (faults 6, 7, 29)."""
+    the verdict says so."""
     with ScriptedDNS(host="10.53.0.2", place=world) as server:
         server.script(NAME, Reply(truncated=True))
         if fault == "drop":
@@ -326,7 +324,7 @@ def test_tcp_only(names: ScriptedDNS) -> None:
 
 def test_tcp_only_with_a_silent_server(names: ScriptedDNS, enter: Enter) -> None:
     """With `use-vc` in resolv.conf, the resolver leaves a silent server early enough to try the
-    next one (fault 36d)."""
+    next one."""
     silent = enter(Listener(hang))
     names.add(NAME, "A", "192.0.2.1")
     assert addresses(ask((silent.host, silent.port), names.address, tcp=True)) == ("192.0.2.1",)
@@ -336,7 +334,7 @@ def test_tcp_only_with_a_silent_server(names: ScriptedDNS, enter: Enter) -> None
 
 
 def test_a_server_with_an_ipv6_address(enter: Enter) -> None:
-    """Messages show a DNS server's IPv6 address in brackets if a port follows it (fault 34)."""
+    """Messages show a DNS server's IPv6 address in brackets if a port follows it."""
     server = enter(ScriptedDNS(host="::1"))
     server.add(NAME, "A", "192.0.2.1")
     assert addresses(ask(server.address)) == ("192.0.2.1",)
@@ -348,7 +346,7 @@ def test_a_server_with_an_ipv6_address(enter: Enter) -> None:
 @pytest.mark.system
 def test_an_unreachable_server_is_reported(world: World) -> None:
     """If there is no route to the DNS server, or if an ICMP message reports an error, the verdict
-    says so before the deadline (fault 6)."""
+    says so before the deadline."""
     with ScriptedDNS(host="10.53.0.2", place=world) as server:
         world.reject("10.53.0.2", server.port, "host", protocol="udp")
         verdicts = [
@@ -362,7 +360,7 @@ def test_an_unreachable_server_is_reported(world: World) -> None:
 
 @pytest.mark.system
 def test_lost_packets(world: World) -> None:
-    """With 30% loss in each direction, most queries still succeed (fault 9)."""
+    """With 30% loss in each direction, most queries still succeed."""
     with ScriptedDNS(host="10.53.0.2", place=world) as server:
         server.add(NAME, "A", "192.0.2.1")
         world.loss("10.53.0.2", 30)

@@ -332,8 +332,7 @@ def test_an_error_response_may_omit_the_question() -> None:
 def test_the_answer_to_another_query_is_refused(
     response: dns.message.Message, ident: int, host: str, rtype: tuple[str, int]
 ) -> None:
-    """We accept an answer only if its id, name and type match the query (RFC 5452 section 9.1,
-    fault 36b)."""
+    """We accept an answer only if its id, name and type match the query (RFC 5452 section 9.1)."""
     wire = response.to_wire(max_size=65535, want_shuffle=False)
     question = response.question[0]
     name, sent = question.name.to_text(), int(question.rdtype)
@@ -398,7 +397,7 @@ def test_changed_responses_raise_only_bad_message(
 
 
 def test_a_truncated_answer_has_no_records() -> None:
-    """We ignore the records in a truncated answer, because some are missing (fault 29)."""
+    """We ignore the records in a truncated answer, because some are missing."""
     record = pointer(12) + struct.pack("!HHIH", message.A, 1, 60, 4) + b"\x0a\0\0\1"
     answer = decode(with_question(record, (1, 0, 0), 0x8380), 7, "x.example", message.A)
     assert answer == Answer(0, True, (), ())
@@ -428,7 +427,7 @@ def test_aliases_are_followed_in_any_order() -> None:
 
 
 def test_a_loop_of_aliases_ends() -> None:
-    """Aliases that form a loop or a very long chain lead to no addresses (fault 30)."""
+    """Aliases that form a loop or a very long chain lead to no addresses."""
     loop = made(("x.example.", "CNAME", "y.example."), ("y.example.", "CNAME", "x.example."))
     assert loop.values("x.example", message.A)[0] == ()
     own = made(("x.example.", "CNAME", "x.example."))

@@ -77,7 +77,7 @@ def test_a_stranger_does_not_replace_a_missing_service(
 ) -> None:
     """If a Service does not exist, but somebody on the Internet owns its name, the gate waits.
 
-    The hint contains both full spellings (fault 36f).
+    The hint contains both full spellings.
     """
     internet.add(name, "A", STRANGER)
     for _ in range(6):
@@ -203,8 +203,8 @@ def test_a_dns_server_that_answers_for_every_name(
 ) -> None:
     """Some DNS servers have an address for every name, and some invent a new one each time.
 
-    Their answers do not count. If the same server knows the real address of a name, that one counts
-    (fault 36g).
+    Their answers do not count. If the same server knows the real address of a name, that one
+    counts.
     """
     replies = [Reply(records=[("A", address.format(i))]) for i in range(1, 200)]
     internet.script("*", *replies)
@@ -252,7 +252,7 @@ def test_a_wildcard_in_a_public_domain_is_normal(internet: ScriptedDNS, pod: Res
 @pytest.mark.system
 def test_a_dns_server_that_tries_the_search_list(enter: Enter, internet: ScriptedDNS) -> None:
     """With its plugin `autopath`, CoreDNS returns a stranger's address as an alias of a name in the
-    cluster. The same rules apply as without this plugin (fault 36f)."""
+    cluster. The same rules apply as without this plugin."""
     cluster = enter(ClusterDNS(upstream=internet.address, autopath=True))
     pod = Resolver(Set(*POD, servers=(cluster.address,)))
     for name in ("mysql", "mysql.dev", "mysql-0.mysql.dev", "example.com", "db.example.com"):
@@ -286,7 +286,7 @@ def test_a_dns_server_that_tries_the_search_list(enter: Enter, internet: Scripte
 def test_the_gate_never_connects_to_a_stranger(enter: Enter, target: str) -> None:
     """The gate waits in a pod whose DNS server knows the name only outside the cluster.
 
-    It sends nothing to that server, and its log contains both full spellings (fault 36f).
+    It sends nothing to that server, and its log contains both full spellings.
     """
     world = enter(World("10.96.0.10", STRANGER))
     dns = enter(ScriptedDNS(host="10.96.0.10", port=53, place=world))

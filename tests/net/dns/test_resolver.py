@@ -83,7 +83,7 @@ def test_every_form_of_name_is_found_by_the_first_poll(
 
 def test_a_name_that_does_not_exist(names: ScriptedDNS) -> None:
     """If a name does not exist, the verdict contains the most likely full name, and the DNS server
-    that denied it (fault 26)."""
+    that denied it."""
     seen = verdict(pod(names), "db-0.db.shop")
     assert seen.cause == "name-not-found"
     host, port = names.address
@@ -91,8 +91,7 @@ def test_a_name_that_does_not_exist(names: ScriptedDNS) -> None:
 
 
 def test_a_name_without_addresses(names: ScriptedDNS) -> None:
-    """If a name has only other records, the verdict says that it exists but has no addresses
-    (faults 27, 36)."""
+    """If a name has only other records, the verdict says that it exists but has no addresses."""
     names.add("db.shop.svc.cluster.local", "SRV", "0 0 80 x.example.")
     seen = verdict(pod(names), "db.shop")
     assert seen.cause == "no-addresses"
@@ -104,7 +103,7 @@ def test_a_name_without_addresses(names: ScriptedDNS) -> None:
 def test_a_blocked_name(names: ScriptedDNS) -> None:
     """Some DNS servers block a name with an address that reaches the client itself.
 
-    Such a name has no address (fault 27).
+    Such a name has no address.
     """
     names.add("db.example", "A", "0.0.0.0")
     names.add("db.example", "AAAA", "::")
@@ -112,7 +111,7 @@ def test_a_blocked_name(names: ScriptedDNS) -> None:
 
 
 def test_a_server_that_fails(names: ScriptedDNS) -> None:
-    """If a DNS server fails, the verdict contains its address and its error (fault 25)."""
+    """If a DNS server fails, the verdict contains its address and its error."""
     names.script("*", Reply("SERVFAIL"))
     seen = verdict(pod(names), "db.shop")
     assert seen.cause == "resolver-failure"
@@ -123,7 +122,7 @@ def test_a_server_that_fails(names: ScriptedDNS) -> None:
 def test_a_silent_server(names: ScriptedDNS) -> None:
     """If a DNS server is silent, the verdict contains its address.
 
-    The resolver tries no other names (fault 28).
+    The resolver tries no other names.
     """
     names.script("*", Reply(silent=True))
     begun = time.monotonic()
@@ -137,7 +136,7 @@ def test_a_silent_server(names: ScriptedDNS) -> None:
 
 def test_four_problems_have_four_causes(names: ScriptedDNS) -> None:
     """Four different problems have four different causes, although glibc reports them all as one
-    error (faults 25 to 28)."""
+    error."""
     names.add("bare.example", "TXT", '"text"')
     names.script("sick.example", Reply("SERVFAIL"))
     names.script("mute.example", Reply(silent=True))
@@ -150,8 +149,7 @@ def test_four_problems_have_four_causes(names: ScriptedDNS) -> None:
 
 
 def test_after_an_error_the_next_candidate_is_tried(names: ScriptedDNS) -> None:
-    """If the server fails for one name of the search list, the resolver tries the next one (fault
-    36c)."""
+    """If the server fails for one name of the search list, the resolver tries the next one."""
     names.script("db.shop.shop.svc.cluster.local", Reply("SERVFAIL"))
     names.add("db.shop.svc.cluster.local", "A", "10.0.0.9")
     assert find(pod(names), "db.shop").values == ("10.0.0.9",)
@@ -160,8 +158,8 @@ def test_after_an_error_the_next_candidate_is_tried(names: ScriptedDNS) -> None:
 
 
 def test_one_of_two_servers_is_silent(names: ScriptedDNS, enter: Enter) -> None:
-    """If one of two DNS servers is silent, the resolver soon finds the name through the other one
-    (fault 36d)."""
+    """If one of two DNS servers is silent, the resolver soon finds the name through the other
+    one."""
     names.script("*", Reply(silent=True))
     good = enter(ScriptedDNS())
     good.add("db.shop.svc.cluster.local", "A", "10.0.0.9")
@@ -186,15 +184,14 @@ def test_an_alias(names: ScriptedDNS) -> None:
 
 
 def test_a_loop_of_aliases(names: ScriptedDNS) -> None:
-    """A name whose aliases form a loop has no addresses (fault 30)."""
+    """A name whose aliases form a loop has no addresses."""
     names.add("a.example", "CNAME", "b.example")
     names.add("b.example", "CNAME", "a.example")
     assert verdict(pod(names), "a.example.").cause == "no-addresses"
 
 
 def test_an_alias_of_a_missing_name(names: ScriptedDNS) -> None:
-    """If an alias leads to a name that does not exist, the verdict contains both names (fault
-    26)."""
+    """If an alias leads to a name that does not exist, the verdict contains both names."""
     names.script(
         "a.example", Reply("NXDOMAIN", records=[("a.example", "CNAME", "b.example")], soa=30)
     )
@@ -218,8 +215,7 @@ def test_an_alias_that_is_not_a_host_name(names: ScriptedDNS) -> None:
 
 
 def test_the_hosts_file_comes_first(names: ScriptedDNS, tmp_path: Path) -> None:
-    """If the hosts file contains an address of the right type, the resolver sends no query (fault
-    33)."""
+    """If the hosts file contains an address of the right type, the resolver sends no query."""
     hosts = tmp_path / "hosts"
     hosts.write_text("10.9.0.1 db db.shop\n")
     resolver = pod(names, hosts=hosts)
@@ -234,7 +230,7 @@ def test_the_hosts_file_comes_first(names: ScriptedDNS, tmp_path: Path) -> None:
 
 
 def test_a_name_with_only_ipv6_addresses(names: ScriptedDNS) -> None:
-    """A name that has only IPv6 addresses resolves like any other (fault 34)."""
+    """A name that has only IPv6 addresses resolves like any other."""
     names.add("db.shop.svc.cluster.local", "AAAA", "fd00::9")
     resolver = pod(names)
     assert find(resolver, "db.shop").values == ("fd00::9",)
@@ -277,7 +273,7 @@ def test_without_ipv6_on_this_machine_aaaa_is_not_needed(names: ScriptedDNS) -> 
 def test_queries_for_aaaa_are_dropped(world: World) -> None:
     """If a server ignores queries for AAAA, the IPv4 addresses arrive without delay.
 
-    The server does not count as silent (fault 31).
+    The server does not count as silent.
     """
     with (
         ScriptedDNS(host="10.53.0.2", place=world) as inside,
@@ -383,7 +379,7 @@ def _find_twice(resolver: Resolver) -> list[object]:
 def test_a_look_up_that_gets_no_answer_delays_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
     """If a DNS server is silent for one thread, another thread soon sends its own query.
 
-    It does not wait for the first thread's time limit (fault 28).
+    It does not wait for the first thread's time limit.
     """
     servers = Slow(simulated.found("db"))
     resolver = pod()
@@ -421,7 +417,7 @@ def test_a_short_time_limit_counts_for_one_target(monkeypatch: pytest.MonkeyPatc
 
 
 def test_answers_are_never_cached(names: ScriptedDNS) -> None:
-    """The resolver sees a new address at once, whatever the TTL is (fault 35)."""
+    """The resolver sees a new address at once, whatever the TTL is."""
     resolver = pod(names)
     names.add("db.example", "A", "192.0.2.1", ttl=3600)
     assert find(resolver, "db.example.").values == ("192.0.2.1",)
@@ -537,7 +533,7 @@ def test_absolute_ignores_the_search_list(names: ScriptedDNS) -> None:
 @pytest.mark.system
 def test_a_missing_resolv_conf_is_mentioned(tmp_path: Path, world: World) -> None:
     """Without resolv.conf, the resolver uses the default server 127.0.0.1. If this server does not
-    answer, the verdict says why the resolver used it (fault 32)."""
+    answer, the verdict says why the resolver used it."""
     path = tmp_path / "resolv.conf"
     resolver = Resolver(Files(str(path), str(tmp_path / "hosts")))
     seen = world.inside(lambda: verdict(resolver, "db.shop"))
@@ -546,7 +542,7 @@ def test_a_missing_resolv_conf_is_mentioned(tmp_path: Path, world: World) -> Non
 
 
 def test_a_closed_port(names: ScriptedDNS) -> None:
-    """If the DNS server's port is closed, the verdict contains its address (fault 28)."""
+    """If the DNS server's port is closed, the verdict contains its address."""
     port = free_port()
     seen = verdict(pod(("127.0.0.1", port)), "db.shop")
     assert seen.cause == "resolver-failure"

@@ -87,7 +87,7 @@ def test_missing_names_and_names_without_addresses(enter: Enter, kind: type[Auth
 
 @pytest.mark.parametrize("kind", SERVERS)
 def test_an_answer_that_is_too_long_for_udp(enter: Enter, kind: type[Authoritative]) -> None:
-    """An answer with 99 addresses is too long for UDP. All of them arrive over TCP (fault 29)."""
+    """An answer with 99 addresses is too long for UDP. All of them arrive over TCP."""
     server = enter(kind())
     server.add("many.example", "A", *MANY)
     found = find(resolver_for(server), "many.example.")
@@ -109,7 +109,7 @@ def test_a_wildcard_in_a_search_domain(enter: Enter, kind: type[Authoritative]) 
 def test_a_server_that_refuses_the_query(enter: Enter) -> None:
     """A DNS server refuses queries for a domain that it neither serves nor forwards.
 
-    The verdict says so (fault 25).
+    The verdict says so.
     """
     server = enter(Bind())
     seen = verdict(resolver_for(server), "www.other.test.")
@@ -121,7 +121,7 @@ def test_a_server_that_refuses_the_query(enter: Enter) -> None:
 def test_a_loop_of_aliases(enter: Enter, kind: type[Authoritative]) -> None:
     """For aliases that form a loop, some DNS servers report an error, and others return the loop.
 
-    In both cases, the name is not ready (fault 30).
+    In both cases, the name is not ready.
     """
     server = enter(kind())
     server.add("a.example", "CNAME", "b.example.")
@@ -203,7 +203,7 @@ def test_no_query_is_sent_while_a_real_cache_has_a_denial(
     """After three queries, the resolver knows that the denial comes from a cache.
 
     It sends the next queries in the last two seconds of the denial, and finds the name when the
-    denial ends (fault 36e).
+    denial ends.
     """
     authority, cache = cached(enter)
     wait = Waited(
@@ -226,7 +226,7 @@ def test_no_query_is_sent_while_a_real_cache_has_a_denial(
 def test_an_authoritative_server_is_not_a_cache(enter: Enter, kind: type[Authoritative]) -> None:
     """An authoritative server always sends the same lifetime.
 
-    So the resolver keeps sending queries, and finds a new name at once (fault 36e).
+    So the resolver keeps sending queries, and finds a new name at once.
     """
     server = enter(kind(negative_ttl=30))
     resolver = resolver_for(server)

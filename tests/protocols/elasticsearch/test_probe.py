@@ -275,7 +275,7 @@ def test_health(
 
 @pytest.mark.parametrize("number", ["9" * 39, "9" * 4300, "-" + "9" * 4300, "9" * 5000, "1e400"])
 def test_huge_numbers(number: str, ask: Ask) -> None:
-    """If a reply contains an impossible number of shards, the cause is `protocol` (fault 67)."""
+    """If a reply contains an impossible number of shards, the cause is `protocol`."""
     shards = f'"active_shards":{number},"initializing_shards":{number},"unassigned_shards":0'
     raw = f'{{"cluster_name":"x","status":"yellow","number_of_nodes":1,{shards}}}'
     cause, seen = verdict_on(page(200, raw.encode()), ask)

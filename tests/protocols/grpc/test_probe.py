@@ -180,7 +180,7 @@ def test_replies(sent: Reply, cause: str, words: str, ask: Ask) -> None:
 
 
 def test_secret_in_a_message(ask: Ask) -> None:
-    """The verdict shows no secret, even if the server's message contains it (fault 68)."""
+    """The verdict shows no secret, even if the server's message contains it."""
     with Server(Scripted(status(7, "key s3cret%2Dkey-1 is not allowed: s3cret-key-1"))) as server:
         verdict = ask(f"grpc://{server.address}#metadata=x-api-key: s3cret-key-1")
     assert verdict.cause == "forbidden"

@@ -259,7 +259,7 @@ def test_status_survives_a_round_trip() -> None:
 
 
 def test_fault_16_alternating_statuses(pages: ScriptedHTTP, ask: Ask) -> None:
-    """If the server alternates between 500 and 200, each attempt has its own verdict (fault 16)."""
+    """If the server alternates between 500 and 200, each attempt has its own verdict."""
     pages.on("/", page(500), page(200), cycle=True)
     verdicts = [ask(f"{pages.url}/").cause for _ in range(6)]
     assert verdicts == ["unexpected-status", None] * 3
@@ -267,7 +267,7 @@ def test_fault_16_alternating_statuses(pages: ScriptedHTTP, ask: Ask) -> None:
 
 @pytest.mark.system
 def test_fault_17_login(enter: Enter, ask: Ask, tmp_path: Path) -> None:
-    """The status 401 leads to `auth-required` or `auth-refused`, and 403 to `forbidden` (fault 17).
+    """The status 401 leads to `auth-required` or `auth-refused`, and 403 to `forbidden`.
 
     If `status` lists them, the target is ready.
     """
@@ -357,7 +357,7 @@ def test_502_and_504_come_from_a_proxy(enter: Enter, ask: Ask) -> None:
 def test_fault_24_retry_after(pages: ScriptedHTTP, ask: Ask) -> None:
     """If a reply has the status 429, the gate waits as long as its Retry-After header requires, but
     at most five minutes. After the status 503, it waits at most three seconds, because the page may
-    soon be back (fault 24).
+    soon be back.
 
     The header may contain seconds or a date.
     """
@@ -437,7 +437,7 @@ def test_redirects_change_the_method_as_browsers_do(pages: ScriptedHTTP, ask: As
 
 
 def test_fault_18_another_host(enter: Enter, pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
-    """If a page redirects to another server, the cause is `redirect` (fault 18).
+    """If a page redirects to another server, the cause is `redirect`.
 
     The probe does not connect to that server.
     """
@@ -454,7 +454,7 @@ def test_fault_18_another_host(enter: Enter, pages: ScriptedHTTP, ask: Ask, tmp_
 def test_fault_18_from_https_to_http(
     enter: Enter, authority: Authority, ask: Ask, tmp_path: Path
 ) -> None:
-    """A redirect from https to http counts as a redirect to another server (fault 18).
+    """A redirect from https to http counts as a redirect to another server.
 
     The probe sends no credentials there.
     """
@@ -568,7 +568,7 @@ def test_redirects_none(pages: ScriptedHTTP, ask: Ask) -> None:
 
 
 def test_fault_19_loops(pages: ScriptedHTTP, ask: Ask) -> None:
-    """The probe detects a loop of redirects at once (fault 19).
+    """The probe detects a loop of redirects at once.
 
     If redirects never end without forming a loop, it stops after ten.
     """
@@ -683,7 +683,7 @@ def test_invalid_json(pages: ScriptedHTTP, ask: Ask) -> None:
 def test_faults_20_and_21_bodies_are_bounded(
     answer: Answer, options: str, pages: ScriptedHTTP, ask: Ask
 ) -> None:
-    """A giant page or a gzip bomb does not make the probe use much memory (faults 20, 21)."""
+    """A giant page or a gzip bomb does not make the probe use much memory."""
     sent = 0
 
     def counting(request: Request) -> Iterator[bytes | float]:
@@ -712,7 +712,7 @@ def test_faults_20_and_21_bodies_are_bounded(
 
 
 def test_fault_21_pages_are_not_decompressed(pages: ScriptedHTTP, ask: Ask) -> None:
-    """The probe does not decompress pages (fault 21).
+    """The probe does not decompress pages.
 
     If a compressed page does not contain the text in `contains`, the hint mentions the compression.
     """
@@ -724,7 +724,7 @@ def test_fault_21_pages_are_not_decompressed(pages: ScriptedHTTP, ask: Ask) -> N
 
 
 def test_fault_22_headers_are_bounded(pages: ScriptedHTTP, ask: Ask) -> None:
-    """The probe accepts 60 KiB of headers (fault 22).
+    """The probe accepts 60 KiB of headers.
 
     If there is 1 MiB of headers, the cause is `protocol`.
     """
@@ -739,7 +739,7 @@ def test_fault_22_headers_are_bounded(pages: ScriptedHTTP, ask: Ask) -> None:
 def test_fault_23_proxies_of_the_environment_are_ignored(
     enter: Enter, pages: ScriptedHTTP, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The probe ignores HTTP_PROXY and similar environment variables (fault 23)."""
+    """The probe ignores HTTP_PROXY and similar environment variables."""
     proxy = enter(Proxy())
     for name in (
         "HTTP_PROXY",
@@ -1111,8 +1111,7 @@ def test_fault_68_echoed_secrets_are_masked(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """No verdict shows a secret, even if the server's reply repeats the whole request (fault
-    68)."""
+    """No verdict shows a secret, even if the server's reply repeats the whole request."""
     monkeypatch.setenv("CANARY", CANARY)
     (tmp_path / "secret").write_text(files)
 

@@ -41,8 +41,7 @@ LOGIN = page(401, b'{"error":"the request was not authenticated"}')
 def test_versions(
     ping: bytes, health: bytes, cause: str | None, pages: ScriptedHTTP, ask: Ask
 ) -> None:
-    """The target is ready only if InfluxDB has started and is healthy, whatever its version (fault
-    65e)."""
+    """The target is ready only if InfluxDB has started and is healthy, whatever its version."""
     pages.on("/ping", ping)
     pages.on("/health", health)
     verdict = ask(pages.url.replace("http://", "influxdb://"))

@@ -478,8 +478,7 @@ def test_not_rejects_options_about_the_content(member: str) -> None:
 
 
 def test_unreachable_server_does_not_prove_absence(tmp_path: Path, ask: Ask) -> None:
-    """If the API server does not reply, the verdict does not claim that the object is missing
-    (fault 52)."""
+    """If the API server does not reply, the verdict does not claim that the object is missing."""
     with Server(say(b""), opened=False) as nobody:
         config = kubeconfig(tmp_path, f"http://{nobody.address}")
         verdict = ask(f"kube://cm/a#kubeconfig={config}")
@@ -512,7 +511,7 @@ def test_unknown_path_is_not_a_missing_object(api: ApiServer, tmp_path: Path, as
 
 def test_hint_grants_the_missing_right(api: ApiServer, config: Path, ask: Ask) -> None:
     """If the API server refuses the request, the hint shows how to grant the user exactly the
-    missing permission (fault 50)."""
+    missing permission."""
     user = "system:serviceaccount:front:web"
     api.lists = [status(403, f'jobs.batch "m" is forbidden: User "{user}" cannot list resource')]
     verdict = ask(f"kube://job/m#kubeconfig={config}")
@@ -526,8 +525,7 @@ def test_hint_grants_the_missing_right(api: ApiServer, config: Path, ask: Ask) -
 
 
 def test_a_hint_never_runs_text_from_the_server(api: ApiServer, config: Path, ask: Ask) -> None:
-    """If you paste the hint into a shell, no part of the user's name becomes a command (fault
-    67)."""
+    """If you paste the hint into a shell, no part of the user's name becomes a command."""
     user = "x; touch /tmp/a $(id) `id` 'y"
     api.lists = [status(403, f'it is forbidden: User "{user}" cannot list resource')]
     words = shlex.split(ask(f"kube://job/m#kubeconfig={config}").hint)
@@ -539,8 +537,7 @@ def test_a_hint_never_runs_text_from_the_server(api: ApiServer, config: Path, as
 def test_hints_of_several_targets_do_not_collide(
     api: ApiServer, config: Path, ask: Ask, user: str
 ) -> None:
-    """The hints for several targets create roles and bindings, whose names are all different (fault
-    50)."""
+    """The hints for several targets create roles and bindings, whose names are all different."""
     api.lists = [status(403, f'it is forbidden: User "{user}" cannot list resource')]
     made = []
     for text in ("job/m", "job/n", "cm/m", "pod#selector=a", "node/m", "front/job/m"):

@@ -52,7 +52,7 @@ def test_next_watch_continues_from_the_bookmark(api: ApiServer, config: Path) ->
 
 
 def test_a_watch_does_not_keep_its_last_event(api: ApiServer, config: Path) -> None:
-    """Between two events, a watch keeps neither the last object nor its text (fault 40)."""
+    """Between two events, a watch keeps neither the last object nor its text."""
     events: queue.Queue[Object | None] = queue.Queue()
     api.lists, api.watches = [listed("10")], [events]
     verdicts = watching(f"kube://secret/a#jsonpath=data.k#kubeconfig={config}")
@@ -71,8 +71,7 @@ def test_a_watch_does_not_keep_its_last_event(api: ApiServer, config: Path) -> N
 
 @pytest.mark.parametrize("how", ["event", "status"])
 def test_gone_costs_one_list(api: ApiServer, config: Path, how: str) -> None:
-    """After the error 410 Gone, the probe sends only one request for a list and one for a watch
-    (fault 47).
+    """After the error 410 Gone, the probe sends only one request for a list and one for a watch.
 
     The error may arrive in an event or as the HTTP status.
     """
@@ -92,7 +91,7 @@ def test_gone_costs_one_list(api: ApiServer, config: Path, how: str) -> None:
 
 def test_throttled_request_waits_for_the_given_time(api: ApiServer, config: Path, ask: Ask) -> None:
     """If the API server replies 429, the gate waits as long as the reply requires before it
-    requests the list or watch again (fault 48)."""
+    requests the list or watch again."""
     api.lists = [status(429, "too many", Retry_After="7")]
     verdict = ask(f"kube://cm/a#kubeconfig={config}")
     assert (verdict.cause, verdict.retry_after, verdict.inconclusive) == ("overloaded", 7.0, True)
@@ -108,7 +107,7 @@ def test_throttled_request_waits_for_the_given_time(api: ApiServer, config: Path
 
 def test_other_targets_continue_without_the_api_server(tmp_path: Path) -> None:
     """While the API server is down, the gate shows the last known state of the object, and checks
-    the other targets (fault 52).
+    the other targets.
 
     The gate opens when the API server is back.
     """

@@ -276,7 +276,7 @@ def test_missing_client_certificate(authority: Authority, ask: Ask) -> None:
 @pytest.mark.parametrize("scheme", ["mongodb", "etcd", "zookeeper"])
 def test_tls_at_a_port_without(scheme: str, end: Behaviour, ask: Ask) -> None:
     """If a server closes the connection during a TLS handshake, the hint suggests a connection
-    without TLS (fault 15)."""
+    without TLS."""
 
     def behave(connection: Connection) -> None:
         connection.read()
@@ -298,8 +298,7 @@ def test_tls_at_a_port_without(scheme: str, end: Behaviour, ask: Ask) -> None:
     ],
 )
 def test_tls_at_a_port_that_stays_silent(scheme: str, hint: str, ask: Ask) -> None:
-    """If a server does not reply during a TLS handshake, the hint contains a possible reason (fault
-    3)."""
+    """If a server does not reply during a TLS handshake, the hint contains a possible reason."""
     with Server(hang) as server:
         verdict = ask(f"{scheme}://{server.address}#tls", 0.5)
     assert verdict.cause == "no-reply"
@@ -309,7 +308,7 @@ def test_tls_at_a_port_that_stays_silent(scheme: str, hint: str, ask: Ask) -> No
 @pytest.mark.parametrize("scheme", ["mongodb", "etcd", "zookeeper"])
 def test_tls_at_a_port_that_says_so(scheme: str, ask: Ask) -> None:
     """If a server replies to a TLS handshake in plain text, the hint suggests a connection without
-    TLS (fault 15)."""
+    TLS."""
     with Server(say(b"HTTP/1.1 400 Bad Request\r\n\r\n")) as server:
         verdict = ask(f"{scheme}://{server.address}#tls")
     assert verdict.cause == "tls-plaintext"

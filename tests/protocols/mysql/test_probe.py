@@ -253,7 +253,7 @@ def test_without_a_user_the_method_may_be_turned_off(ask: Ask) -> None:
 def test_a_proxy_without_a_server(ask: Ask) -> None:
     """ProxySQL itself accepts logins, and any name of a database.
 
-    So the probe also sends a query, which ProxySQL cannot answer without a server (fault 60b).
+    So the probe also sends a query, which ProxySQL cannot answer without a server.
     """
     timeout = b"Max connect timeout reached while reaching hostgroup 0 after 10000ms"
     replies = greeting(), packet(2, OK), packet(1, OK), error(1, 9001, timeout, b"#HY000")
@@ -266,7 +266,7 @@ def test_a_proxy_without_a_server(ask: Ask) -> None:
 def test_a_refusal_by_a_proxy(ask: Ask) -> None:
     """Without a login, a refusal by the server proves that it handles logins.
 
-    A refusal by ProxySQL proves nothing about the server behind it (fault 60b).
+    A refusal by ProxySQL proves nothing about the server behind it.
     """
     refusal = (
         b"ProxySQL Error: Access denied for user 'service-precheck'@'10.0.0.9' (using password: NO)"
@@ -584,7 +584,7 @@ def test_an_unknown_refusal_of_a_login() -> None:
 
 def test_attempts_wait_for_the_greeting_on_one_connection(gate: Callable[..., Gate]) -> None:
     """If a server accepts a connection but does not send its greeting, the next attempt waits on
-    the same connection (fault 58)."""
+    the same connection."""
     may_greet = threading.Event()
 
     def behave(connection: Connection) -> None:
@@ -603,7 +603,7 @@ def test_attempts_wait_for_the_greeting_on_one_connection(gate: Callable[..., Ga
 def test_a_server_may_close_the_kept_connection(gate: Callable[..., Gate]) -> None:
     """If an attempt gets no greeting, the probe keeps the connection for the next attempt.
 
-    If the server closes it, the next attempt opens a new one (fault 58).
+    If the server closes it, the next attempt opens a new one.
     """
     started = threading.Event()
 
@@ -664,8 +664,7 @@ def test_a_delayed_name_is_replaced(ask: Ask) -> None:
 
 
 def test_unfinished_logins_are_retried_with_growing_delays(ask: Ask) -> None:
-    """The server counts each unfinished login, so the gate retries with growing delays (fault
-    58)."""
+    """The server counts each unfinished login, so the gate retries with growing delays."""
     with Server(say(greeting())) as server:
         target = f"mysql://app:{PASSWORD}@{server.address}#tls=off"
         # On a busy machine, the greeting may take a while.
@@ -677,7 +676,7 @@ def test_unfinished_logins_are_retried_with_growing_delays(ask: Ask) -> None:
 @pytest.mark.parametrize("user", ["", f"app:{PASSWORD}@"])
 def test_missing_tls_is_retried_with_growing_delays(ask: Ask, user: str) -> None:
     """If the server lacks TLS, each attempt leaves a refused login in its log, so the gate retries
-    with growing delays (fault 58)."""
+    with growing delays."""
     refused = error(2, 1045, b"Access denied", b"#28000")
     with Server(converse(greeting(), refused)) as server:
         required = target(server, user, "#tls=require")

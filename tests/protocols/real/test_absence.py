@@ -24,7 +24,7 @@ pytestmark = [pytest.mark.xdist_group("absence"), pytest.mark.timeout(120)]
 def test_postgresql_that_starts(gate: Callable[..., Gate], ask: Ask) -> None:
     """A standby without `hot_standby` replies to every client that it is starting.
 
-    The gate opens only when this server has stopped (fault 46f).
+    The gate opens only when this server has stopped.
     """
     with PostgreSQL() as primary, primary.standby("hot_standby = off", awaited=False) as server:
         target = f"postgresql://{server.address}"

@@ -118,7 +118,7 @@ def test_the_gate_decides_as_the_client_does(
     scheme: str, enter: Enter, authority: Authority, ask: Ask
 ) -> None:
     """The gate accepts a certificate without a SAN only if a usual client of the protocol accepts
-    it (fault 12)."""
+    it."""
     secured = TLS(authority.issue_without_san("localhost"), alpn=("h2", "http/1.1"))
     ca = str(authority.file)
     verdicts = []

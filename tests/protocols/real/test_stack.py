@@ -48,7 +48,7 @@ def ended(gate: Gate) -> float:
 
 @pytest.mark.parametrize("number", range(ROUNDS))
 def test_gate_opens_after_the_last_server(stack: Stack, tmp_path: Path, number: int) -> None:
-    """After the gate has opened, no driver fails (fault 40).
+    """After the gate has opened, no driver fails.
 
     The gate is a single process that needs less than 48 MiB of memory.
     """

@@ -275,7 +275,7 @@ def driver_publishes(rabbit: RabbitMQ) -> bool:
 
 @pytest.mark.parametrize("resources", [("memory",), ("disk",), ("memory", "disk")])
 def test_alarms(rabbit: RabbitMQ, resources: tuple[str, ...], ask: Ask) -> None:
-    """During an alarm, a target with #alarms is not ready, and pika cannot publish (fault 64).
+    """During an alarm, a target with #alarms is not ready, and pika cannot publish.
 
     Without #alarms, the target is ready, and the verdict mentions the alarm.
     """
@@ -302,7 +302,7 @@ def test_blocked_connections_end(rabbit: RabbitMQ, ask: Ask) -> None:
 
 
 def test_gates_during_alarm(rabbit: RabbitMQ) -> None:
-    """During an alarm, each gate waits on a single connection (fault 64).
+    """During an alarm, each gate waits on a single connection.
 
     The gate opens as soon as the alarm ends.
     """
@@ -321,7 +321,7 @@ def test_gates_during_alarm(rabbit: RabbitMQ) -> None:
 
 
 def test_gate_opens_after_alarm(rabbit: RabbitMQ) -> None:
-    """The gate waits during an alarm, and opens when the alarm ends (fault 64)."""
+    """The gate waits during an alarm, and opens when the alarm ends."""
     with Gate(target(rabbit, "#alarms")) as gate:
         with alarm(rabbit, "memory"):
             pass
@@ -421,7 +421,7 @@ def test_final_refusal(rabbit: RabbitMQ) -> None:
 
 
 def test_frozen_broker(rabbit: RabbitMQ, ask: Ask) -> None:
-    """A frozen broker accepts connections but sends nothing (fault 3).
+    """A frozen broker accepts connections but sends nothing.
 
     It is not ready until it continues.
     """

@@ -172,8 +172,7 @@ def test_frozen_node(node: Cassandra, ask: Ask) -> None:
 
 
 def test_gate_while_nodes_start(gate: Callable[..., Gate], driver: Driver) -> None:
-    """One gate opens when the first node has started, and another when enough replicas are up
-    (fault 65c).
+    """One gate opens when the first node has started, and another when enough replicas are up.
 
     The nodes accept only the newest version of the protocol.
     """

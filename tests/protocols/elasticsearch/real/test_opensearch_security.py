@@ -234,7 +234,7 @@ def test_untrusted_certificate(client: Client, ask: Ask) -> None:
 
 
 def test_without_tls(client: Client, ask: Ask) -> None:
-    """If a target lacks #tls, the plugin logs the data that it receives without TLS (fault 65b).
+    """If a target lacks #tls, the plugin logs the data that it receives without TLS.
 
     The password is never part of that data.
     """
@@ -304,7 +304,7 @@ def test_failed_logins(login: str, line: str, client: Client, ask: Ask) -> None:
 
 @pytest.mark.parametrize("login", ["app:birkenwald-17@", ""], ids=["wrong", "none"])
 def test_blocked_address(login: str, client: Client, ask: Ask) -> None:
-    """If the server limits failed logins, it blocks an address after several failures (fault 65b).
+    """If the server limits failed logins, it blocks an address after several failures.
 
     A request without a login counts as a failure.
     """
@@ -351,8 +351,7 @@ def test_blocked_user(client: Client, ask: Ask) -> None:
 
 
 def test_gate_during_start(client: Client) -> None:
-    """Until the plugin has loaded its users, the target is `starting`, not `auth-refused` (fault
-    65b)."""
+    """Until the plugin has loaded its users, the target is `starting`, not `auth-refused`."""
     node = client.node
     node.stop()
     target = client.target(rest="#index=orders#on-auth-refused=fail")

@@ -305,7 +305,7 @@ def connections_of(node: Node) -> int:
 
 
 def test_frozen_server(node: Node, ask: Ask) -> None:
-    """A frozen server accepts connections but sends nothing (fault 3).
+    """A frozen server accepts connections but sends nothing.
 
     It is not ready until it continues.
     """

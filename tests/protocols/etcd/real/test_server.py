@@ -240,7 +240,7 @@ def test_no_permission_is_needed(guarded: Etcd, login: str, seen: str, ask: Ask)
 
 
 def test_refused_login_in_the_log(guarded: Etcd, ask: Ask, gate: StartGate) -> None:
-    """After a refused login, the gate retries with growing delays (fault 58).
+    """After a refused login, the gate retries with growing delays.
 
     With `on-auth-refused=fail`, the gate ends instead.
     """
@@ -347,8 +347,8 @@ def test_client_certificates(which: str, enter: Enter, ask: Ask, authority: Auth
 
 
 def test_tls_to_a_plain_port(standalone: Etcd, ask: Ask) -> None:
-    """If the target uses TLS and the port does not, the cause is `tls-plaintext` or `closed-early`
-    (fault 15)."""
+    """If the target uses TLS and the port does not, the cause is `tls-plaintext` or
+    `closed-early`."""
     verdict = ask(f"etcd://{standalone.place}#tls", 2)
     assert verdict.cause in ("tls-plaintext", "closed-early"), verdict
 
@@ -404,7 +404,7 @@ def test_learner(enter: Enter, ask: Ask) -> None:
 
 @VERSIONS
 def test_losing_members(which: str, enter: Enter, ask: Ask, gate: StartGate) -> None:
-    """A cluster of three members works with two of them (fault 65).
+    """A cluster of three members works with two of them.
 
     With only one, it has no leader.
     """
@@ -520,7 +520,7 @@ def test_starts_under_the_gate(which: str, enter: Enter, gate: StartGate) -> Non
 
 @VERSIONS
 def test_one_of_three_under_the_gate(which: str, enter: Enter, gate: StartGate) -> None:
-    """If only the first of three members runs, it accepts connections but cannot reply (fault 65).
+    """If only the first of three members runs, it accepts connections but cannot reply.
 
     The gate opens when the second member has started.
     """

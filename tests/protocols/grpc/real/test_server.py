@@ -175,15 +175,14 @@ def test_client_certificates(ask: Ask, enter: Enter, authority: Authority) -> No
 
 
 def test_tls_to_a_plain_port(server: GrpcServer, ask: Ask) -> None:
-    """If the target uses TLS and the port does not, the cause is `tls-plaintext` (fault 15)."""
+    """If the target uses TLS and the port does not, the cause is `tls-plaintext`."""
     verdict = ask(f"grpcs://{server.address}#insecure", 2)
     assert verdict.cause == "tls-plaintext"
     assert verdict.hint == "use grpc://"
 
 
 def test_hangs(server: GrpcServer, ask: Ask) -> None:
-    """A server that hangs accepts connections but never replies, so the cause is `no-reply` (fault
-    3)."""
+    """A server that hangs accepts connections but never replies, so the cause is `no-reply`."""
     server.pause()
     try:
         verdict = ask(f"grpc://{server.address}", 0.4)

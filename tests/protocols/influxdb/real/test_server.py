@@ -84,8 +84,7 @@ def test_starts_under_the_gate(enter: Enter, gate: Callable[..., Gate]) -> None:
 
 
 def test_hangs(server: InfluxDB, ask: Ask) -> None:
-    """A server that hangs accepts connections but never replies, so the cause is `no-reply` (fault
-    3)."""
+    """A server that hangs accepts connections but never replies, so the cause is `no-reply`."""
     server.pause()
     try:
         verdict = ask(f"influxdb://{server.address}", 0.4)

@@ -183,8 +183,7 @@ def test_probe_creates_no_topic(cluster: Kafka, ask: Ask) -> None:
 def test_wrong_advertised_address(
     cluster: Kafka, listener: str, topic: str, ask: Ask, driver: Driver
 ) -> None:
-    """A broker is not ready if it advertises a wrong address, or the address of another broker
-    (fault 63)."""
+    """A broker is not ready if it advertises a wrong address, or the address of another broker."""
     cause, words = {
         "CLOSED": ("refused", ("at localhost:1, but 127.0.0.1:1 refused",)),
         "NAMELESS": ("name-not-found", (".nowhere.invalid:9092, but no such name", "listeners")),
@@ -480,8 +479,7 @@ def test_without_the_controller(
 
 
 def test_gate_during_start(ask: Ask, gate: Callable[..., Gate], driver: Driver) -> None:
-    """The controller's port opens seconds before the broker is ready, but no gate opens early
-    (fault 63)."""
+    """The controller's port opens seconds before the broker is ready, but no gate opens early."""
     with Kafka(started=False) as kafka:
         first = gate("--output", "json", "-v", f"kafka://{kafka.place}")
         first.wait_output('"refused"')

@@ -208,14 +208,14 @@ def test_tls_at_a_plain_port(plain: MongoDB, ask: Ask) -> None:
 
 def test_proxy_with_nothing_behind(ask: Ask) -> None:
     """If the server behind a proxy is down, the proxy closes each connection, and the cause is
-    `closed-early` (fault 2).
+    `closed-early`.
     """
     with Server(close) as proxy:
         assert ask(f"mongodb://{proxy.address}").cause == "closed-early"
 
 
 def test_hangs(plain: MongoDB, ask: Ask) -> None:
-    """If a server hangs, the cause is `no-reply`, and the driver fails as well (fault 3)."""
+    """If a server hangs, the cause is `no-reply`, and the driver fails as well."""
     plain.pause()
     try:
         assert ask(f"mongodb://{plain.place}", timeout=0.3).cause == "no-reply"

@@ -92,7 +92,7 @@ def aborted(server: MariaDB) -> dict[str, str]:
 
 
 def test_an_address_can_be_blocked(probe: Probe, elsewhere: tuple[World, Etc], db: MariaDB) -> None:
-    """A server blocks an address after several connections without a login (fault 58).
+    """A server blocks an address after several connections without a login.
 
     The hint shows how to unblock it.
     """
@@ -121,7 +121,7 @@ def unblock(server: MariaDB) -> None:
 
 @pytest.mark.parametrize("login", ["app:geheim-17@", ""], ids=["login", "no login"])
 def test_a_thousand_probes(probe: Probe, db: MariaDB, login: str) -> None:
-    """After a thousand probes, the server does not block the address (fault 58).
+    """After a thousand probes, the server does not block the address.
 
     This is true for targets with a login and without one.
     """
@@ -162,8 +162,7 @@ def unblocked(probe: Probe, server: MariaDB) -> None:
     ],
 )
 def test_targets_that_are_not_ready(probe: Probe, db: MariaDB, target: str, cause: str) -> None:
-    """Even if a target never becomes ready, the server does not block the probe's address (fault
-    58)."""
+    """Even if a target never becomes ready, the server does not block the probe's address."""
     before = aborted(db)
     assert probe(f"mysql://{target.format(db.place)}", 15).cause == cause
     probe(f"mysql://app:geheim-17@{db.place}#tls=off", 1)
@@ -173,7 +172,7 @@ def test_targets_that_are_not_ready(probe: Probe, db: MariaDB, target: str, caus
 
 def test_an_unsupported_login(probe: Probe, maria: MariaDB) -> None:
     """If the probe does not support the account's login method, the server does not block the
-    probe's address (fault 58).
+    probe's address.
 
     The hint names a supported method.
     """
@@ -185,7 +184,7 @@ def test_an_unsupported_login(probe: Probe, maria: MariaDB) -> None:
 
 
 def test_untrusted_key(probe: Probe, elsewhere: tuple[World, Etc]) -> None:
-    """Without TLS, the probe trusts the server's own key only with `tls=off` (fault 58).
+    """Without TLS, the probe trusts the server's own key only with `tls=off`.
 
     Otherwise, the login fails, but the server does not block the probe's address.
     """
@@ -205,8 +204,7 @@ def test_untrusted_key(probe: Probe, elsewhere: tuple[World, Etc]) -> None:
 def test_a_server_that_hangs_for_a_while(
     elsewhere: tuple[World, Etc], probe: Probe, db: MariaDB, gate: Callable[..., Gate]
 ) -> None:
-    """If gates wait while a server hangs, the server does not block the address of the gates (fault
-    58).
+    """If gates wait while a server hangs, the server does not block the address of the gates.
 
     The gates open when the server continues.
     """
@@ -230,16 +228,14 @@ def test_a_server_that_hangs_for_a_while(
 def test_attempts_without_time(
     elsewhere: tuple[World, Etc], probe: Probe, db: MariaDB, gate: Callable[..., Gate]
 ) -> None:
-    """If attempts are too short for a login, the server does not block the gate's address (fault
-    58)."""
+    """If attempts are too short for a login, the server does not block the gate's address."""
     text = f"mysql://app:geheim-17@{db.place}#attempt-timeout=1ms"
     assert gate("--timeout", "6s", text, inside=elsewhere).wait().status in (0, 124)
     unblocked(probe, db)
 
 
 def test_an_address_without_an_account(ask: Ask, elsewhere: tuple[World, Etc]) -> None:
-    """If the server has no account for the client's address, the hint shows how to create one
-    (fault 58)."""
+    """If the server has no account for the client's address, the hint shows how to create one."""
     with MariaDB(host=ADDRESS, inside=elsewhere) as server:
         for login in ("app:geheim-17@", ""):
             target = f"mysql://{login}{server.place}"

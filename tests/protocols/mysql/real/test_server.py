@@ -115,7 +115,7 @@ def test_no_login(ask: Ask, db: MariaDB) -> None:
     ("user", "password"), [("app", "wrong"), ("app", ""), ("nobody", "geheim-17"), ("nobody", "")]
 )
 def test_refused_login(ask: Ask, db: MariaDB, user: str, password: str) -> None:
-    """If the password is wrong or the user is unknown, the cause is `auth-refused` (fault 58)."""
+    """If the password is wrong or the user is unknown, the cause is `auth-refused`."""
     verdict = ask(f"mysql://{user}:{password}@{db.place}")
     not_ready(verdict, "auth-refused", "1045: Access denied", "" if password else USER_ALONE)
     assert not driver(db, user=user, password=password)
@@ -160,7 +160,7 @@ def test_locked_account(ask: Ask, db: MariaDB) -> None:
 
 
 def test_database(ask: Ask, db: MariaDB) -> None:
-    """If the database is missing, the cause is `no-such-database` (fault 58).
+    """If the database is missing, the cause is `no-such-database`.
 
     The target is ready once the database exists.
     """
@@ -504,7 +504,7 @@ def test_offline_mode(ask: Ask, mysql: MySQL) -> None:
 
 
 def test_too_many_connections(ask: Ask, enter: Enter, db: MariaDB) -> None:
-    """If a server has no free connection, the cause is `overloaded` (fault 58).
+    """If a server has no free connection, the cause is `overloaded`.
 
     The limit may apply to the server or to the account.
     """
@@ -557,8 +557,7 @@ def test_bad_targets(gate: Callable[..., Gate]) -> None:
 
 
 def test_hangs(ask: Ask, maria: MariaDB) -> None:
-    """A server that hangs accepts the connection but sends nothing, so the cause is `no-reply`
-    (fault 4)."""
+    """A server that hangs accepts the connection but sends nothing, so the cause is `no-reply`."""
     maria.daemon.pause()
     try:
         not_ready(ask(f"mysql://app:geheim-17@{maria.place}", timeout=0.5), "no-reply")

@@ -65,7 +65,7 @@ def test_a_start(db: MariaDB, gate: Callable[..., Gate]) -> None:
 def test_a_server_that_initialises(db: MariaDB, ask: Ask, gate: Callable[..., Gate]) -> None:
     """When a database container starts for the first time, its image first runs a temporary server.
 
-    The gate does not open for that server, which listens only on a Unix socket (fault 59).
+    The gate does not open for that server, which listens only on a Unix socket.
     """
     db.stop()
     db.start("--skip-networking")

@@ -83,7 +83,7 @@ USERS = {
 def test_a_password_that_is_the_users_name(server: PostgreSQL, ask: Ask) -> None:
     """The server's message about `app:app` contains the user's name.
 
-    No mask reveals that the password is the same word (fault 68).
+    No mask reveals that the password is the same word.
     """
     verdict = ask(f"postgresql://app:app@127.0.0.1:{server.port}/shop")
     assert verdict.cause == "auth-refused"
@@ -109,8 +109,8 @@ def test_logins(server: PostgreSQL, ask: Ask, name: str, tmp_path: Path) -> None
 
 @pytest.mark.parametrize("name", ["app", "odd", "old", "clear", "sealed", "open"])
 def test_wrong_password(server: PostgreSQL, ask: Ask, name: str) -> None:
-    """With every login method, a wrong password leads to `auth-refused` and the server's message
-    (fault 60)."""
+    """With every login method, a wrong password leads to `auth-refused` and the server's
+    message."""
     verdict = ask(f"postgresql://{name}:wrong-word@{server.address}/postgres")
     assert verdict.cause == "auth-refused"
     assert f'FATAL 28P01: password authentication failed for user "{name}"' in verdict.seen
@@ -139,8 +139,7 @@ def test_too_many_rounds(server: PostgreSQL, ask: Ask) -> None:
 def test_password_is_missing(
     server: PostgreSQL, ask: Ask, gate: Callable[..., Gate], name: str
 ) -> None:
-    """If the server requires a password and the target has none, the verdict reports that (fault
-    60).
+    """If the server requires a password and the target has none, the verdict reports that.
 
     The server logs nothing. With `on-auth-refused=fail`, the gate ends.
     """
@@ -204,7 +203,7 @@ def test_unsupported_methods(ask: Ask) -> None:
 
 
 def test_tls(server: PostgreSQL, plain: PostgreSQL, authority: Authority, ask: Ask) -> None:
-    """The TLS mode comes from the target's options or from `sslmode` (fault 15).
+    """The TLS mode comes from the target's options or from `sslmode`.
 
     `sslmode` has the same meaning as for psycopg.
     """

@@ -83,7 +83,7 @@ def test_dead_server(pooler: PgBouncer, ask: Ask) -> None:
     """If the server behind a pooler is down, the pooler accepts the login but does not reply to
     queries.
 
-    The cause is `no-reply` (fault 60b).
+    The cause is `no-reply`.
     """
     verdict = ask(target(pooler, "dead"), 0.5)
     assert verdict.cause == "no-reply"
@@ -102,7 +102,7 @@ def test_dead_server(pooler: PgBouncer, ask: Ask) -> None:
 def test_refusal_by_the_pooler(ask: Ask) -> None:
     """Without a login, a refusal by PostgreSQL proves that it handles logins.
 
-    A refusal by pgbouncer proves nothing about the server behind it (fault 60b).
+    A refusal by pgbouncer proves nothing about the server behind it.
     """
     with PgBouncer({"dead": free_port()}, USERS, *SETTINGS, "auth_type = trust") as pooler:
         verdict = ask(f"postgresql://{pooler.address}")
@@ -116,7 +116,7 @@ def test_a_pooler_that_accepts_everybody(ask: Ask) -> None:
 
     It then accepts logins even while the server is down.
 
-    So even without a login, the probe sends a query (fault 60b).
+    So even without a login, the probe sends a query.
     """
     with PostgreSQL(hba=("local all all trust", "host all all 127.0.0.1/32 trust")) as server:
         everybody = f"postgres = host=127.0.0.1 port={server.port} user=postgres"
@@ -173,8 +173,7 @@ def test_too_many_clients(pooler: PgBouncer, ask: Ask) -> None:
 def test_server_that_restarts(
     server: PostgreSQL, pooler: PgBouncer, gate: Callable[..., Gate], ask: Ask
 ) -> None:
-    """While the server is down, the gate waits, although the pooler accepts the login (fault
-    60b)."""
+    """While the server is down, the gate waits, although the pooler accepts the login."""
     assert ask(target(pooler)).ready
     server.stop()
     assert not ask(target(pooler), 0.5).ready

@@ -86,7 +86,7 @@ def test_without_a_user_where_nobody_needs_a_password(ask: Ask) -> None:
 
 
 def test_database(server: PostgreSQL, ask: Ask) -> None:
-    """If the database is missing, the verdict names it (fault 60).
+    """If the database is missing, the verdict names it.
 
     If the target names no database, the default is the user's name, as in libpq.
     """
@@ -380,7 +380,7 @@ def test_query_that_takes_too_long(server: PostgreSQL, ask: Ask) -> None:
 
 
 def test_too_many_connections(server: PostgreSQL, ask: Ask) -> None:
-    """If a server has no free connection, the cause is `overloaded` (fault 60)."""
+    """If a server has no free connection, the cause is `overloaded`."""
     target = f"postgresql://app:{WORD}@{server.address}/shop"
     with contextlib.ExitStack() as connections:
         while works(target):
@@ -392,7 +392,7 @@ def test_too_many_connections(server: PostgreSQL, ask: Ask) -> None:
 
 
 def test_nothing_in_the_log(server: PostgreSQL, ask: Ask) -> None:
-    """A thousand attempts leave no line in the server's log (fault 60).
+    """A thousand attempts leave no line in the server's log.
 
     This is true for targets with a login and without one.
     """

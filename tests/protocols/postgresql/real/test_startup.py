@@ -36,7 +36,7 @@ def server() -> Iterator[PostgreSQL]:
 
 
 def test_recovery(gate: Callable[..., Gate]) -> None:
-    """While a server recovers from a crash, the cause is `starting` (fault 60).
+    """While a server recovers from a crash, the cause is `starting`.
 
     The gate opens when psycopg works.
     """
@@ -91,7 +91,7 @@ def test_shutting_down(server: PostgreSQL, ask: Ask) -> None:
 
 
 def test_hangs(server: PostgreSQL, ask: Ask) -> None:
-    """If a server hangs, the cause is `no-reply` (fault 3)."""
+    """If a server hangs, the cause is `no-reply`."""
     server.pause()
     try:
         verdict = ask(f"postgresql://app:{WORD}@{server.address}/shop", 0.3)

@@ -215,7 +215,7 @@ def test_verdict_names_the_login(guarded: Redis, ask: Ask) -> None:
 
 
 def test_without_a_login(guarded: Redis, ask: Ask) -> None:
-    """If the server requires a login, a target without one is not ready (fault 61).
+    """If the server requires a login, a target without one is not ready.
 
     Such a server sends the same reply while it loads its data. An empty password is not a login.
     """
@@ -348,8 +348,7 @@ def filled(make: type[Redis], enter: Enter, keys: int = 4000) -> Redis:
 
 @BOTH
 def test_loading(make: type[Redis], enter: Enter, gate: Callable[..., Gate], ask: Ask) -> None:
-    """While a server loads its data, the cause is `starting`, and the verdict shows the progress
-    (fault 61).
+    """While a server loads its data, the cause is `starting`, and the verdict shows the progress.
 
     When the server has loaded all data, the gate opens.
     """
@@ -404,7 +403,7 @@ def unable_to_save(server: Redis) -> Iterator[None]:
 @BOTH
 def test_misconf(make: type[Redis], enter: Enter, ask: Ask) -> None:
     """After a server has failed to save its data (MISCONF), targets with `role=primary` are not
-    ready (fault 61).
+    ready.
 
     Other targets are ready, and their verdicts mention the problem.
     """

@@ -51,7 +51,7 @@ def test_ready(server: Temporal, ask: Ask) -> None:
 
 
 def test_a_gate_waits_for_a_namespace(server: Temporal, gate: Callable[..., Gate]) -> None:
-    """While a namespace is missing, the gate reports that (fault 65d).
+    """While a namespace is missing, the gate reports that.
 
     It opens after somebody has created the namespace.
     """
@@ -115,8 +115,7 @@ def test_starts_under_the_gate(enter: Enter, gate: Callable[..., Gate]) -> None:
 
 
 def test_hangs(server: Temporal, ask: Ask) -> None:
-    """A server that hangs accepts connections but never replies, so the cause is `no-reply` (fault
-    3)."""
+    """A server that hangs accepts connections but never replies, so the cause is `no-reply`."""
     server.pause()
     try:
         verdict = ask(f"temporal://{server.address}", 0.4)

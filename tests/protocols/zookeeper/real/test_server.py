@@ -132,7 +132,7 @@ def test_not_ready(ensemble: Ensemble, ask: Ask) -> None:
 
 
 def test_quorum_lost(ensemble: Ensemble, ask: Ask) -> None:
-    """An ensemble of three servers works with two of them (fault 62).
+    """An ensemble of three servers works with two of them.
 
     With only one, the cause is `no-quorum`. The last server still replies `imok` to `ruok`,
     although no client can use it.
