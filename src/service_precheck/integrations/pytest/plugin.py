@@ -7,7 +7,7 @@ import tempfile
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import Any
 
 import pytest
 
@@ -39,7 +39,7 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
     """Wait for the targets of a test that is not skipped, before its fixtures start."""
     targets, timeout = _settings(item)
     if targets and (failure := _wait(item, TARGETS, targets, timeout)):
-        _stop(item, failure)
+        raise _stop(item, failure)
     for mark in item.iter_markers(MARKER):
         if not mark.args or mark.kwargs.keys() - {"timeout"}:
             usage = f'write @pytest.mark.{MARKER}("db:5432", ..., timeout=30)'
@@ -54,13 +54,13 @@ def _settings(item: pytest.Item) -> tuple[list[str], str]:
     # pytest's own error would repeat the value, which may contain a password.
     with suppress(TypeError, pytest.UsageError):
         return item.config.getini(TARGETS), item.config.getini(TIMEOUT)
-    _stop(item, f'{TARGETS} must be a list of strings, and {TIMEOUT} a string like "30s"')
+    raise _stop(item, f'{TARGETS} must be a list of strings, and {TIMEOUT} a string like "30s"')
 
 
-def _stop(item: pytest.Item, failure: str) -> NoReturn:
-    """Fail this test, and end the run, because all other tests would fail in the same way."""
+def _stop(item: pytest.Item, failure: str) -> BaseException:
+    """End the run after this test, because all others would fail, too. Return the exception."""
     item.session.shouldfail = f"stopping, because all tests need {TARGETS}"
-    pytest.fail(failure, pytrace=False)
+    return pytest.fail.Exception(failure, pytrace=False)
 
 
 def _wait(item: pytest.Item, source: str, targets: Sequence[object], timeout: object) -> str:
