@@ -10,6 +10,7 @@ import pytest
 from service_precheck import WaitTimeout, wait
 from service_precheck.engine import schedule
 from service_precheck.net import knock, sockets
+from service_precheck.net.attempt import Attempt
 from tests.bed.fixtures import Enter
 from tests.bed.mesh import SERVER, Mesh
 from tests.bed.names import ScriptedDNS
@@ -49,6 +50,17 @@ def test_a_knock_ends_the_pause(enter: Enter) -> None:
     pages.open_after(0.5)
     assert wait(f"{pages.url}/", timeout=30).ready
     assert (len(pages.connections), len(pages.requests)) == (1, 1)
+
+
+def test_a_server_with_several_addresses(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It gets only one connection, too."""
+    server = enter(Server(hang, host="0.0.0.0", opened=False))
+    addresses = tuple(f"127.0.0.{last}" for last in range(1, 6))
+    monkeypatch.setattr(Attempt, "addresses", lambda *_, **__: addresses)
+    server.open_after(0.5)
+    assert wait(f"db:{server.port}", timeout=30).ready
+    server.wait_connections(1)
+    assert len(server.connections) == 1
 
 
 def test_a_starting_server_gets_the_whole_pause(enter: Enter) -> None:

@@ -135,7 +135,9 @@ def _race(
             attempt.knocker.closed.add((address, port))
 
     pending: dict[socket.socket, str] = {}
-    untried = list(addresses)
+    untried = sorted(
+        addresses, key=lambda address: not attempt.knocker.has_connection(address, port)
+    )
     next_start = clock.monotonic()
     try:
         while (now := clock.monotonic()) < attempt.deadline:

@@ -49,24 +49,27 @@ class Knocker:
     def knock(self, until: float, is_abandoned: Callable[[], bool]) -> None:
         """Knock until a closed port accepts or fails, or until this `monotonic()` time."""
         self.counters = mesh.tcp_counters()
+        # A new endpoint has refused the last attempt.
+        ended = clock.monotonic() - KNOCK_SECONDS
+        self._refused_at = {port: self._refused_at.get(port, ended) for port in self.closed}
         began = now = clock.monotonic()
-        self._refused_at = {port: self._refused_at.get(port, began) for port in self.closed}
-        silent = set(self.closed)
         pending: dict[socket.socket, Endpoint] = {}
         try:
             while not is_abandoned():
-                next_knock = min(now + KNOCK_SECONDS, until if now < until else math.inf)
-                silent -= self._knock_once(pending, next_knock)
-                if self._results:
-                    return
-                if now >= until + (ANSWER_SECONDS if silent else 0.0):
+                # Take turns, because a server with several addresses would accept on all of them.
+                for endpoint in self.closed:
+                    self._knock_at(endpoint, pending)
+                    if self._results:
+                        return
+                is_silent = min(self._refused_at.values()) < began
+                if now >= until + (ANSWER_SECONDS if is_silent else 0.0):
                     recent = now - SILENCE_SECONDS
-                    self._results = {
-                        port: None for port, at in self._refused_at.items() if at > recent
-                    }
+                    closed = (port for port, at in self._refused_at.items() if at > recent)
+                    self._results = dict.fromkeys(closed)
                     return
-                clock.sleep(max(0.0, next_knock - clock.monotonic()))
-                now = max(next_knock, clock.monotonic())
+                due = min(now + KNOCK_SECONDS, until if now < until else math.inf)
+                clock.sleep(max(0.0, due - clock.monotonic()))
+                now = max(due, clock.monotonic())
         except OSError:
             # The attempt connects by itself, and explains the error.
             return
@@ -74,33 +77,35 @@ class Knocker:
             for sock in pending:
                 sock.close()
 
-    def _knock_once(self, pending: dict[socket.socket, Endpoint], deadline: float) -> set[Endpoint]:
-        """Knock at each closed port, and return those that refuse before the deadline.
+    def _knock_at(self, endpoint: Endpoint, pending: dict[socket.socket, Endpoint]) -> None:
+        """Knock once, and collect answers until this endpoint's arrives or its turn ends.
 
         Stops at the first connection. Raises OSError for any error other than a refusal.
         """
-        refused = set()
-        for endpoint in self.closed:
-            # Keep the oldest knock, because the answer of a distant server may still arrive.
-            for sock in [sock for sock in pending if pending[sock] == endpoint][1:]:
-                del pending[sock]
-                sock.close()
-            try:
-                pending[sockets.start_connecting(*endpoint)] = endpoint
-            except ConnectionRefusedError:
-                refused.add(endpoint)
-        while refused != self.closed and (events := polling.wait((), pending, deadline)):
-            sock = next(sock for sock in pending if sock.fileno() in events)
-            endpoint, code = pending.pop(sock), sockets.outcome(sock)
+        began = clock.monotonic()
+        # Keep the oldest knock, because the answer of a distant server may still arrive.
+        for sock in [sock for sock in pending if pending[sock] == endpoint][1:]:
+            del pending[sock]
+            sock.close()
+        try:
+            pending[sockets.start_connecting(*endpoint)] = endpoint
+        except ConnectionRefusedError:
+            self._refused_at[endpoint] = clock.monotonic()
+        deadline = began + KNOCK_SECONDS / len(self.closed)
+        while self._refused_at[endpoint] < began and (ready := polling.wait((), pending, deadline)):
+            sock = next(sock for sock in pending if sock.fileno() in ready)
+            answered, code = pending.pop(sock), sockets.outcome(sock)
             if code == 0:
-                self._results = {endpoint: sock}
-                break
+                self._results = {answered: sock}
+                return
             sock.close()
             if code != errno.ECONNREFUSED:
                 raise OSError(code, os.strerror(code))
-            refused.add(endpoint)
-        self._refused_at |= dict.fromkeys(refused, clock.monotonic())
-        return refused
+            self._refused_at[answered] = clock.monotonic()
+
+    def has_connection(self, address: str, port: int) -> bool:
+        """Return True if a knock has connected to this endpoint."""
+        return self._results.get((address, port)) is not None
 
     def start_connecting(self, address: str, port: int) -> socket.socket:
         """Act like `sockets.start_connecting`, but use the result of a knock if there is one."""
