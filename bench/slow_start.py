@@ -20,7 +20,7 @@ from .services import Watch, services
 
 MIN_WAIT_SECONDS, MAX_WAIT_SECONDS = 10.0, 110.0
 # Servers start one after another, so that they do not compete for the CPU.
-STAGGER_SECONDS = 2.0
+STAGGER_SECONDS = 1.5
 TITLES = {PORT: "a port", PAGE: "a page", "postgresql": "PostgreSQL", "mysql": "MariaDB"}
 HALF = Goal(0.5, WAIT4X, figure="mean")
 
@@ -90,7 +90,7 @@ def rows(kind: str, title: str, starts: Sequence[Start]) -> Iterator[Row]:
 
 def measure(field: Field, *, quick: bool) -> Iterator[Row]:
     """Measure ports, pages, PostgreSQL and MariaDB, with four waits for each start of a server."""
-    servers = 2 if quick else 10
+    servers = 2 if quick else 16
     with contextlib.ExitStack() as stack:
         launcher = stack.enter_context(Launcher())
         starts = {

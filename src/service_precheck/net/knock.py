@@ -21,8 +21,9 @@ from service_precheck.system import clock, polling
 
 from . import mesh, sockets
 
-# The time between two knocks.
-KNOCK_SECONDS = 0.1
+# The time between two knocks. A shorter one would not open the gate sooner: PostgreSQL listens a
+# few milliseconds before it is ready, and a knock at that moment costs a whole pause.
+KNOCK_SECONDS = 0.15
 # If an address has not answered during the pause, keep knocking for at most this much longer.
 ANSWER_SECONDS = 3.0
 # A silent address still counts as closed for this long after its last refusal, because several
