@@ -43,8 +43,9 @@ runs:
         PYTHON: ${{ steps.python.outputs.python-path }}
         VARIANT: ${{ inputs.full == 'true' && 'image-full' || 'image' }}
       run: |
-        "$PYTHON" -m venv "$RUNNER_TEMP/service-precheck"
-        pip=("$RUNNER_TEMP/service-precheck/bin/python" -m pip install -q --no-deps --no-compile)
+        # Without -I, Python would load modules from the repository of the job.
+        "$PYTHON" -I -m venv "$RUNNER_TEMP/service-precheck"
+        pip=("$RUNNER_TEMP/service-precheck/bin/python" -I -m pip install -q --no-deps --no-compile)
         export PIP_DISABLE_PIP_VERSION_CHECK=1
         "${pip[@]}" --require-hashes -r "$GITHUB_ACTION_PATH/requirements/$VARIANT.txt" \
           -r "$GITHUB_ACTION_PATH/requirements/build.txt"

@@ -110,7 +110,9 @@ def test_nothing_to_do(runner: Runner, tmp_path: Path) -> None:
 
 @pytest.mark.system
 def test_extras(tmp_path: Path) -> None:
-    """With `full`, the action has SQLAlchemy."""
+    """With `full`, the action has SQLAlchemy. The installation runs no code of the repository."""
+    for module in ("venv", "pip"):
+        (tmp_path / f"{module}.py").write_text("raise SystemExit('hacked')")
     (tmp_path / "shop.db").touch()
     inputs = {"targets": f"sqlite:///{tmp_path}/shop.db", "full": "true", "timeout": "60s"}
     status, log = Runner(tmp_path).run(inputs, tmp_path)
