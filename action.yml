@@ -21,6 +21,7 @@ inputs:
     default: "false"
 
 # Inputs reach the scripts only as environment variables, so they cannot become commands.
+# In container jobs, this Python finds its library only through LD_LIBRARY_PATH.
 runs:
   using: composite
   steps:
@@ -43,6 +44,7 @@ runs:
         PYTHON: ${{ steps.python.outputs.python-path }}
         VARIANT: ${{ inputs.full == 'true' && 'image-full' || 'image' }}
       run: |
+        export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
         # Without -I, Python would load modules from the repository of the job.
         "$PYTHON" -I -m venv "$RUNNER_TEMP/service-precheck"
         pip=("$RUNNER_TEMP/service-precheck/bin/python" -I -m pip install -q --no-deps --no-compile)
@@ -55,10 +57,12 @@ runs:
       if: inputs.lint != ''
       shell: bash
       env:
+        PYTHON: ${{ steps.python.outputs.python-path }}
         PATHS: ${{ inputs.lint }}
         NAMESPACE: ${{ inputs.namespace }}
         SARIF_FILE: ${{ inputs.sarif-file }}
       run: |
+        export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
         lint=("$RUNNER_TEMP/service-precheck/bin/precheck" lint)
         [ -z "$NAMESPACE" ] || lint+=("--namespace=$NAMESPACE")
         while read -r path; do
@@ -75,7 +79,9 @@ runs:
       if: inputs.targets != ''
       shell: bash
       env:
+        PYTHON: ${{ steps.python.outputs.python-path }}
         PRECHECK_TARGETS: ${{ inputs.targets }}
         PRECHECK_TIMEOUT: ${{ inputs.timeout || '5m' }}
       run: |
+        export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
         "$RUNNER_TEMP/service-precheck/bin/service-precheck"
