@@ -92,7 +92,7 @@ def test_each_target_has_its_own_result(run: Run, pages: ScriptedHTTP, enter: En
     pages.on("*", page(200))
     closed = enter(Server(hang, opened=False)).address
     tests = f"""
-import pytest
+import pytest, unittest
 pytestmark = pytest.mark.precheck("{pages.url}/a")
 
 @pytest.mark.precheck("{pages.url}/b", "{closed}", timeout=2)
@@ -104,9 +104,15 @@ def test_one(): pass
 @pytest.mark.skip
 @pytest.mark.precheck("{pages.url}/skipped")
 def test_skipped(): pass
+
+@unittest.skip("no")
+@pytest.mark.precheck("{pages.url}/skipped")
+class Skipped(unittest.TestCase):
+    def test_it(self): pass
 """
+    assert run(tests, "--setup-plan").returncode == 0
     done = run(tests)
-    assert "1 passed, 1 skipped, 1 error" in done.stdout
+    assert "1 passed, 2 skipped, 1 error" in done.stdout
     assert f"gave up after 2 s: {closed} is not ready" in done.stdout
     assert [request.target for request in pages.requests] == ["/b", "/a"]
 
@@ -141,6 +147,28 @@ def test_the_setting_stops_all_workers(run: Run, enter: Enter) -> None:
     assert done.returncode != 0
     assert "passed" not in done.stdout
     assert 1 <= done.stdout.count("ERROR at setup") <= 2
+
+
+def test_xfail_does_not_hide_the_reason(run: Run, enter: Enter) -> None:
+    """The last line names the target, even if the first test may fail."""
+    closed = enter(Server(hang, opened=False)).address
+    tests = "import pytest\n@pytest.mark.xfail\ndef test_it(): pass"
+    done = run(tests, f"-oprecheck_targets={closed}", "-oprecheck_timeout=200ms")
+    assert done.returncode == pytest.ExitCode.TESTS_FAILED
+    assert f"{closed} is not ready" in done.stdout
+
+
+def test_a_frozen_clock(run: Run, enter: Enter) -> None:
+    """freezegun replaces every module's alias of `time.monotonic`. The time limit still ends."""
+    closed = enter(Server(hang, opened=False)).address
+    freeze = """
+import time
+from service_precheck.system import clock
+for name, value in vars(clock).items():
+    if value is time.monotonic:
+        setattr(clock, name, lambda: 0.0)
+"""
+    assert "6 errors" in run(MANY.format(marker=f"'{closed}', timeout=0.2") + freeze).stdout
 
 
 def test_mistakes(run: Run) -> None:

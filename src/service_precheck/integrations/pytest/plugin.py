@@ -12,7 +12,8 @@ from typing import Any
 import pytest
 
 TARGETS, TIMEOUT, MARKER = "precheck_targets", "precheck_timeout", "precheck"
-_FOLDER = pytest.StashKey[Path]()
+# pytest 6 has no `Config.stash`, and loads this plugin even if nobody uses it.
+_folders: dict[pytest.Config, Path] = {}
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -37,6 +38,8 @@ def pytest_configure_node(node: Any) -> None:  # noqa: ANN401 xdist may not be i
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Wait for the targets of a test that is not skipped, before its fixtures start."""
+    if item.config.getoption("setupplan", False) or _is_skipped_by_unittest(item):
+        return
     targets, timeout = _settings(item)
     if targets and (failure := _wait(item, TARGETS, targets, timeout)):
         raise _stop(item, failure)
@@ -49,6 +52,12 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
             pytest.fail(failure, pytrace=False)
 
 
+def _is_skipped_by_unittest(item: pytest.Item) -> bool:
+    """Return True for `@unittest.skip`, which takes effect only after the setup."""
+    owners = getattr(item, "obj", None), getattr(item, "cls", None)
+    return any(getattr(owner, "__unittest_skip__", False) for owner in owners)
+
+
 def _settings(item: pytest.Item) -> tuple[list[str], str]:
     """Return the targets of all tests, and the time limit."""
     # pytest's own error would repeat the value, which may contain a password.
@@ -59,7 +68,8 @@ def _settings(item: pytest.Item) -> tuple[list[str], str]:
 
 def _stop(item: pytest.Item, failure: str) -> BaseException:
     """End the run after this test, because all others would fail, too. Return the exception."""
-    item.session.shouldfail = f"stopping, because all tests need {TARGETS}"
+    # Repeat the reason, because `xfail` would hide the test's own report.
+    item.session.shouldfail = f"all tests need {TARGETS}; {failure.splitlines()[0]}"
     return pytest.fail.Exception(failure, pytrace=False)
 
 
@@ -75,8 +85,8 @@ def _folder(config: pytest.Config) -> Path:
     """Return the folder for the results of this run."""
     if shared := getattr(config, "workerinput", {}).get("precheck_folder"):
         return Path(shared)
-    if _FOLDER not in config.stash:
+    if config not in _folders:
         folder = tempfile.TemporaryDirectory(prefix="precheck-")
         config.add_cleanup(folder.cleanup)
-        config.stash[_FOLDER] = Path(folder.name)
-    return config.stash[_FOLDER]
+        _folders[config] = Path(folder.name)
+    return _folders[config]
