@@ -134,7 +134,7 @@ def test_pytest(enter: Enter, tmp_path: Path) -> None:
     failing = start(sys.executable, "-m", "pytest")
     start(need(redis[0], "redis-server"), *redis[1:])
     (shown,) = blocks(page, "text")
-    assert shown.rstrip() in failing.wait().stdout
+    assert shown.removesuffix("...\n") in failing.wait().stdout
     passing = start(sys.executable, "-m", "pytest")
     start(sys.executable, *web)
     assert "1 passed" in passing.wait().stdout
