@@ -88,6 +88,7 @@ class GroupReader:
             advice = "add one, or remove the comma"
             raise rejected("a member of the group is missing", advice, self._rest)
         self._rest = self._rest.lstrip()
+        self._check_password(text)
         self._check_body(text)
         try:
             node = self._read_target(from_member(text))
@@ -99,6 +100,14 @@ class GroupReader:
             return node
         self._check_comma(text)
         return _negated(node, text) if negated and can_be_gone(node) else node
+
+    def _check_password(self, member: str) -> None:
+        """Reject a `,` or `)` after a member if it seems to belong to its password."""
+        is_cut = re.fullmatch(r"[^:@/#\[]*:(?!\d+$)[^@/#\[]*", member.partition("://")[2])
+        before, at, _ = self._rest.partition("@")
+        if is_cut and at and " " not in before and "://" not in before:
+            message = "the password contains a , or ) that is not encoded"
+            raise rejected(message, "write %2C or %29, or use #password-file=PATH", member)
 
     def _check_body(self, member: str) -> None:
         """Reject a `,` or `)` after a member if it has cut the JSON in `#body=`."""
