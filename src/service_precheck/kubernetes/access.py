@@ -1,7 +1,5 @@
 """The address of a Kubernetes API server, and the login for it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass, field

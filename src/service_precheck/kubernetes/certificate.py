@@ -5,8 +5,6 @@ which never reach a disk. macOS has no such files, and some builds of Python for
 them. In these cases, the module writes temporary files that only this user can read.
 """
 
-from __future__ import annotations
-
 import os
 import ssl
 import tempfile

@@ -6,8 +6,6 @@ the watch, the next watch continues from the newest version that the server has 
 may come from a bookmark event.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterator
 from typing import Self

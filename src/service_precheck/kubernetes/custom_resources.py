@@ -5,8 +5,6 @@ one part of the status, and yields signals for or against. For the kinds in `ope
 table can provide the evidence, but the general rules can still object.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

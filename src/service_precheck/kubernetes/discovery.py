@@ -9,8 +9,6 @@ The process remembers every kind that it finds. It searches for a missing kind a
 seconds, even if many targets need that kind.
 """
 
-from __future__ import annotations
-
 import re
 
 from service_precheck.core.causes import Cause

@@ -5,8 +5,6 @@ other kind is written `KIND.GROUP` or `KIND.VERSION.GROUP`, as in kubectl. The m
 finds such kinds.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import KW_ONLY, dataclass
 from urllib.parse import quote

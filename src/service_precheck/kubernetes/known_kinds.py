@@ -1,7 +1,5 @@
 """The API groups of well-known kinds, for messages about kinds that lack their group."""
 
-from __future__ import annotations
-
 # The names of each group's kinds. Some are short names, such as `pdb`.
 _KINDS = {
     "acid.zalan.do": "postgresql",

@@ -5,8 +5,6 @@ unsupported setting is an error if the gate would otherwise use another server o
 kubectl.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Callable

@@ -4,8 +4,6 @@ The server limits the number of objects on a page, but not its size. A page of 5
 has 50 MiB, so only a limit for each object can bound the memory.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from service_precheck.core.causes import Cause

@@ -5,8 +5,6 @@ files in $KUBECONFIG, the file ~/.kube/config, and the pod's service account. Se
 from a Pod" and "Organizing Cluster Access Using kubeconfig Files" in the Kubernetes documentation.
 """
 
-from __future__ import annotations
-
 import os
 
 from service_precheck.core.causes import Cause

@@ -3,8 +3,6 @@
 Nobody knows which secrets such a text contains. So this masks everything that looks like one.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -3,8 +3,6 @@
 A missing field counts as empty, and so does a field of the wrong type.
 """
 
-from __future__ import annotations
-
 Json = dict[str, object]
 
 

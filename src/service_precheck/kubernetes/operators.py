@@ -4,8 +4,6 @@ The facts come from the API types of each operator. A kind that reports a plain 
 or a plain phase needs no entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

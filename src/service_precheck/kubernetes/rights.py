@@ -5,8 +5,6 @@ list that selects an object by its name. It does not allow a list with a label s
 permission for all objects of the kind.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Write the manifests of the Roles and RoleBindings that grant some rules."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from .rights import VERBS, Rule, role_name

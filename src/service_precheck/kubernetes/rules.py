@@ -17,8 +17,6 @@ In messages, the text of a verdict follows the name of the object. So it starts 
 "is rolled out, with 3 of 3 ...".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from service_precheck.core.causes import Cause

@@ -6,8 +6,6 @@ Selectors" in the Kubernetes documentation, and `labels.Parse` in k8s.io/apimach
 server rejects any other selector with the status 400, so waiting would never help.
 """
 
-from __future__ import annotations
-
 import re
 
 from .kinds import DNS_SUBDOMAIN

@@ -3,8 +3,6 @@
 See "Typical status properties" in Kubernetes' "API Conventions".
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from service_precheck.core.secrets import printable, redacted

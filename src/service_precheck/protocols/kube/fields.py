@@ -1,7 +1,5 @@
 """The options that compare an object's fields: `condition`, `jsonpath` and `key`."""
 
-from __future__ import annotations
-
 import re
 
 from service_precheck.core.causes import Cause

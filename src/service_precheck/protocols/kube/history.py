@@ -5,8 +5,6 @@ pod also count after their deletion. Other pods do not, because their controller
 them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The options of a `kube:` target, their validation, and `Spec`, which reads a target."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Self

@@ -1,7 +1,5 @@
 """Read the path of a `kube:` target. If it names no object, show the right target in full."""
 
-from __future__ import annotations
-
 import re
 
 from service_precheck.core.errors import closest, suggestion

@@ -10,8 +10,6 @@ If the server disappears, the gate notices it within 25 s, by TCP keepalive. Two
 only the list: the command `precheck check`, and a gate that has no thread left for a watch.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from functools import partial

@@ -3,8 +3,6 @@
 To save memory, this module keeps only the verdict on each object, not the object itself.
 """
 
-from __future__ import annotations
-
 import os
 
 from service_precheck.core.causes import Cause

@@ -1,7 +1,5 @@
 """Follow an application's own addresses to Services that are broken. These are not waits."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from service_precheck.stack.model.edges import address_edges

@@ -5,8 +5,6 @@ cause, so only suspicions remain for them: a port that no container has, or a ho
 cluster.
 """
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The objects of a cluster that are known so far, and how they belong together."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable
 from typing import TypeVar

@@ -1,7 +1,5 @@
 """Find the subjects that would wait for each other even if everything else were fixed."""
 
-from __future__ import annotations
-
 from service_precheck.stack.model.graphs import components, with_edges
 
 from .answer import Diagnosis, Edit, Kind, Step, Subject, first_few, listed

@@ -4,8 +4,6 @@ The objects of the cluster come first, because they lead to the next workload. T
 explains the rest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The words, causes and steps that the explanations of pods and containers share."""
 
-from __future__ import annotations
-
 from .answer import Advice, Diagnosis, Edit, Kind, Step, named
 from .cluster import Cluster
 from .pods import Pod

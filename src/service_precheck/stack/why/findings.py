@@ -1,7 +1,5 @@
 """Turn the steps of a search into findings: one for each thing to fix."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter

@@ -4,8 +4,6 @@ Flux fetches the source, waits for `dependsOn`, applies the objects, and checks 
 release is *blocked* if it does not get as far as the health checks.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import cache

@@ -3,8 +3,6 @@
 docs/output.md describes these formats.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

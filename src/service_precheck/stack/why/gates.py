@@ -4,8 +4,6 @@ The pod's spec shows most targets, and costs no request. The gate's log also sho
 from a Secret or a file, and it is the only source for causes such as a refused login.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Find out what is in the way of a `kube:` target, from the objects of the cluster."""
 
-from __future__ import annotations
-
 import shlex
 
 from service_precheck.core.causes import Cause

@@ -4,8 +4,6 @@ The role `view` covers only some custom kinds. For the others, the `ownerReferen
 workloads still show the way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from service_precheck.core.causes import Cause

@@ -4,8 +4,6 @@ These messages name missing Secrets, storage classes and so on. So nobody needs 
 read such objects.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

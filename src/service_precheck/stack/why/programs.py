@@ -4,8 +4,6 @@ The pod's spec shows the hosts in commands and variables. The log shows the host
 complains about.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Find the workloads that a question is about."""
 
-from __future__ import annotations
-
 from service_precheck.core.errors import Mistake, OperatorError, closest
 from service_precheck.kubernetes.discovery import split_kind
 from service_precheck.kubernetes.kinds import built_in

@@ -1,7 +1,5 @@
 """Choose the lines of a log that matter. They are not masked yet."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

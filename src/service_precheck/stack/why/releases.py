@@ -3,8 +3,6 @@
 For the fields, see https://fluxcd.io/flux/components/.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -8,8 +8,6 @@ Nothing requests Secrets. The built-in role `view` allows all requests, except t
 ingress classes and for some custom kinds.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -3,8 +3,6 @@
 For the fields, see `IngressSpec` in the reference of the API networking.k8s.io/v1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

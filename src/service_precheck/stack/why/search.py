@@ -1,7 +1,5 @@
 """Follow the waits from the workloads in question to their causes."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace

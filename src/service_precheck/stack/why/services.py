@@ -3,8 +3,6 @@
 `waiter` is always the workload that waits for the Service.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import cache

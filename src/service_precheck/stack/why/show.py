@@ -3,8 +3,6 @@
 All text from the cluster is escaped here.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

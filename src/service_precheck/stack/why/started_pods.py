@@ -1,7 +1,5 @@
 """Find out what is wrong with a container that has started, from its status, events and logs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 A pod's containers are examined in the order of their start.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from service_precheck.kubernetes.objects import number, part, text
