@@ -3,7 +3,8 @@
 #   PYTHON=...   the interpreter (default: the first Python 3.11 or later that is found)
 #   WORKERS=...  the number of test processes (default: one for each core, but at least 4,
 #                because most tests mostly wait)
-#   WAIT4X=...   the full build of wait4x, for `make bench` (docs/benchmarks/README.md)
+#   WAIT4X=...   the full build of wait4x, for `make bench` (default: wait4x-full in
+#                ~/.cache/service-precheck)
 #   ARGS=...     more arguments for the command, in the targets for tests, benchmarks, demo, docs
 #                and lock
 
@@ -65,7 +66,7 @@ newest-test: .venv/newest/stamp ## test with the newest libraries (downloads the
 	.venv/newest/bin/python -m pytest $(LIBRARY_TESTS) $(ARGS)
 
 .PHONY: system-test
-system-test: .venv/dev.stamp servers ## run the tests that need root or other programs (installs DNS servers, proxies and Chromium)
+system-test: .venv/dev.stamp .venv/docs.stamp servers ## run the tests that need root or other programs (installs DNS servers, proxies and Chromium)
 	$(PYTEST) $(LOCAL_TESTS) -m system $(ARGS)
 
 .PHONY: macos-test
@@ -106,6 +107,10 @@ docs: .venv/dev.stamp ## update the tables and the picture of the monitor's page
 	$(BIN)/python -m bench.docs_tables $(ARGS)
 	$(BIN)/python -m tools.page_picture
 
+.PHONY: site
+site: .venv/docs.stamp ## build the documentation's site in build/site, and check its links
+	$(BIN)/python -m tools.site
+
 .PHONY: picture
 picture: .venv/dev.stamp ## create the picture in the README from a real run (needs root and Debian)
 	@$(BIN)/python -m tools.servers base services
@@ -117,20 +122,20 @@ format: .venv/dev.stamp ## format the code and apply the linter's automatic fixe
 	$(BIN)/ruff check --fix .
 
 .PHONY: coverage
-coverage: .venv/dev.stamp servers ## run the main tests and report their branch coverage
+coverage: .venv/dev.stamp .venv/docs.stamp servers ## run the main tests and report their branch coverage
 	$(BIN)/coverage erase
 	$(BIN)/coverage run -m pytest $(LOCAL_TESTS) $(ARGS)
 	$(BIN)/coverage combine --quiet
 	$(BIN)/coverage report
 
 .PHONY: bench
-bench: .venv/dev.stamp ## compare the gate and the monitor with other programs (25 minutes)
+bench: .venv/dev.stamp image ## compare the gate and the monitor with other programs (half an hour)
 	@$(BIN)/python -m tools.servers base services
 	$(BIN)/python -m tools.fetch_wait4x
 	$(BIN)/python -m bench $(if $(WAIT4X),--wait4x "$(WAIT4X)") $(ARGS)
 
 .PHONY: bench-cluster
-bench-cluster: .venv/dev.stamp servers cluster-servers image ## compare them on a real Kubernetes (an hour and a half)
+bench-cluster: .venv/dev.stamp servers cluster-servers image ## compare them on a real Kubernetes (an hour)
 	$(BIN)/python -m tools.fetch_wait4x
 	$(BIN)/python -m bench.cluster $(ARGS)
 
@@ -170,7 +175,7 @@ lock: python ## pin the packages in requirements (ARGS=--upgrade for newer versi
 	test -x .venv-lock/bin/uv || { "$(PYTHON)" -m venv .venv-lock && \
 		.venv-lock/bin/python -m pip install --quiet $(UV); }
 	$(LOCK) --universal --output-file requirements/dev.txt requirements/dev.in pyproject.toml
-	for name in airflow build fuzz; do \
+	for name in airflow build docs fuzz; do \
 		$(LOCK) --universal --output-file requirements/$$name.txt requirements/$$name.in || exit; \
 	done
 	$(LOCK) --python-platform linux --constraints requirements/dev.txt \
@@ -184,7 +189,7 @@ lock: python ## pin the packages in requirements (ARGS=--upgrade for newer versi
 
 .PHONY: clean
 clean: ## remove all files that the other targets created here
-	rm -rf .venv .venv-lock build dist .coverage .coverage.* .hypothesis .import_linter_cache \
+	rm -rf .venv .venv-lock .cache build dist .coverage .coverage.* .hypothesis .import_linter_cache \
 		.mypy_cache .pytest_cache .ruff_cache
 	find . -path ./.git -prune -o -type d -name __pycache__ -prune -exec rm -rf {} +
 
@@ -228,6 +233,11 @@ python:
 .venv/%/stamp: requirements/%.txt pyproject.toml | .venv/%/bin/python
 	$(@D)/bin/python -m pip install --quiet --no-deps --require-hashes -r $<
 	$(@D)/bin/python -m pip install --quiet --no-deps --no-build-isolation --editable .
+	@touch $@
+
+.venv/docs.stamp: requirements/docs.txt | .venv/bin/python
+	$(BIN)/python -m venv .venv/docs
+	.venv/docs/bin/python -m pip install --quiet --no-deps --require-hashes -r $<
 	@touch $@
 
 .venv/fuzz.stamp: requirements/fuzz.txt | .venv/dev.stamp

@@ -8,16 +8,17 @@ replaces everything between them:
 
 | mark             | table                                                                    |
 |------------------|--------------------------------------------------------------------------|
-| `options:NAME`   | the options of a scheme, without those that all schemes have             |
-| `options:common` | the options that all targets have, and whether groups also have them     |
-| `schemes`        | all schemes, with an example, what ready proves and what it does not     |
-| `services`       | the schemes that use a service's own protocol                            |
 | `gate`           | the options of the gate and their variables                              |
 | `verb:NAME`      | the options of a `precheck` command                                      |
 | `verbs`          | all `precheck` commands                                                  |
-| `causes`         | each cause, what it means and what to do                                 |
+| `kinds`          | the kinds of cause that `precheck why` names                             |
+| `rules`          | the rules of `precheck lint`                                             |
+| `action`         | the inputs of the GitHub Action                                          |
+| `api:NAME`       | the signature and the docstring of a public name of the library          |
+| `file:PATH`      | a file as a fenced block; PATH starts at the root of the repository      |
 
-`bench.docs_tables` adds the tables with results of the benchmark.
+`tools.scheme_tables` has the marks for schemes and causes. `bench.docs_tables` adds the tables with
+results of the benchmark.
 """
 
 from __future__ import annotations
@@ -26,27 +27,25 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from service_precheck.cli import check, explain, graph, lint, monitor, rbac, why
-from service_precheck.core import remedies
+import yaml
+
+from service_precheck.cli import check, demo, explain, graph, lint, monitor, rbac, suggest, why
+from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.why.answer import KINDS
-from service_precheck.targets import schemes
 from service_precheck.targets.command_line import GATE_OPTIONS, VERBS, spellings, variable
-from service_precheck.targets.groups import GROUP_OPTIONS
-from service_precheck.targets.security import LOGIN_OPTIONS, ON_AUTH_REFUSED, TLS, TLS_OPTIONS
-from service_precheck.targets.target import COMMON
-from service_precheck.targets.values import FLAG, write_duration
-from tests.bed.facts import facts_of
+from service_precheck.targets.values import FLAG
+from tools import docs_api, scheme_tables
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from service_precheck.targets.target import Option, Scheme
+    from service_precheck.targets.target import Option
 
 ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"
 # Tests find examples by similar marks, which have no end.
 MARKS = re.compile(
-    r"^<!-- ([a-z]+(?::[a-z0-9-]+)?) -->\n((?:(?!<!--).*\n)*)<!-- end -->$", re.MULTILINE
+    r"^<!-- ([a-z]+(?::[\w./-]+)?) -->\n((?:(?!<!--).*\n)*)<!-- end -->$", re.MULTILINE
 )
 VERB_OPTIONS = {
     "check": check.OPTIONS,
@@ -56,25 +55,28 @@ VERB_OPTIONS = {
     "monitor": monitor.OPTIONS,
     "graph": graph.OPTIONS,
     "rbac": rbac.OPTIONS,
+    "suggest": suggest.OPTIONS,
+    "demo": demo.OPTIONS,
 }
 
 
 def content(mark: str, docs: Path) -> str:
     """Return the table that belongs to a mark. Raise KeyError for an unknown mark."""
     kind, _, name = mark.partition(":")
-    if mark == "options:common":
-        return common_options()
-    if kind == "options":
-        return options(scheme(name).options)
+    if kind in scheme_tables.KINDS:
+        return scheme_tables.content(mark, docs)
+    if kind == "api":
+        return docs_api.describe(name)
+    if kind == "file":
+        return fenced(ROOT / name)
     if kind == "verb":
-        return options(VERB_OPTIONS[name], "--")
+        return verb_options(name)
     return {
-        "schemes": lambda: index(docs),
-        "services": lambda: services(docs),
         "gate": gate,
         "verbs": verbs,
-        "causes": all_causes,
         "kinds": kinds,
+        "rules": rules,
+        "action": action,
     }[mark]()
 
 
@@ -98,12 +100,6 @@ def main(
     return 1 if outdated and check else 0
 
 
-def scheme(name: str) -> Scheme:
-    found = schemes.load(name)
-    assert found is not None, f"no scheme {name}"
-    return found
-
-
 def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
     """Return a Markdown table."""
     heads = list(heads)
@@ -111,6 +107,24 @@ def table(heads: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
     return "".join(
         f"| {' | '.join(cell.replace('|', chr(92) + '|') for cell in row)} |\n" for row in lines
     )
+
+
+def action() -> str:
+    inputs = yaml.safe_load((ROOT / "action.yml").read_text())["inputs"]
+    return table(
+        ("input", "default", "meaning"),
+        (
+            (code(name), code(row.get("default")), row["description"])
+            for name, row in inputs.items()
+        ),
+    )
+
+
+def fenced(path: Path) -> str:
+    """Return a file as a block of code, without the `---` at the start of a manifest."""
+    language = {".py": "python", ".yml": "yaml", "": "text"}.get(path.suffix, path.suffix[1:])
+    text = path.read_text().removeprefix("---\n")
+    return f"```{language}\n{text}```\n"
 
 
 def code(text: str) -> str:
@@ -128,121 +142,39 @@ def default(option: Option) -> str:
 
 def meaning(option: Option) -> str:
     repeated = " (may be repeated)" if option.many else ""
-    masked = " (its value is never shown)" if option.secret else ""
-    if option.name == "proxy":
-        masked = " (messages can show its host and port, but never its password)"
-    return f"{option.meaning}{repeated}{masked}"
+    return f"{option.meaning}{repeated}"
 
 
-def options(rows: Iterable[Option], prefix: str = "#") -> str:
-    rows = list(rows)
-    if not rows:
-        return "None.\n"
-    return table(
-        ("option", "value", "default", "meaning"),
-        ((code(f"{prefix}{row.name}"), value(row), default(row), meaning(row)) for row in rows),
-    )
+def option_row(option: Option, names: Iterable[str], *more: str) -> tuple[str, str]:
+    """Return the usage of an option, and its meaning. Two columns also fit a phone."""
+    # The site would show the backslash that a table needs before a `|`.
+    choices = option.kind.shape.split("|")
+    usage = ", ".join(map(code, names))
+    if len(choices) > 1 and option.kind is not FLAG:
+        more = (f"Values: {', '.join(map(code, choices))}.", *more)
+    else:
+        usage = f"{usage} {value(option)}".strip()
+    text = meaning(option)
+    if default(option):
+        text += f" (default: {default(option)})"
+    return usage, " ".join((f"{text}.", *more)) if more else text
 
 
-def common_options() -> str:
-    groups = {option.name for option in GROUP_OPTIONS}
-    return table(
-        ("option", "value", "default", "meaning", "also for groups"),
-        (
-            (
-                code(f"#{row.name}"),
-                value(row),
-                default(row),
-                meaning(row),
-                "yes" * (row.name in groups),
-            )
-            for row in COMMON
-        ),
-    )
-
-
-def page_of(name: str, docs: Path) -> str:
-    """Return the name of the page that describes a scheme's options, or an empty string."""
-    for page in sorted((docs / "schemes").glob("*.md")):
-        if f"<!-- options:{name} -->" in page.read_text():
-            return page.name
-    return ""
-
-
-def index(docs: Path) -> str:
-    rows = []
-    for name in schemes.BUILT_IN:
-        row = scheme(name)
-        page = page_of(name, docs)
-        port = "" if row.port is None else str(row.port)
-        rows.append(
-            (
-                f"[{code(name)}]({page})" if page else code(name),
-                code(row.example),
-                row.proves,
-                row.not_proves,
-                port,
-                write_duration(row.attempt_timeout),
-                write_duration(row.floor),
-            )
-        )
-    heads = (
-        *("scheme", "example", "ready proves", "does not prove"),
-        *("default port", "time limit", "shortest delay"),
-    )
-    return table(heads, rows)
-
-
-def services(docs: Path) -> str:
-    """Return a table with one row for each service's protocol, which also names the scheme with
-    TLS."""
-    rows = []
-    modules: dict[str, list[str]] = {}
-    for name, module in schemes.BUILT_IN.items():
-        modules.setdefault(module, []).append(name)
-    for names in modules.values():
-        row = scheme(names[0])
-        if not row.cost:
-            continue
-        shared = (*LOGIN_OPTIONS, ON_AUTH_REFUSED, TLS, *TLS_OPTIONS)
-        names_of_shared = {option.name for option in shared} - {"key"} | {"cert-key"}
-        own = (
-            code(f"#{option.name}")
-            for option in row.options
-            if option.name not in names_of_shared and option not in shared
-        )
-        logins = dict.fromkeys(login for name in names for login in scheme(name).logins)
-        page = page_of(names[0], docs)
-        rows.append(
-            (
-                f"[{', '.join(map(code, names))}]({page})",
-                row.proves,
-                ", ".join(own),
-                ", ".join(f"[{code(cause)}](../causes.md#{cause})" for cause in row.causes),
-                ", ".join(logins) or "none",
-                row.cost,
-                ", ".join(facts_of(names[0]).tested) or "no real server",
-            )
-        )
-    heads = (
-        *("scheme", "ready proves", "specific options", "specific causes"),
-        *("logins", "cost of an attempt", "tested with"),
-    )
-    return table(heads, rows)
+def verb_options(name: str) -> str:
+    rows = (option_row(option, [f"--{option.name}"]) for option in VERB_OPTIONS[name])
+    return table(("option", "meaning"), rows)
 
 
 def gate() -> str:
-    rows = [
-        (
-            ", ".join(map(code, spellings(option))),
-            value(option),
-            default(option),
-            code(variable(option)),
-            meaning(option),
-        )
+    rows = (
+        option_row(option, spellings(option), f"Variable: {code(variable(option))}.")
         for option in GATE_OPTIONS
-    ]
-    return table(("option", "value", "default", "variable", "meaning"), rows)
+    )
+    return table(("option", "meaning"), rows)
+
+
+def rules() -> str:
+    return table(("rule", "mistake"), ((code(rule), text) for rule, text in DESCRIPTIONS.items()))
 
 
 def verbs() -> str:
@@ -254,10 +186,3 @@ def verbs() -> str:
 
 def kinds() -> str:
     return table(("kind", "meaning"), ((code(kind), meaning) for kind, meaning in KINDS.items()))
-
-
-def all_causes() -> str:
-    parts = []
-    for name, advice in remedies.ADVICE.items():
-        parts.append(f"\n## {name}\n\n{advice.meaning}\n\n**What to do:** {advice.remedy}\n")
-    return "".join(parts) + "\n"

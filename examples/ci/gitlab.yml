@@ -1,4 +1,3 @@
-# This job waits up to two minutes for its database. Then the gate starts the tests itself.
 integration:
   image: python:3.13
   services:
@@ -7,5 +6,5 @@ integration:
   variables:
     MARIADB_RANDOM_ROOT_PASSWORD: "1"
   script:
-    - pip install service-precheck
+    - pip install git+https://github.com/OWNER/service-precheck
     - service-precheck --timeout 2m mysql://db -- make integration-test

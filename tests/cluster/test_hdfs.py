@@ -12,7 +12,7 @@ from tests.cluster.bed import (
     Cluster,
     Namespace,
     Object,
-    documented,
+    expected_log,
     gate_result,
     ready_since,
 )
@@ -41,8 +41,7 @@ def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
 
 
 def test_daemons_start_after_their_dependencies(story: Namespace) -> None:
-    """No container restarts, and each daemon starts only after its dependencies are ready (fault
-    26)."""
+    """No container restarts, and each daemon starts only after its dependencies are ready."""
     restarts = story.restarts()
     assert set(restarts.values()) == {0}, restarts
     # Each of the two name nodes has four containers. Each of the other eight pods has two.
@@ -67,8 +66,8 @@ def test_job_writes_and_reads_a_file(story: Namespace) -> None:
     assert story.kubectl("logs", copy, "-c", "copy").endswith(CONTENT)
 
 
-def test_logs_are_documented(story: Namespace) -> None:
-    """The gates' logs contain the lines that the documentation shows.
+def test_logs(story: Namespace) -> None:
+    """The gates' logs contain the expected lines.
 
     A gate that has opened leaves no termination message.
     """
@@ -78,7 +77,7 @@ def test_logs_are_documented(story: Namespace) -> None:
         ("copy", story.pod("copy")),
     ):
         log = story.gate_log(pod)
-        assert set(documented(f"hdfs-{name}")) <= set(log), log
+        assert set(expected_log(f"hdfs-{name}")) <= set(log), log
         assert "message" not in first_gate(pod)
 
 

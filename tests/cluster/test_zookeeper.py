@@ -15,7 +15,7 @@ from tests.cluster.bed import (
     Cluster,
     Namespace,
     addresses_since,
-    documented,
+    expected_log,
     gate_result,
     ready_since,
     until,
@@ -39,8 +39,7 @@ def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
 
 
 def test_nothing_restarts(story: Namespace) -> None:
-    """All servers and apps start together and become ready, and no container restarts (fault
-    26)."""
+    """All servers and apps start together and become ready, and no container restarts."""
     restarts = story.restarts()
     assert set(restarts.values()) == {0}, restarts
     assert len(restarts) == 10
@@ -70,13 +69,15 @@ def test_servers_log_to_standard_error(story: Namespace) -> None:
     assert "binding to port" in story.kubectl("logs", "zookeeper-0")
 
 
-def test_logs_are_documented(story: Namespace) -> None:
-    """The gates' logs contain the lines that the documentation shows.
+def test_logs(story: Namespace) -> None:
+    """The gates' logs contain the expected lines.
 
     A gate that has opened leaves no termination message.
     """
     daemon, locks = story.pod("daemon"), story.pod("locks")
-    assert set(documented("zookeeper-names")) <= set(story.gate_log(daemon)), story.gate_log(daemon)
+    assert set(expected_log("zookeeper-names")) <= set(story.gate_log(daemon)), story.gate_log(
+        daemon
+    )
     log = story.gate_log(locks)
     ready = [line for line in log if line.startswith("ready: zookeeper:")]
     assert len(ready) == 1, log

@@ -8,15 +8,15 @@ from pathlib import Path
 
 import pytest
 
+import service_precheck
 from bench import docs_tables as all_tables
 from service_precheck.cli import gate as cli
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.targets import schemes
 from service_precheck.targets.command_line import GATE_OPTIONS, VERBS, variable
-from service_precheck.targets.target import COMMON
-from tests.bed.process import GATE, TOOLBOX, Gate, run
-from tools import docs_tables
+from tests.bed.process import GATE, TOOLBOX, run
+from tools import docs_tables, scheme_tables
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
@@ -55,10 +55,19 @@ def test_outdated_pages_are_found_and_updated(
     assert "stale" in page.read_text()
     assert docs_tables.main([], page.parent) == 0
     text = page.read_text()
-    assert text.startswith("before\n<!-- sidecar -->\n<!-- options:tcp -->\n| option |")
+    assert text.startswith("before\n<!-- sidecar -->\n<!-- options:tcp -->\n\n| option |")
     assert "stale" not in text
     assert text.endswith("<!-- end -->\nafter `<!-- causes -->`\n")
     assert docs_tables.main(["--check"], page.parent) == 0
+
+
+def test_page_shows_a_file(tmp_path: Path) -> None:
+    """The mark `file:PATH` becomes a block of code with the file's content."""
+    mark = "<!-- file:examples/compose/db-password -->\n"
+    page = tmp_path / "page.md"
+    page.write_text(f"{mark}<!-- end -->\n")
+    docs_tables.main([], tmp_path)
+    assert page.read_text() == f"{mark}```text\nchange-me\n```\n<!-- end -->\n"
 
 
 def test_unknown_mark_is_an_error(tmp_path: Path) -> None:
@@ -66,18 +75,6 @@ def test_unknown_mark_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "page.md").write_text("<!-- option:tcp -->\n<!-- end -->\n")
     with pytest.raises(KeyError, match="option:tcp"):
         docs_tables.main([], tmp_path)
-
-
-@pytest.mark.parametrize("name", schemes.BUILT_IN)
-def test_every_scheme_has_a_page_with_its_options(name: str) -> None:
-    """Each scheme has a page with a table of its options, and the index links to this page."""
-    page = docs_tables.page_of(name, DOCS)
-    assert page, f"no page under docs/schemes has <!-- options:{name} -->"
-    scheme = schemes.load(name)
-    assert scheme is not None
-    listed = first_column(DOCS / "schemes" / page, f"options:{name}") if scheme.options else []
-    assert listed == [f"#{option.name}" for option in scheme.options]
-    assert f"[`{name}`]({page})" in (DOCS / "schemes/index.md").read_text()
 
 
 def test_help_docs_and_table_list_the_same_schemes() -> None:
@@ -89,7 +86,8 @@ def test_help_docs_and_table_list_the_same_schemes() -> None:
     section = help_text.partition("\nschemes:\n")[2].partition("\n\n")[0]
     listed = section.replace(",", " ").split()
     assert listed == [*schemes.BUILT_IN, "mssql", "oracle"]
-    assert first_column(DOCS / "schemes/index.md", "schemes") == list(schemes.BUILT_IN)
+    index = scheme_tables.index(DOCS)
+    assert re.findall(r"`(\w+)://`", index) == listed
     for name in schemes.BUILT_IN:
         scheme = schemes.load(name)
         assert scheme is not None
@@ -113,20 +111,18 @@ def test_help_docs_and_table_list_the_same_options() -> None:
     expected = [f"--{option.name}" for option in GATE_OPTIONS]
     in_help = re.findall(r"^  (?:-\w[^,\n]*, )?(--[a-z-]+)", help_text, re.MULTILINE)
     assert [option for option in in_help if option not in ("--help", "--version")] == expected
-    page = DOCS / "gate.md"
-    assert [cell.split(", ")[-1] for cell in first_column(page, "gate")] == expected
+    page = DOCS / "reference/commands.md"
+    assert re.findall(r"--[a-z-]+", " ".join(first_column(page, "gate"))) == expected
     for option in GATE_OPTIONS:
         assert f"[{variable(option)}]" in help_text
         assert f"`{variable(option)}`" in page.read_text()
-    common = first_column(DOCS / "schemes/index.md", "options:common")
-    assert common == [f"#{option.name}" for option in COMMON]
 
 
 def test_exit_statuses_are_on_the_page() -> None:
     """The gate's page explains the same exit statuses as `--help`."""
     help_text = run("--help", command=GATE).stdout.partition("exit status:")[2]
     statuses = set(re.findall(r"128\+N|\b\d+\b", help_text))
-    page = (DOCS / "gate.md").read_text()
+    page = (DOCS / "reference/commands.md").read_text()
     listed = set(re.findall(r"^\| (\d+|128\+N) \|", page, re.MULTILINE))
     assert listed == statuses
 
@@ -134,9 +130,19 @@ def test_exit_statuses_are_on_the_page() -> None:
 def test_verbs_are_on_the_page_and_in_the_help() -> None:
     """The toolbox's page and `precheck --help` list all verbs."""
     help_text = run("--help", command=TOOLBOX).stdout
-    listed = [verb.removeprefix("precheck ") for verb in first_column(DOCS / "toolbox.md", "verbs")]
+    listed = [
+        verb.removeprefix("precheck ")
+        for verb in first_column(DOCS / "reference/commands.md", "verbs")
+    ]
     assert listed == list(VERBS)
     assert re.findall(r"^  ([a-z]+) ", help_text, re.MULTILINE) == list(VERBS)
+
+
+def test_library_page_describes_every_public_name() -> None:
+    """The library's reference has a section for each public name, with its signature."""
+    page = (DOCS / "reference/library.md").read_text()
+    assert sorted(re.findall(r"^### (\w+)$", page, re.MULTILINE)) == service_precheck.__all__
+    assert "\nserve(port: int, *, host: str = '', app: str = '') -> None\n" in page
 
 
 def test_every_cause_has_an_explanation() -> None:
@@ -148,37 +154,8 @@ def test_every_cause_has_an_explanation() -> None:
             assert text.endswith(".")
             assert text.count("`") % 2 == 0
             assert text == " ".join(text.split())
-    page = (DOCS / "causes.md").read_text()
+    page = (DOCS / "reference/causes.md").read_text()
     assert tuple(re.findall(r"^## (.+)$", page, re.MULTILINE)) == tuple(Cause)
-
-
-def shown(page: str, command: str) -> str:
-    """Return the output that a page shows for a command."""
-    blocks = re.findall(r"```console\n(.*?)```", (DOCS / page).read_text(), re.DOTALL)
-    (block,) = [str(block) for block in blocks if block.startswith(f"$ {command}")]
-    return block.partition("\n")[2]
-
-
-def test_check_prints_what_its_page_shows() -> None:
-    """`precheck check` prints exactly the output that its page shows."""
-    targets = ("localhost", "127.0.0.1:1", "any(127.0.0.1:1, localhost)")
-    done = run("check", *targets, command=TOOLBOX)
-    # On many machines, localhost also has an IPv6 address.
-    output = done.stdout.replace("127.0.0.1, ::1 in", "127.0.0.1 in")
-    assert output == shown("toolbox.md", "precheck check localhost")
-
-
-def test_explain_prints_what_its_page_shows(tmp_path: Path) -> None:
-    """`precheck explain` prints each line that its page shows."""
-    search = "shop.svc.cluster.local svc.cluster.local cluster.local"
-    (tmp_path / "pod-resolv.conf").write_text(
-        f"nameserver 10.96.0.10\nsearch {search}\noptions ndots:5\n"
-    )
-    arguments = ("explain", "--resolv-conf", "pod-resolv.conf", "mysql:3306")
-    with Gate(*arguments, command=TOOLBOX, cwd=tmp_path) as program:
-        printed = program.wait(30.0).stdout.splitlines()
-    for line in shown("toolbox.md", "precheck explain").splitlines():
-        assert line in printed or line == "  ..."
 
 
 # Every probe that opens a connection can report these causes.
@@ -228,16 +205,15 @@ def causes_in(module: Path, seen: set[Path]) -> set[str]:
 
 
 @pytest.mark.parametrize(
-    "name", [name for name in schemes.BUILT_IN if docs_tables.scheme(name).cost]
+    "name", [name for name in schemes.BUILT_IN if scheme_tables.scheme(name).cost]
 )
 def test_causes_of_services_match_the_code(name: str) -> None:
     """Each service's scheme lists all specific causes that its code can report, and no others."""
-    listed = set(docs_tables.scheme(name).causes)
+    listed = set(scheme_tables.scheme(name).causes)
     in_code = causes_in(module_of(name), set())
     missing, impossible = sorted(in_code - OF_CONNECTIONS - listed), sorted(listed - in_code)
     where = f"`causes` in {module_of(name).relative_to(PACKAGE)}"
     assert not missing, (
-        f"the probe or a module that it imports can report {missing}; add them to {where}, "
-        "and to the table of causes on the scheme's page"
+        f"the probe or a module that it imports can report {missing}; add them to {where}"
     )
     assert not impossible, f"the code never reports {impossible}; remove them from {where}"

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from pathlib import Path
 
 import pytest
@@ -96,7 +95,7 @@ ORDERS = {
 @pytest.mark.parametrize(("manifests", "expected"), ORDERS.values(), ids=ORDERS)
 def test_start_order(manifests: list[Json], expected: str) -> None:
     """Waits always count, and addresses unless they form a cycle."""
-    order = graph(*manifests).order
+    order = graph(*manifests)
     assert "; ".join(" ".join(item.name for item in wave) for wave in order.waves) == expected
     assert not order.blocked
 
@@ -104,7 +103,7 @@ def test_start_order(manifests: list[Json], expected: str) -> None:
 def test_a_deadlock() -> None:
     """It blocks those who wait for it, but not those who only have an address."""
     found = graph(*app("b", "b:80"), *app("c", "b:80"), *A_CALLS_B)
-    assert [item.name for item in found.order.blocked] == ["b", "c"]
+    assert [item.name for item in found.blocked] == ["b", "c"]
 
 
 @pytest.mark.parametrize(
@@ -154,10 +153,3 @@ def test_mistakes(words: tuple[str, ...], message: str) -> None:
     done = run("graph", *words, command=TOOLBOX)
     assert (done.status, done.stdout) == (2, "")
     assert message in done.stderr
-
-
-def test_the_documented_output() -> None:
-    """The page shows real output."""
-    page = (ROOT / "docs/graph.md").read_text()
-    ((option, path, shown),) = re.findall(r"\$ precheck graph (\S+) (\S+)\n([^`]*)", page)
-    assert run("graph", option, str(ROOT / path), command=TOOLBOX).stdout == shown

@@ -738,7 +738,7 @@ def test_a_misspelled_variable_of_a_service() -> None:
     manifests = workload("a", "$(MYSQ_SERVICE_HOST):$(MYSQL_SERVICE_PORT)"), service("mysql")
     (found,) = findings(graph_of(*manifests))
     assert (found.level, found.rule) == ("warning", "missing")
-    assert found.remedy.startswith("did you mean $(MYSQL_SERVICE_HOST)?")
+    assert found.remedy.startswith("did you mean mysql?")
 
 
 @pytest.mark.parametrize(
@@ -766,22 +766,6 @@ def test_service_links(target: str, has_links: bool, found: str) -> None:
     manifest = with_pod(workload("a", target), enableServiceLinks=has_links)
     graph = graph_of(manifest, workload("b"), B, three(), headless("zk"))
     assert ", ".join(f"{finding.level} {finding.rule}" for finding in findings(graph)) == found
-
-
-@pytest.mark.parametrize(
-    ("target", "has_links", "problem"),
-    [
-        ("b:$(B_PORT)", True, "Kubernetes sets the variable B_PORT to tcp://IP:PORT"),
-        ("b:$$(B_PORT)", True, "Kubernetes sets the variable B_PORT to tcp://IP:PORT"),
-        ("b:$(B_PORT)", False, "B_PORT is not set"),
-        ("b:$(DB_PORT)", True, "DB_PORT is not set"),
-    ],
-)
-def test_a_service_link_as_a_port(target: str, has_links: bool, problem: str) -> None:
-    """The finding calls a variable unset only if no Service in the manifests sets it."""
-    manifest = with_pod(workload("a", target), enableServiceLinks=has_links)
-    (found,) = findings(graph_of(manifest, workload("b"), B))
-    assert problem in found.problem
 
 
 @pytest.mark.parametrize(

@@ -13,8 +13,8 @@ from service_precheck.stack.inputs.gaps import BrokenFile, Unseen
 from service_precheck.stack.inputs.repository import Inputs
 from service_precheck.stack.lint import show
 from service_precheck.stack.lint.findings import Rule
-from service_precheck.stack.lint.report import Report
-from service_precheck.stack.lint.sarif import sarif
+from service_precheck.stack.lint.rules import Report
+from service_precheck.stack.lint.show import sarif
 from service_precheck.stack.model.objects import Stack, classified
 from tests.stack.builders import service, workload
 
@@ -72,5 +72,5 @@ def test_the_hook_checks_the_whole_folder(monkeypatch: pytest.MonkeyPatch) -> No
 
 def test_each_rule_is_documented() -> None:
     """Users look up the name at the end of a finding."""
-    page = (ROOT / "docs/lint.md").read_text()
+    page = (ROOT / "docs/reference/lint.md").read_text()
     assert [rule for rule in Rule if f"\n| `{rule}` |" not in page] == []

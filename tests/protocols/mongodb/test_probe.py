@@ -187,7 +187,7 @@ FIELDS = st.sampled_from(
 def test_any_hello(reply: dict[str, object]) -> None:
     """Whatever a reply to `hello` contains, the probe can describe the member, and can explain an
     error."""
-    member = Member.from_hello("db:27017", ("db", 27017), reply)
+    member = Member("db:27017", ("db", 27017), reply)
     assert str(member)
     error = explain(ServerError("hello", reply), "db:27017", "")
     assert isinstance(error, NotReady)
@@ -217,7 +217,7 @@ def test_names_in_a_configuration(name: str, address: tuple[str, int] | None) ->
 
     It ignores names that are not a valid host and port.
     """
-    member = Member.from_hello("db:27017", ("db", 27017), {"setName": "rs0", "hosts": [name]})
+    member = Member("db:27017", ("db", 27017), {"setName": "rs0", "hosts": [name]})
     assert member.listed == ((address,) if address else ())
 
 
@@ -226,7 +226,7 @@ def test_long_lists_are_cut(ask: Ask) -> None:
     limit."""
     hosts = [f"127.0.0.1:{port}" for port in range(1, 400)]
     reply = oracle.encode({"setName": "rs0", "hosts": hosts, "secondary": True, "ok": 1.0})
-    member = Member.from_hello("db:27017", ("db", 27017), bson.decode(reply))
+    member = Member("db:27017", ("db", 27017), bson.decode(reply))
     assert len(member.listed) == MAX_MEMBERS
     with Server(say(message(reply))) as server:
         verdict = ask(f"mongodb://{server.address}/#role=primary", timeout=2)
@@ -276,7 +276,7 @@ def test_missing_client_certificate(authority: Authority, ask: Ask) -> None:
 @pytest.mark.parametrize("scheme", ["mongodb", "etcd", "zookeeper"])
 def test_tls_at_a_port_without(scheme: str, end: Behaviour, ask: Ask) -> None:
     """If a server closes the connection during a TLS handshake, the hint suggests a connection
-    without TLS (fault 15)."""
+    without TLS."""
 
     def behave(connection: Connection) -> None:
         connection.read()
@@ -298,8 +298,7 @@ def test_tls_at_a_port_without(scheme: str, end: Behaviour, ask: Ask) -> None:
     ],
 )
 def test_tls_at_a_port_that_stays_silent(scheme: str, hint: str, ask: Ask) -> None:
-    """If a server does not reply during a TLS handshake, the hint contains a possible reason (fault
-    3)."""
+    """If a server does not reply during a TLS handshake, the hint contains a possible reason."""
     with Server(hang) as server:
         verdict = ask(f"{scheme}://{server.address}#tls", 0.5)
     assert verdict.cause == "no-reply"
@@ -309,7 +308,7 @@ def test_tls_at_a_port_that_stays_silent(scheme: str, hint: str, ask: Ask) -> No
 @pytest.mark.parametrize("scheme", ["mongodb", "etcd", "zookeeper"])
 def test_tls_at_a_port_that_says_so(scheme: str, ask: Ask) -> None:
     """If a server replies to a TLS handshake in plain text, the hint suggests a connection without
-    TLS (fault 15)."""
+    TLS."""
     with Server(say(b"HTTP/1.1 400 Bad Request\r\n\r\n")) as server:
         verdict = ask(f"{scheme}://{server.address}#tls")
     assert verdict.cause == "tls-plaintext"
@@ -347,7 +346,7 @@ def test_connection_strings(rest: str, expected: dict[str, Any]) -> None:
 
     It ignores parameters that it does not need.
     """
-    spec = Spec.from_target(parsed(f"mongodb://app:app-secret@db{rest}"))
+    spec = Spec(parsed(f"mongodb://app:app-secret@db{rest}"))
     assert {name: getattr(spec, name) for name in expected} == expected
 
 

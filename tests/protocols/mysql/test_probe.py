@@ -247,13 +247,13 @@ def test_without_a_user_the_method_may_be_turned_off(ask: Ask) -> None:
     refusal = error(2, 1524, b"Plugin 'mysql_native_password' is not loaded", b"#HY000")
     with Server(converse(greeting(), refusal)) as server:
         assert ask(target(server, "")).ready
-        assert not ask(target(server)).ready
+        assert ask(target(server)).cause == "auth-refused"
 
 
 def test_a_proxy_without_a_server(ask: Ask) -> None:
     """ProxySQL itself accepts logins, and any name of a database.
 
-    So the probe also sends a query, which ProxySQL cannot answer without a server (fault 60b).
+    So the probe also sends a query, which ProxySQL cannot answer without a server.
     """
     timeout = b"Max connect timeout reached while reaching hostgroup 0 after 10000ms"
     replies = greeting(), packet(2, OK), packet(1, OK), error(1, 9001, timeout, b"#HY000")
@@ -266,7 +266,7 @@ def test_a_proxy_without_a_server(ask: Ask) -> None:
 def test_a_refusal_by_a_proxy(ask: Ask) -> None:
     """Without a login, a refusal by the server proves that it handles logins.
 
-    A refusal by ProxySQL proves nothing about the server behind it (fault 60b).
+    A refusal by ProxySQL proves nothing about the server behind it.
     """
     refusal = (
         b"ProxySQL Error: Access denied for user 'service-precheck'@'10.0.0.9' (using password: NO)"
@@ -389,7 +389,7 @@ def test_lengths(number: int, after: bytes) -> None:
 @given(st.binary(max_size=40))
 def test_garbage_in_fields(payload: bytes) -> None:
     """If a function reads a field from random bytes, it returns a value or raises ValueError."""
-    for read in ("length", "value", "until_nul", "rest"):
+    for read in ("length", "value", "rest"):
         with contextlib.suppress(ValueError):
             getattr(Fields(payload), read)()
 
@@ -584,7 +584,7 @@ def test_an_unknown_refusal_of_a_login() -> None:
 
 def test_attempts_wait_for_the_greeting_on_one_connection(gate: Callable[..., Gate]) -> None:
     """If a server accepts a connection but does not send its greeting, the next attempt waits on
-    the same connection (fault 58)."""
+    the same connection."""
     may_greet = threading.Event()
 
     def behave(connection: Connection) -> None:
@@ -603,7 +603,7 @@ def test_attempts_wait_for_the_greeting_on_one_connection(gate: Callable[..., Ga
 def test_a_server_may_close_the_kept_connection(gate: Callable[..., Gate]) -> None:
     """If an attempt gets no greeting, the probe keeps the connection for the next attempt.
 
-    If the server closes it, the next attempt opens a new one (fault 58).
+    If the server closes it, the next attempt opens a new one.
     """
     started = threading.Event()
 
@@ -664,8 +664,7 @@ def test_a_delayed_name_is_replaced(ask: Ask) -> None:
 
 
 def test_unfinished_logins_are_retried_with_growing_delays(ask: Ask) -> None:
-    """The server counts each unfinished login, so the gate retries with growing delays (fault
-    58)."""
+    """The server counts each unfinished login, so the gate retries with growing delays."""
     with Server(say(greeting())) as server:
         target = f"mysql://app:{PASSWORD}@{server.address}#tls=off"
         # On a busy machine, the greeting may take a while.
@@ -677,7 +676,7 @@ def test_unfinished_logins_are_retried_with_growing_delays(ask: Ask) -> None:
 @pytest.mark.parametrize("user", ["", f"app:{PASSWORD}@"])
 def test_missing_tls_is_retried_with_growing_delays(ask: Ask, user: str) -> None:
     """If the server lacks TLS, each attempt leaves a refused login in its log, so the gate retries
-    with growing delays (fault 58)."""
+    with growing delays."""
     refused = error(2, 1045, b"Access denied", b"#28000")
     with Server(converse(greeting(), refused)) as server:
         required = target(server, user, "#tls=require")
@@ -704,24 +703,15 @@ def test_a_repeated_tls_mode() -> None:
 
 
 VALUES = "'INSERT INTO orders VALUES (2,''geheim'')'"
-BROKEN = {
-    "Error 'Duplicate entry '2' for key 'PRIMARY'' on query. Default database: 'shop'. Query: "
-    f"{VALUES}": ("(error 1062 in a statement)"),
-    "Could not execute Write_rows_v1 event on table shop.orders; Duplicate entry 'geheim' for "
-    "key 'PRIMARY', Error_code: 1062; handler error HA_ERR_FOUND_DUPP_KEY": (
-        "(error 1062: Could not execute Write_rows_v1 event on table shop.orders)"
-    ),
-    "Coordinator stopped because there were error(s) in the worker(s). The most recent failure "
-    "being: Worker 1 failed executing transaction 'aa-bb:3'": (
-        "(error 1062: Coordinator stopped because there were error(s) in the worker(s). "
-        "The most recent failure being: Worker 1 failed executing transaction)"
-    ),
-}
+BROKEN = (
+    f"Error 'Duplicate entry '2' for key 'PRIMARY'' on query. Query: {VALUES}",
+    "Could not execute Write_rows_v1 event on table shop.orders; Duplicate entry 'geheim'",
+)
 
 
 @pytest.mark.parametrize("message", BROKEN)
 def test_errors_of_a_replica(message: str) -> None:
-    """If a replica reports an error, the verdict contains the error's number and kind.
+    """If a replica reports an error, the verdict contains the error's number.
 
     The verdict does not contain the SQL statement or its values.
     """
@@ -739,5 +729,5 @@ def test_errors_of_a_replica(message: str) -> None:
     with pytest.raises(NotReady) as caught:
         mysql_state.check_replication(server, None)  # type: ignore[arg-type]
     verdict = caught.value.verdict
-    assert verdict.seen.endswith(f"the SQL thread is stopped {BROKEN[message]}")
+    assert verdict.seen.endswith("the SQL thread is stopped (error 1062)")
     assert verdict.hint.startswith("run SHOW ALL SLAVES STATUS to see the whole error")

@@ -5,8 +5,6 @@
 
 from __future__ import annotations
 
-import re
-from pathlib import Path
 from urllib.parse import unquote
 
 import psycopg
@@ -149,7 +147,7 @@ def test_a_connection_string_in_a_variable() -> None:
             "does not name its protocol",
         ),
         ("Server=tcp:db,1433;Initial Catalog=x;Password=hunter22", "does not name its protocol"),
-        ("cockroachdb://root@db:26257/x", "write 'http://HOST:8080/health?ready=1'"),
+        ("cockroachdb://root@db:26257/x", "For a SQLAlchemy dialect"),
     ],
 )
 def test_mistakes(url: str, message: str) -> None:
@@ -201,11 +199,8 @@ def test_connection_strings_agree_with_libpq(
     assert unquote(target.path).removeprefix("/") == theirs.get("dbname", "")
 
 
-def test_the_page_lists_the_parameters_without_effect() -> None:
-    """The gate ignores a parameter silently only if the documentation says so."""
-    page = Path("docs/schemes/postgresql.md").read_text("utf-8")
-    (line,) = (line for line in page.splitlines() if line.startswith("These parameters change"))
-    assert set(re.findall("`(.*?)`", line)) == HARMLESS
+def test_parameters_without_effect() -> None:
+    """The gate ignores these parameters silently, and names any other in a note."""
     harmless = "&".join(name if "=" in name else f"{name}=1" for name in HARMLESS)
     (target,) = leaves(parse(f"{ONE}?{harmless}&magic=2"))
     assert target.notes == ("the gate does not know ?magic=, and ignores it",)

@@ -136,12 +136,18 @@ def service_port(service: Service, port: int | None) -> Json:
     return min(found, key=lambda item: text(item, "protocol"), default={})
 
 
+def target_port(service: Service, port: int) -> int | str:
+    """Return the number or the name of the pods' port to which a Service's port leads."""
+    entry = service_port(service, port)
+    return text(entry, "targetPort") or number(entry, "targetPort") or port
+
+
 def listener(service: Service, port: int | None, stack: Stack) -> tuple[Json, int | None]:
     """Return the container and the port to which a Service's port leads.
 
     If no container declares the port, return the first one.
     """
-    target = service_port(service, port).get("targetPort", port)
+    target = target_port(service, port) if port else None
     containers = [
         container
         for workload in stack.servers(service)[:1]
