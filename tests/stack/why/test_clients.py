@@ -525,26 +525,44 @@ def test_a_monitor_whose_application_is_down(args: list[str]) -> None:
     assert "readiness probe of web fails" in first_line(monitoring(log, *args), "web")
 
 
-def beside_a_monitor(line: str) -> Snapshot:
+def beside_a_monitor(line: str, *, ready: bool = True) -> Snapshot:
     """Return a stack in which a monitor reports this line about `app`, a container without a probe
     in its pod."""
     snapshot = monitoring(f"self: {line}", "http://127.0.0.1:8000/#name=self#on-lost=leave")
     pod = snapshot.manifest("Pod", "web")
-    pod["spec"]["containers"].append({"name": "app", "ports": [{"containerPort": 8000}]})
+    variables = [{"configMapRef": {"name": "settings"}}]
+    pod["spec"]["containers"].append(
+        {"name": "app", "ports": [{"containerPort": 8000}], "envFrom": variables}
+    )
     statuses = pod["status"]["containerStatuses"]
-    statuses.append({**statuses[0], "name": "app", "ready": True})
+    statuses.append({**statuses[0], "name": "app", "ready": ready})
     return snapshot
 
 
 REFUSED_LOCALLY = "127.0.0.1:8000 refused the connection [refused]"
 
 
-@pytest.mark.parametrize("line", [REFUSED_LOCALLY, "GET / returned 500 [unexpected-status]"])
-def test_a_monitor_whose_application_has_no_probe(line: str) -> None:
-    """Such a container is ready and has no step of its own, so the answer quotes the monitor."""
+@pytest.mark.parametrize(
+    ("line", "reason"),
+    [
+        (REFUSED_LOCALLY, "it runs, but refuses connections to its port 8000 at 127.0.0.1"),
+        ("GET / returned 500 [unexpected-status]", "self returns the wrong status"),
+    ],
+)
+def test_a_monitor_whose_application_has_no_probe(line: str, reason: str) -> None:
+    """Such a container is ready and has no step of its own, so the monitor's line must lead to
+    it."""
     snapshot = beside_a_monitor(line)
-    assert first_line(snapshot, "web").endswith("the readiness probe of web fails at /readyz.")
-    assert f"down: self: {line}" in snapshot.text("web")
+    assert first_line(snapshot, "web") == f"web is not up: {reason}."
+    (finding,) = snapshot.answer("web").findings
+    assert " -c app" in finding.cause.command
+    assert ("configmap/settings" in str(finding.cause.advice)) == (line == REFUSED_LOCALLY)
+
+
+def test_a_monitor_whose_application_is_not_ready() -> None:
+    """The application's container has its own step, so the monitor's line adds no cause."""
+    snapshot = beside_a_monitor(REFUSED_LOCALLY, ready=False)
+    assert "refuses connections" not in snapshot.text("web")
 
 
 def test_a_monitor_whose_application_is_starting() -> None:

@@ -960,6 +960,17 @@ def test_a_loop_that_a_ready_pod_refuses(host: str, is_current: bool, answer: st
     assert first_line(snapshot, "web") == f"web is not up: {answer}"
 
 
+@pytest.mark.parametrize(("word", "is_host"), [("$API_HOST", True), ("apis", False)])
+def test_a_loop_that_prints_its_host(word: str, is_host: bool) -> None:
+    """`why` takes no waits from ConfigMaps, but the log may show a variable's value.
+
+    Other words are only prose.
+    """
+    script = f"until nc $API_HOST 80; do echo waiting for {word}; done"
+    snapshot = with_loop(waiting_for_api("api:80"), "web", script, "waiting for apis\n")
+    assert ("there is no service apis, but there is api" in snapshot.text("web")) == is_host
+
+
 @pytest.mark.parametrize(
     ("stack", "advice"),
     [
@@ -995,6 +1006,15 @@ def test_immutable_workloads(kind: str) -> None:
         pod["metadata"] |= {"name": "consumer", "ownerReferences": []}
     advice = f"then correct the name in {kind.lower()}/consumer (create it again)\n"
     assert advice in snapshot.text("consumer")
+
+
+def test_a_pod_with_an_old_subdomain() -> None:
+    """A StatefulSet with a new serviceName adopts the old pods, which keep their names."""
+    snapshot = Snapshot.of("73")
+    snapshot.manifest("StatefulSet", "mysql")["spec"]["serviceName"] = "mysql"
+    text = snapshot.text("shop")
+    assert "mysql-0 still has the subdomain mysql-headless, although" in text
+    assert "# then run kubectl delete pod mysql-0 " in text
 
 
 def test_last_words_with_only_a_cluster_ip() -> None:
@@ -1039,6 +1059,30 @@ def test_a_wrong_answer_from_an_old_pod(updated: int, reason: str) -> None:
     assert first_line(snapshot, "web") == f"web is not up: {reason}."
     assert "GET /v2 returned 404" in snapshot.text("web")
     assert len(snapshot.answer().findings) == 1
+
+
+@pytest.mark.parametrize(
+    ("log", "updated", "is_followed"),
+    [
+        ("wget: server returned error: HTTP/1.1 404 Not Found", 0, True),
+        ("", 0, True),
+        ("wget: server returned error: HTTP/1.1 404 Not Found", 1, False),
+        ("wget: download timed out", 0, False),
+    ],
+)
+def test_a_loop_that_an_old_pod_answers(log: str, updated: int, is_followed: bool) -> None:
+    """An unfinished rollout also explains a loop with an HTTP client, unless its connection
+    fails."""
+    script = "until wget -q http://api:80/v2; do sleep 3; done"
+    snapshot = with_loop(waiting_for_api("api:80"), "web", script, log)
+    probe = {"exec": {"command": ["true"]}}
+    snapshot.manifest("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
+    api = snapshot.manifest("Deployment", "api")
+    api["spec"]["paused"] = True
+    api["status"]["updatedReplicas"] = updated
+    reason = "api is paused" if is_followed else "api:80 seems ready, but web keeps waiting"
+    assert first_line(snapshot, "web") == f"web is not up: {reason}."
+    assert log in snapshot.text("web")
 
 
 def test_a_node_selector_and_a_taint() -> None:
@@ -1187,6 +1231,13 @@ def test_a_missing_kind_in_any_words(monkeypatch: pytest.MonkeyPatch) -> None:
         snapshot, "run", lambda words: refusal if "widget.example.com" in words else run(words)
     )
     assert "does not have the kind widget.example.com" in first_line(snapshot, "web")
+
+
+def test_a_loop_that_prints_a_url() -> None:
+    """If the variable contains a URL, its scheme is not the host."""
+    script = "until wget $API_HOST; do echo waiting for $API_HOST; done"
+    snapshot = with_loop(waiting_for_api("api:80"), "web", script, "waiting for http://api\n")
+    assert "no service" not in snapshot.text("web")
 
 
 def test_the_log_behind_a_failing_probe() -> None:
@@ -1519,3 +1570,32 @@ def test_an_init_container_that_is_a_server(log: str, port: int, is_server: bool
     text = snapshot.text("web")
     assert text.startswith("Nothing is broken") != is_server
     assert ("give it restartPolicy: Always in deployment/web" in text) == is_server
+
+
+@pytest.mark.parametrize(
+    ("strategy", "is_old", "setting"),
+    [
+        ({"rollingUpdate": {"partition": 1}}, True, "partition: 1"),
+        ({"type": "OnDelete"}, True, "the update strategy OnDelete"),
+        ({"rollingUpdate": {"partition": 1}}, False, ""),
+        ({"type": "OnDelete"}, False, ""),
+        ({"rollingUpdate": {"partition": 0}}, True, ""),
+    ],
+)
+def test_a_wrong_answer_from_a_pod_that_stays_old(
+    strategy: Json, is_old: bool, setting: str
+) -> None:
+    """The template may have the page, although the update strategy keeps it from the pod."""
+    snapshot = waiting_for_api("http://api/v2: GET /v2 returned 404 Not Found [missing-object]")
+    owner, pod = snapshot.manifest("Deployment", "api"), snapshot.manifest("Pod", "api")["metadata"]
+    owner["kind"], owner["spec"]["updateStrategy"] = "StatefulSet", strategy
+    owner["status"]["updateRevision"] = "api-2"
+    pod.update(
+        name="api-0", ownerReferences=[{"kind": "StatefulSet", "name": "api", "controller": True}]
+    )
+    del pod["labels"]["pod-template-hash"]
+    pod["labels"]["controller-revision-hash"] = "api-1" if is_old else "api-2"
+    text = snapshot.text("web")
+    answer = f"web is not up: api-0 runs an old revision, because the StatefulSet api has {setting}"
+    assert text.startswith(answer) == bool(setting)
+    assert "404 Not Found" in text

@@ -10,7 +10,7 @@ something to fix.
 | `findings` | which causes are one thing to fix, and which steps lead to it |
 | `cycles` | which waits form a cycle |
 | `workloads` | what keeps one workload from being up |
-| `gates`, `programs` | what a gate, a monitor or another program waits for right now |
+| `gates`, `monitors`, `programs` | what a gate, a monitor or another program waits for right now |
 | `dependencies` | how to follow one target or group |
 | `services`, `kube_targets` | what the objects of the cluster show to be in the way of a target |
 | `routes` | why traffic cannot pass a Service or an Ingress |
@@ -19,6 +19,7 @@ something to fix.
 | `releases` | which releases and sources Flux has, and where their objects go |
 | `calls` | which broken Services an application's own addresses lead to |
 | `client_errors` | what is in the way if the objects show nothing |
+| `settings` | which ConfigMaps and Secrets may contain a wrong setting |
 | `pending_pods` | why a pod's containers cannot start, from the messages of Kubernetes |
 | `started_pods` | why containers that have started crash, or are not ready |
 | `explainer` | the words that the explanations of a pod share |

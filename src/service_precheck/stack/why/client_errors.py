@@ -15,11 +15,12 @@ from service_precheck.stack.model.names import LOCAL, Place, lacking_svc, set_of
 from service_precheck.stack.model.objects import Service
 from service_precheck.targets.target import Target
 
-from . import services
+from . import services, settings
 from .answer import Diagnosis, Kind, Subject, listed, named
 from .cluster import Cluster, namespace_in
 from .explainer import ASK_AGAIN, Explainer
 from .pods import Container, Pod, created, reachable_since
+from .quotes import fails_to_connect
 
 # What the gate's causes mean in a sentence about a target. For all others, the target "is not
 # ready".
@@ -137,6 +138,17 @@ class ClientErrors(Explainer):
         kind = Kind.STARTING if cause == Cause.STARTING else Kind.DEPENDENCY
         return self._cause(kind, sentence, command=f"precheck causes {cause}")
 
+    def in_own_pod(self, target: Target, cause: str, server: Container) -> Diagnosis:
+        """Return the cause that a monitor cannot use `server`, a ready container in its own pod."""
+        logs = self._cluster.logs_command(server)
+        if cause != Cause.REFUSED:
+            return replace(self.reported(target.name, cause), command=logs)
+        where = f"its port {target.port} at {target.host}"
+        sentence = f"{self._name} runs, but refuses connections to {where}"
+        rest = f"{settings.or_sources(server, 'configMap')}; {ASK_AGAIN}"
+        advice = self._edit("check the port and the address that it listens on,", rest)
+        return self._cause(Kind.PORT, sentence, advice, logs)
+
     def recovered(self, target: Target) -> Diagnosis:
         """Return the cause that the container has not noticed yet that a target is ready."""
         service = self._cluster.service(self._cluster.place(target.host, self._pod.namespace))
@@ -175,24 +187,49 @@ class ClientErrors(Explainer):
         if cause == Cause.CONNECT_TIMEOUT:
             return self._policy(target.where(), pod)
         if cause in WRONG_ANSWERS and target.scheme.name.startswith("http"):
-            return self._unfinished_rollout(service)
+            return self._old_pods(service, pods)
         if not target.port or cause not in ("", Cause.REFUSED):
             return None
         port = pod.port_number(services.target_port(service, target.port))
         if isinstance(port, int) and pod.ports() and port not in pod.ports():
             return services.wrong_port(cluster, service, target.port, self._workload)
+        unprobed = [container for container in pod.main if "readinessProbe" not in container.spec]
+        # A loop that checks only the port would have ended if something listened there.
+        is_refused = cause or (len(unprobed) == len(pod.main) and self._container.only_connects)
+        if not is_refused and self._container.uses_http:
+            # Many loops print no status. Unless the connection fails, the answer must be wrong.
+            has_failed = fails_to_connect(cluster.requests.log(self._container))
+            return None if has_failed else self._old_pods(service, pods)
         # The kubelet's probe outweighs a client's refusal, which may be old or may come from the
         # network.
-        if not (deaf := [pod for pod in pods if not pod.passes_probe_on(port)]):
+        deaf = [pod for pod in pods if not pod.passes_probe_on(port)]
+        if not is_refused or not deaf:
             return None
         # Without a readiness probe, a pod is ready while its command still waits.
-        unprobed = [container for container in pod.main if "readinessProbe" not in container.spec]
         if cause and any(container.is_looping or container.is_gate for container in unprobed):
             return cluster.subject(pod)
-        # A loop that checks only the port would have ended if something listened there.
-        if cause or (len(unprobed) == len(pod.main) and self._container.only_connects):
-            return self._unfinished_rollout(service) or not_listening(cluster, deaf[0], port)
-        return None
+        return self._unfinished_rollout(service) or not_listening(cluster, deaf[0], port)
+
+    def _old_pods(self, service: Service, pods: list[Pod]) -> Subject | Diagnosis | None:
+        """Return why the pods that answer a client still have an old template, or None."""
+        cluster, owner = self._cluster, self._cluster.owner(pods[0])
+        newest = text(owner.manifest, "status", "updateRevision")
+        strategy = part(owner.manifest, "spec", "updateStrategy")
+        partition = number(strategy, "rollingUpdate", "partition")
+        kept, setting = owner.pods[:partition], f"partition: {partition}"
+        remedy = f"lower the partition in {owner}"
+        if text(strategy, "type") == "OnDelete":
+            kept, setting = owner.pods, "the update strategy OnDelete"
+            names = " ".join(sorted(pod.name for pod in pods))
+            remedy = f"run {cluster.command(owner.namespace, f'delete pod {names}')}"
+        if not newest or any(pod.name not in kept or pod.revision == newest for pod in pods):
+            return self._unfinished_rollout(service)
+        who = f"{pods[0].name} runs" if len(pods) == 1 else f"{len(pods)} pods run"
+        reason = f"the StatefulSet {cluster.called(owner)} has {setting}"
+        sentence = f"{who} an old revision, because {reason}"
+        command = cluster.command(owner.namespace, "get pods -L controller-revision-hash")
+        advice = f"if the client needs the revision {newest}, {remedy}; otherwise check its request"
+        return Diagnosis(Kind.OUTDATED, sentence, (owner,), command, advice)
 
     def _unfinished_rollout(self, service: Service) -> Subject | None:
         """Return a subject behind a Service whose rollout is incomplete, or None."""

@@ -1,4 +1,4 @@
-"""Find out what a gate or `precheck monitor` waits for.
+"""Find out what a gate waits for.
 
 The pod's spec shows most targets, and costs no request. The gate's log also shows those that come
 from a Secret or a file, and it is the only source for causes such as a refused login.
@@ -14,9 +14,8 @@ from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import text
 from service_precheck.stack.model.containers import command
-from service_precheck.stack.model.gates import gate, read_arguments
+from service_precheck.stack.model.gates import gate
 from service_precheck.stack.model.mentions import valid_targets
-from service_precheck.stack.model.names import LOCAL
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
@@ -25,7 +24,7 @@ from .answer import Kind, Step, Subject, described
 from .cluster import Cluster
 from .dependencies import Dependencies
 from .gate_log import Line
-from .pods import Container, time_of
+from .pods import Container
 from .started_pods import StartedContainer
 
 
@@ -85,52 +84,6 @@ def later(cluster: Cluster, container: Container) -> list[Step]:
     return dependencies.follow_all(nodes_of(cluster, container))
 
 
-def monitored(cluster: Cluster, container: Container, log: str) -> list[Step]:
-    """Return what keeps a monitor from passing its probe. For another program, this is empty."""
-    words = command(container.spec)
-    is_monitor = [word.rpartition("/")[2] for word in words[:2]] == ["precheck", "monitor"]
-    if not is_monitor or text(container.spec, "readinessProbe", "httpGet", "path") != "/readyz":
-        return []
-    arguments = _target_arguments(words[2:])
-    spec = read_arguments(arguments, container.spec, container.pod, cluster.stack)
-    nodes = sorted([*spec.targets, *spec.partial], key=lambda node: -len(node.name))
-    # The node of a line is None if its target comes from a Secret or a file.
-    down = {
-        line: next((node for node in nodes if line.is_about(node.name)), None)
-        for line in gate_log.read_monitor(log)
-    }
-    local = [line for line, node in down.items() if _is_local(node or _node_in(line))]
-    if time_of(container.pod.condition("Ready"), "lastTransitionTime") > container.running_since:
-        # The pod has been ready, so only a target with `#on-lost=leave` can fail the probe. The log
-        # does not show this option, so an unknown target counts only if no other one explains it.
-        leaving = {
-            line: node
-            for line, node in down.items()
-            if (node.option("on-lost") == "leave" if node else line in local)
-        }
-        down = leaving or {line: node for line, node in down.items() if node is None}
-    # A server in the monitor's own pod is not another workload. The step about the probe quotes it.
-    lines = [line for line in down if line not in local]
-    state = "is not ready, and its monitor reports that {} is down"
-    return follow(cluster, container, list(filter(None, map(down.get, lines))), lines, state)
-
-
-def _target_arguments(arguments: list[str]) -> list[str]:
-    """Return the targets and `--from` options among the arguments of a monitor."""
-    words, kept = iter(arguments), []
-    for word in words:
-        if not word.startswith("--") or word.partition("=")[0] == "--from":
-            kept.append(word)
-        elif "=" not in word:
-            # Each option of the monitor takes a value.
-            next(words, "")
-    return kept
-
-
-def _is_local(node: Node | None) -> bool:
-    return node is not None and any(target.host in LOCAL for target in leaves(node))
-
-
 def nodes_of(cluster: Cluster, container: Container) -> Sequence[Node]:
     """Return the targets and groups whose addresses the spec of a gate shows."""
     found = gate(container.spec, container.pod, cluster.stack)
@@ -148,7 +101,7 @@ def follow(
     dependencies = Dependencies(cluster, container, words, lines)
     steps = dependencies.follow_all(nodes)
     known = [name for node in nodes for name in _names(node)]
-    others = {line: _node_in(line) for line in lines if not any(map(line.is_about, known))}
+    others = {line: node_in(line) for line in lines if not any(map(line.is_about, known))}
     members = [name for node in others.values() if node for name in _names(node)[1:]]
     for line, node in others.items():
         if line.cause and not any(map(line.is_about, members)):
@@ -185,7 +138,7 @@ def _names(node: Node) -> list[str]:
     return [node.name, *(name for member in members for name in _names(member))]
 
 
-def _node_in(line: Line) -> Node | None:
+def node_in(line: Line) -> Node | None:
     """Return the target or group that a line is about, or None if the line does not show it."""
     words = line.name
     if not re.search(r"[:(.]", words):

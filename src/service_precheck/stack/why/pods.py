@@ -17,6 +17,7 @@ from service_precheck.stack.model.containers import commands_run
 from service_precheck.stack.model.gates import is_gate
 from service_precheck.stack.model.objects import HOOK, Object, Stack, Workload
 from service_precheck.stack.shell.script import Command
+from service_precheck.stack.shell.tools import INERT
 from service_precheck.stack.shell.waits import is_waiting, waits_of
 
 # A container that ran for longer than this before it ended is not in a crash loop.
@@ -233,6 +234,13 @@ class Container:
         """The commands that the container runs, as far as its own spec shows them."""
         return commands_run(self.spec, self.pod, Stack(()))
 
+    @cached_property
+    def messages(self) -> str:
+        """The lines that the container's script prints, with `${NAME}` for its variables."""
+        names = [{"name": text(variable, "name")} for variable in parts(self.spec, "env")]
+        commands = commands_run({**self.spec, "env": names}, self.pod, Stack(()))
+        return "\n".join(" ".join(step.arguments) for step in commands if step.program in INERT)
+
     @property
     def _schemes(self) -> set[str]:
         return {wait.scheme for step in self.commands for wait in waits_of(step)}
@@ -258,6 +266,11 @@ class Container:
     def only_connects(self) -> bool:
         """True if the container's command waits for an open port, and for nothing more."""
         return "tcp" in self._schemes and all(step.program != "grep" for step in self.commands)
+
+    @property
+    def uses_http(self) -> bool:
+        """True if the container's command runs an HTTP client."""
+        return not self._schemes.isdisjoint(("http", "https"))
 
     @property
     def has_succeeded(self) -> bool:

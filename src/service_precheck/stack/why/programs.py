@@ -50,6 +50,9 @@ _UNKNOWN_HOST = re.compile(
     r"|UnknownHostException: (?![\w.-]+ [a-z]))"
     rf"(?!(?:\d+|error|failed|null|undefined)(?![\w.-]))({_LABEL}(?:\.{_LABEL})*){_END}"
 )
+# What a script prints about its host, before and after the variable gets its value.
+_AWAITED_VARIABLE = re.compile(r"[Ww]aiting for \$\{\w*HOST\}")
+_AWAITED = re.compile(rf"^[Ww]aiting for ({_LABEL}){_END}")
 _NO_COMMAND = re.compile(r"sh: .*: (?:command )?not found$|: (?:invalid|unrecognized) option")
 
 
@@ -233,6 +236,9 @@ def _complaints(cluster: Cluster, container: Container, log: str) -> Iterator[tu
     pod, seen, clear = container.pod, set(), complaints(log)
     for line in dict.fromkeys((*clear, *setbacks(log))):
         unknown = _UNKNOWN_HOST.findall(line[:500])
+        if container.must_end and _AWAITED_VARIABLE.search(container.messages):
+            # A word that the script itself contains may be prose.
+            unknown += (word for word in _AWAITED.findall(line) if word not in container.messages)
         for host, port in _WORD.findall(_NO_HOST.sub(r" \1\2 ", _PORT.sub(":", line[:500]))):
             # Each other namespace costs a request, so a name with a dot must look like a host.
             is_host = port or ".svc" in host or "." not in host or host[-1].isdecimal()

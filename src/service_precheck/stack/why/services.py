@@ -187,6 +187,20 @@ def _wrong_pod(cluster: Cluster, service: Service, pod: str, waiter: Workload) -
         count = f"{owner.replicas} replica{'s' * (owner.replicas != 1)}"
         sentence = f"there is no pod {pod}, because {cluster.called(owner)} has only {count}"
     else:
+        for old in cluster.selected(service, pod):
+            # A StatefulSet with a new serviceName adopts the old pods, which keep their names.
+            if (subdomain := text(old.pod, "subdomain")) != name:
+                has = f"the subdomain {subdomain}" if subdomain else "no subdomain"
+                state = f"still has {has}, although its serviceName is now {name}"
+                return outdated(cluster, old, state, "name")
         return None
     command = cluster.command(service.namespace, "get statefulsets,services")
     return Diagnosis(Kind.MISSING, sentence, (waiter,), command, advice)
+
+
+def outdated(cluster: Cluster, pod: Pod, state: str, what: str) -> Diagnosis:
+    """Return the cause that only the replacement of a pod gets the new `what` of its workload."""
+    command = cluster.command(pod.namespace, f"describe pod {pod.name}")
+    delete = cluster.command(pod.namespace, f"delete pod {pod.name}")
+    advice = f"then run {delete} so that its replacement gets the new {what}"
+    return Diagnosis(Kind.OUTDATED, f"{cluster.called(pod)} {state}", (pod,), command, advice)

@@ -11,13 +11,14 @@ from service_precheck.stack.model.waits import waits
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
 
-from . import gates, programs
+from . import gates, monitors, programs
 from .answer import Diagnosis, Kind, Step, Subject, times
 from .client_errors import not_listening
 from .cluster import Cluster
 from .pending_pods import PendingPod, rejected
 from .pods import Container, Pod, controller_of, time_of
 from .quotes import complaints, fails_to_connect
+from .services import outdated
 from .started_pods import WITHOUT_WORDS, StartedContainer
 
 # The pods of a workload are usually alike. The search examines at most this many that differ.
@@ -77,11 +78,8 @@ def _if_outdated(cluster: Cluster, subject: Subject, pod: Pod, found: list[Step]
         return found
     # A StatefulSet replaces a pod only after it has become ready, so somebody must delete the pod.
     if workload.kind == "StatefulSet" or _updates_on_delete(workload):
-        sentence = f"{cluster.called(pod)} still has the old template of its {workload.kind}"
-        command = cluster.command(pod.namespace, f"describe pod {pod.name}")
-        delete = cluster.command(pod.namespace, f"delete pod {pod.name}")
-        advice = f"then run {delete} so that its replacement gets the new template"
-        cause = Diagnosis(Kind.OUTDATED, sentence, (pod,), command, advice)
+        state = f"still has the old template of its {workload.kind}"
+        cause = outdated(cluster, pod, state, "template")
         return [step if step.kind in lasting else replace(step, to=cause) for step in found]
     rollout = _without_pods(cluster, subject)
 
@@ -273,7 +271,7 @@ def _container(cluster: Cluster, container: Container) -> list[Step]:
     log, problem = cluster.requests.log(container), started.wrong_probe()
     # An application may serve the probe's page only after it has connected.
     if not problem or ("statuscode" in problem and fails_to_connect(log)):
-        found = gates.monitored(cluster, container, log)
+        found = monitors.not_ready(cluster, container, log)
         found = found or programs.in_log(cluster, container, log, "is not ready")
         found = found or programs.in_probe_output(cluster, container)
         found = found or programs.just_ready(cluster, container, log)
