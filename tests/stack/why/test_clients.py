@@ -410,6 +410,16 @@ def test_a_failing_probe_blames_nobody() -> None:
     )
 
 
+@pytest.mark.parametrize("is_over", [False, True])
+def test_a_full_disk(is_over: bool) -> None:
+    """The first line mentions a full disk, unless the application has gone on."""
+    snapshot = Snapshot.of("65")
+    log = "error writing '/data/wal': No space left on device\n" + "listening\n" * is_over
+    with_log(snapshot, "api", log)
+    assert ("No space left on device" in first_line(snapshot, "web")) != is_over
+    assert ("a disk may be full" in snapshot.text("web")) != is_over
+
+
 @pytest.mark.parametrize(
     ("option", "was_ready", "end", "is_cause"),
     [

@@ -163,6 +163,27 @@ def test_provisioners(reason: str, age: int, answer: str) -> None:
     assert first_line(snapshot, "shop") == answer
 
 
+def test_a_claim_without_a_class() -> None:
+    """Nothing provisions a volume for this claim, so the answer leads to the volumes that exist."""
+    snapshot = Snapshot.of("01")
+    message = "no persistent volumes available for this claim and no storage class is set"
+    snapshot.manifest("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
+    assert "Next: kubectl get pv    # if a volume is Released " in snapshot.text("shop")
+
+
+def test_a_volume_of_another_claim() -> None:
+    """A retained volume still refers to its deleted claim.
+
+    Only the volume shows whether it is Released.
+    """
+    snapshot = Snapshot.of("01")
+    message = 'volume "disk-1" already bound to a different claim.'
+    snapshot.manifest("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
+    text = snapshot.text("shop")
+    assert text.startswith("shop is not up: the volume disk-1 is reserved for another claim, ")
+    assert "Next: kubectl get pv disk-1    # if it is Released " in text
+
+
 @pytest.mark.parametrize(("runs", "is_up"), [(1, False), (60, True)])
 def test_between_two_crashes(runs: int, is_up: bool) -> None:
     """Without a readiness probe, a pod is ready between two crashes.
@@ -531,6 +552,36 @@ def test_a_closed_port_may_open_soon(refused: bool) -> None:
     assert ("if you have just fixed something, ask again" in snapshot.text("web")) == refused
 
 
+@pytest.mark.parametrize("is_set", [True, False])
+@pytest.mark.parametrize("error", ["Read-only file system", "Permission denied"])
+def test_a_read_only_root(is_set: bool, error: str) -> None:
+    """The advice names `readOnlyRootFilesystem` only if both the spec and the log point to it."""
+    snapshot = Snapshot.of("09")
+    (container,) = snapshot.manifest("Pod", "search")["spec"]["containers"]
+    container["securityContext"] = {"readOnlyRootFilesystem": is_set}
+    snapshot.logs |= {key: f"mkdir: /data: {error}\n" for key in snapshot.logs if "/search" in key}
+    is_named = "readOnlyRootFilesystem: true" in snapshot.text("web")
+    assert is_named == (is_set and error.startswith("Read-only"))
+
+
+@pytest.mark.parametrize(
+    ("line", "advice"),
+    [
+        ("exec /start.sh: no such file or directory", "CRLF"),
+        ("exec /app: exec format error", "architecture"),
+        ("open /app.conf: no such file or directory", ""),
+        ("fork/exec /helper: no such file or directory", ""),
+        ("starting\nexec /helper: no such file or directory", ""),
+    ],
+)
+def test_a_file_that_the_kernel_cannot_run(line: str, advice: str) -> None:
+    """The runtime's message gets advice. Similar messages of an application do not."""
+    snapshot = Snapshot.of("09")
+    snapshot.logs |= {key: f"{line}\n" for key in snapshot.logs if "/search" in key}
+    answer = snapshot.text("web")
+    assert "".join(word for word in ("CRLF", "architecture") if word in answer) == advice
+
+
 @pytest.mark.parametrize(
     ("spec", "advice"),
     [
@@ -646,14 +697,20 @@ def test_a_workload_with_a_ready_pod_is_not_starting() -> None:
     assert first_line(snapshot, "orders") == "Nothing is broken: a pod of orders is starting."
 
 
-@pytest.mark.parametrize(("seconds", "kind"), [(-150, "starting"), (0, "starting"), (150, "node")])
-def test_a_pod_that_is_being_deleted(seconds: int, kind: str) -> None:
+@pytest.mark.parametrize(
+    ("seconds", "words"),
+    [
+        (-150, "may take 2 min more to end\n"),
+        (0, "is about to end\n"),
+        (150, "should have ended 2 min ago:\n"),
+    ],
+)
+def test_a_pod_that_is_being_deleted(seconds: int, words: str) -> None:
     """The node matters only after the pod's grace period."""
     snapshot = Snapshot.of("47")
     snapshot.manifest("Pod", "db")["metadata"]["deletionTimestamp"] = ago(snapshot, seconds)
     text = snapshot.text("shop")
-    assert kinds(snapshot, "shop") == [kind]
-    assert ("should have ended 2 min ago" in text) == (seconds > 0)
+    assert f"is being deleted, and {words}" in text
     assert ("the kubelet of" in text) == (seconds > 0)
 
 
@@ -1112,9 +1169,80 @@ def test_a_node_selector_and_another_reason(other: str) -> None:
         "0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, "
         f"1 node(s) {other}."
     )
-    assert first_line(snapshot).endswith(": no node fits ranker.")
+    reason = " rules out every suitable node." if "anti-" in other else ": no node fits ranker."
+    assert first_line(snapshot).endswith(reason)
     assert other in snapshot.text()
     assert "# then correct nodeSelector" not in snapshot.text()
+
+
+def test_anti_affinity() -> None:
+    """If each node already has a pod that this one avoids, the advice lists the ways out."""
+    snapshot = Snapshot.of("58")
+    for pod in (
+        resource
+        for resource in snapshot.objects
+        if resource["kind"] == "Pod" and "nodeName" not in resource["spec"]
+    ):
+        condition(pod, "PodScheduled")["message"] = (
+            "0/2 nodes are available: 2 node(s) didn't match pod anti-affinity rules."
+        )
+    assert first_line(snapshot).endswith(" rules out every node.")
+    assert "get pods -o wide    # then add a node, or make podAntiAffinity " in snapshot.text()
+
+
+@pytest.mark.parametrize(
+    ("least", "reason"),
+    [(3, "api has only 1 replica, but web needs 3"), (1, "dns://api is not ready")],
+)
+def test_fewer_replicas_than_a_gate_needs(least: int, reason: str) -> None:
+    """If every pod is ready and addresses are still missing, the answer compares the replicas with
+    `#min=`."""
+    snapshot = waiting_for_api("dns://api: api has too few addresses [too-few]")
+    snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]["args"] = [
+        f"dns://api#min={least}"
+    ]
+    snapshot.manifest("Service", "api")["spec"]["clusterIP"] = "None"
+    assert first_line(snapshot, "web") == f"web is not up: {reason}."
+    assert ("add replicas to deployment/api" in snapshot.text("web")) == (least > 1)
+
+
+def test_the_anti_affinity_of_old_pods() -> None:
+    """A StatefulSet does not replace the pods whose old rule keeps its new pod out."""
+    snapshot = Snapshot.of("72")
+    old, new = snapshot.manifest("Pod", "etcd-0"), snapshot.manifest("Pod", "etcd-1")
+    del new["spec"]["nodeName"]
+    scheduled = condition(new, "PodScheduled")
+    scheduled["message"] = "1 node(s) didn't match pod anti-affinity rules."
+    assert "preferred in statefulset/etcd and delete its old pods" in snapshot.text("etcd-1")
+    scheduled["message"] = "1 node(s) didn't satisfy existing pods anti-affinity rules."
+    assert "no node fits etcd" in snapshot.text("etcd-1")
+    rule = {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "zone"}]}
+    old["spec"]["affinity"] = {"podAntiAffinity": rule}
+    assert "the old pods of etcd still require anti-affinity" in snapshot.text("etcd-1")
+    assert "then delete etcd-0, because" in snapshot.text("etcd-1")
+
+
+@pytest.mark.parametrize(
+    ("value", "where"),
+    [
+        ("redis:6379", "in deployment/cart"),
+        (
+            "other",
+            (
+                "where deployment/cart gets this name, probably in configmap/settings; variables "
+                "keep their old values until the pods restart: kubectl rollout restart "
+                "deployment/cart"
+            ),
+        ),
+    ],
+)
+def test_a_host_from_a_configmap(value: str, where: str) -> None:
+    """If the template does not contain a wrong host, the advice names the sources of its
+    variables."""
+    snapshot = Snapshot.of("66")
+    gate = snapshot.manifest("Deployment", "cart")["spec"]["template"]["spec"]["initContainers"][0]
+    gate |= {"args": [value], "envFrom": [{"configMapRef": {"name": "settings"}}]}
+    assert f".svc {where}\n" in snapshot.text("cart")
 
 
 def test_a_service_in_a_namespace_without_objects() -> None:
@@ -1240,6 +1368,17 @@ def test_a_loop_that_prints_a_url() -> None:
     assert "no service" not in snapshot.text("web")
 
 
+@pytest.mark.parametrize(("has_links", "is_set"), [(True, False), (False, False), (True, True)])
+def test_a_service_link_in_last_words(has_links: bool, is_set: bool) -> None:
+    """Kubernetes sets `NAME_PORT` to a URL, but many applications expect a number there."""
+    snapshot = crashing_with("ValueError: invalid port 'tcp://ADDRESS:5672'", "my-queue")
+    spec = snapshot.manifest("Pod", "worker")["spec"]
+    spec["enableServiceLinks"] = has_links
+    spec["containers"][0]["env"] = [{"name": "MY_QUEUE_PORT", "value": "1"}] * is_set
+    advice = "Kubernetes sets MY_QUEUE_PORT to this tcp:// address"
+    assert (advice in snapshot.text("worker")) == (has_links and not is_set)
+
+
 def test_the_log_behind_a_failing_probe() -> None:
     """A 404 looks like a wrong path, but the log may show another reason."""
     snapshot = Snapshot.of("65")
@@ -1323,6 +1462,30 @@ def test_a_waiter_with_the_wrong_port() -> None:
     """A workload is up if the mistake is in the workload that waits for it."""
     snapshot = waiting_for_api("api:81: refused the connection [refused]")
     assert first_line(snapshot, "api") == "api is up."
+
+
+def test_a_job_that_was_deleted_after_its_success() -> None:
+    """The events of a job outlive it. They tell the reader whether a migration has run already."""
+    snapshot = Snapshot.of("69")
+    snapshot.objects.append(
+        {
+            "kind": "Event",
+            "metadata": {"name": "done", "namespace": "shop"},
+            "involvedObject": {"kind": "Job", "name": "other"},
+            "reason": "Completed",
+            "lastTimestamp": ago(snapshot, 400),
+        }
+    )
+    newer = snapshot.manifest("Job", "migrate-v42")
+    snapshot.objects.remove(newer)
+    assert first_line(snapshot, "shop") == "shop is not up: there is no job migrate-v41."
+    snapshot.objects[-1]["involvedObject"]["name"] = "migrate-v41"
+    text = snapshot.text("shop")
+    assert "the job migrate-v41 succeeded 6 min ago, but no longer exists." in text
+    assert "without ttlSecondsAfterFinished" in text
+    # Nobody should run the migration of an old release again.
+    snapshot.objects.append(newer)
+    assert "but there is migrate-v42" in first_line(snapshot, "shop")
 
 
 def test_a_binding_may_name_the_wrong_account() -> None:
@@ -1515,7 +1678,7 @@ def test_a_ready_server_rejects_the_gate(cause: str, meaning: str) -> None:
     snapshot = waiting_for_api(f"http://api:80/health: no [{cause}]")
     (found,) = snapshot.document("web")["causes"]
     assert found["objects"] == ["deployment/api", "deployment/web"]
-    assert found["advice"].endswith("in deployment/web with the settings of deployment/api")
+    assert "deployment/web with the settings in deployment/api or configmap/" in found["advice"]
     for question in ("api", "service/api"):
         assert first_line(snapshot, question).startswith(
             f"api is ready, but others cannot use it: http://api:80/health {meaning}"
@@ -1526,6 +1689,25 @@ def test_a_problem_in_the_gate_does_not_blame_the_server() -> None:
     """A file that the gate cannot read is not the server's fault."""
     snapshot = waiting_for_api("http://api:80/health: cannot read /token [local]")
     assert first_line(snapshot, "api") == "api is up."
+
+
+def test_the_secrets_of_a_refused_login() -> None:
+    """The advice names the Secrets of both sides.
+
+    Only a side with variables from them needs a restart.
+    """
+    snapshot = waiting_for_api("http://api:80/health: no [auth-refused]")
+    gate = snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]
+    gate["env"] = [{"name": "PW", "valueFrom": {"secretKeyRef": {"name": "login", "key": "pw"}}}]
+    spec = snapshot.manifest("Pod", "api")["spec"]
+    spec["volumes"] = [{"name": "users", "secret": {"secretName": "users"}}]
+    spec["containers"][0]["volumeMounts"] = [{"name": "users"}]
+    (found,) = snapshot.document("web")["causes"]
+    assert found["advice"].endswith(
+        "in deployment/web or secret/login with the settings in deployment/api or secret/users; "
+        "variables keep their old values until the pods restart: kubectl rollout restart "
+        "deployment/web"
+    )
 
 
 @pytest.mark.parametrize(

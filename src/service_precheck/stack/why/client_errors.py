@@ -16,7 +16,7 @@ from service_precheck.stack.model.objects import Service
 from service_precheck.targets.target import Target
 
 from . import services, settings
-from .answer import Diagnosis, Kind, Subject, listed, named
+from .answer import Diagnosis, Kind, Subject, editable, listed, named
 from .cluster import Cluster, namespace_in
 from .explainer import ASK_AGAIN, Explainer
 from .pods import Container, Pod, created, reachable_since
@@ -112,19 +112,46 @@ class ClientErrors(Explainer):
             command = cluster.command("kube-system", "get pods -l k8s-app=kube-dns")
             no_dns = Diagnosis(Kind.OUTSIDE, "the cluster's DNS server does not work", (), command)
             return self._policy("the cluster's DNS server") or no_dns
+        is_short = cause == Cause.TOO_FEW and place and not place.pod
+        if is_short and (few := self._few_replicas(target, service)):
+            return few
         if pods and (reason := self._server(target, service, pods, cause)):
             return reason
         if not pods or cause in _OF_CLIENT:
             return reported if cause else None
-        owner = cluster.owner(pods[0])
+        server = pods[0].server(pods[0].port_number(services.target_port(service, target.port)))
         if cause in _OF_SERVER:
-            server = pods[0].server(pods[0].port_number(services.target_port(service, target.port)))
-            objects = (owner,) if reported.objects else ()
+            objects = (cluster.owner(pods[0]),) if reported.objects else ()
             return replace(reported, objects=objects, command=cluster.logs_command(server))
-        # The mistake may be on either side.
+        return self._disagreement(reported, cause, server)
+
+    def _disagreement(self, reported: Diagnosis, cause: str, server: Container) -> Diagnosis:
+        """Add both sides to the cause that the gate cannot use a ready server."""
+        cluster, owner = self._cluster, self._cluster.owner(server.pod)
+        secret = ("secret",) if cause in (Cause.AUTH_REFUSED, Cause.AUTH_REQUIRED) else ()
+        sides = (self._container, secret), (server, ("configMap", *secret))
+        own, theirs = (settings.or_sources(side, *kinds) for side, kinds in sides)
+        users = [side for side, kinds in sides if settings.of_variables([side.spec], *kinds)]
+        restart = settings.restart_advice(cluster, [cluster.owner(side.pod) for side in users])
         action = f"{cluster.called(owner)} is ready, so compare the target"
-        advice = self._edit(action, f" with the settings of {owner}")
+        advice = self._edit(
+            action, f"{own} with the settings in {editable(owner)}{theirs}{restart}"
+        )
         return replace(reported, objects=(owner, self._workload), advice=advice)
+
+    def _few_replicas(self, target: Target, service: Service) -> Diagnosis | None:
+        """Return a diagnosis if a `dns:` target needs more addresses than there are replicas."""
+        cluster, behind = self._cluster, self._cluster.behind(service)
+        if target.scheme.name != "dns" or not service.is_headless or len(behind) != 1:
+            return None
+        server, least = behind[0], int(target.number("min") or 1)
+        if server.kind not in ("Deployment", "StatefulSet") or server.replicas >= least:
+            return None
+        count = f"{server.replicas} replica{'s' * (server.replicas != 1)}"
+        sentence = f"{cluster.called(server)} has only {count}, but {self._name} needs {least}"
+        command = cluster.command(server.namespace, f"get {server}")
+        advice = self._edit(f"then add replicas to {server}, or lower #min=")
+        return Diagnosis(Kind.MISSING, sentence, (server,), command, advice)
 
     def reported(self, name: str, cause: str) -> Diagnosis:
         """Return a diagnosis that only repeats the gate's cause."""

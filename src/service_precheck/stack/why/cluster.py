@@ -243,6 +243,13 @@ class Cluster:
         own = (item for item in manifests if _is_part(part(item, "involvedObject"), about))
         return sorted(map(Event.of, own), key=lambda event: -event.time)
 
+    def completed(self, namespace: str, job: str) -> float:
+        """Return when a job with this name last succeeded, or 0. Its events outlive it."""
+        manifests = self.requests.get("events", namespace, "--field-selector=reason=Completed")
+        about = ((event, part(event, "involvedObject")) for event in manifests)
+        own = (event for event, to in about if (to.get("kind"), to.get("name")) == ("Job", job))
+        return max((Event.of(event).time for event in own), default=0)
+
     def since(self, time: float) -> str:
         """Return how long ago a time was."""
         return duration(self.now - time)

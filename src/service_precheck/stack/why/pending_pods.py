@@ -11,7 +11,7 @@ from service_precheck.kubernetes.kinds import built_in
 from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.stack.model.objects import Object, Workload, as_selector
 
-from .answer import Advice, Diagnosis, Edit, Kind, Step, Subject, editable, listed, named
+from .answer import Advice, Diagnosis, Edit, Kind, Step, Subject, duration, editable, listed, named
 from .cluster import Cluster
 from .explainer import STUCK, Explainer
 from .pods import Container, created, time_of
@@ -29,6 +29,7 @@ _IMAGE_REASONS = ("ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "Inva
 _VOLUME_REASONS = ("FailedMount", "FailedAttachVolume", "FailedMapVolume")
 # A busy kubelet reports these problems, and solves them on its own.
 _PASSING = re.compile(r"failed to sync \w+ cache|no relationship found|not registered")
+_RELEASED = "is Released and its data belongs to this claim, remove its claimRef; otherwise"
 
 
 def missing(cluster: Cluster, resource: Object, user: Workload) -> Diagnosis:
@@ -106,10 +107,19 @@ def unbound(cluster: Cluster, claim: Object, user: Workload) -> Diagnosis | None
             advice=_edit_claim(cluster, claim, "then create it, or correct storageClassName"),
             missing_in=claim.namespace,
         )
+    if found := re.search(r'volume "([\w.-]+)" already bound to a different claim', message):
+        sentence = f"the volume {found[1]} is reserved for another claim, which may no longer exist"
+        command = cluster.command("", f"get pv {found[1]}")
+        edit = _edit_claim(cluster, claim, f"if it {_RELEASED} correct volumeName")
+        return replace(cause, sentence=sentence, command=command, advice=edit)
     if "Failed" not in reason and cluster.now - created(claim) < STUCK:
         sentence = f"{cluster.called(user)} waits for a new volume"
         return replace(cause, kind=Kind.STARTING, sentence=sentence, objects=())
-    return replace(cause, missing_in=claim.namespace) if "no storage class" in message else cause
+    if "no storage class" in message:
+        command = cluster.command("", "get pv")
+        advice = f"if a volume {_RELEASED} create a matching volume or a default storage class"
+        return replace(cause, command=command, advice=advice, missing_in=claim.namespace)
+    return cause
 
 
 def _edit_claim(cluster: Cluster, claim: Object, action: str) -> Edit:
@@ -145,8 +155,33 @@ class PendingPod(Explainer):
         elif resources := re.findall(r"Insufficient ([\w./-]*\w)", message):
             cause = self._shortage(list(dict.fromkeys(resources)), message)
         else:
-            cause = self._no_node(message)
+            cause = self._anti_affinity(message) or self._no_node(message)
         return [self._step("has no node", cause, message)]
+
+    def _anti_affinity(self, message: str) -> Diagnosis | None:
+        """Return the cause if the pod avoids other pods, or its old siblings avoid it."""
+        rule = "affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution"
+        workload, is_set = self._workload, self._workload.kind == "StatefulSet"
+        old = sorted(
+            pod.name for pod in self._cluster.current_pods(workload) if parts(pod.pod, *rule)
+        )
+        advice: Advice
+        if "match pod anti-affinity" in message:
+            which = "suitable node" if message.count("node(s)") > 1 else "node"
+            sentence = f"the pod anti-affinity of {self._name} rules out every {which}"
+            rest = " and delete its old pods" if is_set else ""
+            advice = self._edit("then add a node, or make podAntiAffinity preferred", rest)
+        elif "existing pods anti-affinity" in message and old and not parts(workload.pod, *rule):
+            problem = "still require anti-affinity, which keeps the new one out"
+            sentence = f"the old pods of {self._name} {problem}"
+            advice = f"then delete {listed(old)}, because the rollout waits for {self._pod.name}"
+            if not is_set:
+                advice = self._edit(
+                    "then raise maxUnavailable", ", so that the rollout removes them"
+                )
+        else:
+            return None
+        return self._cause(Kind.SCHEDULING, sentence, advice, self._kubectl("get pods -o wide"))
 
     def _no_node(self, message: str) -> Diagnosis:
         sentence = f"no node fits {self._name}"
@@ -254,14 +289,7 @@ class PendingPod(Explainer):
         """Explain why the pod is not ready, although none of its containers has a problem."""
         cluster, pod = self._cluster, self._pod
         if pod.deleted:
-            sentence = f"the old pod {cluster.called(pod)} has not ended yet"
-            if cluster.now - pod.deleted <= 10:
-                return self._step("is being deleted", self._cause(Kind.STARTING, sentence))
-            words = f"is being deleted, and should have ended {cluster.since(pod.deleted)} ago"
-            reason = f"the kubelet of {pod.node} has not confirmed its end"
-            if finalizers := part(pod.manifest, "metadata").get("finalizers"):
-                reason = f"finalizers: {finalizers}"
-            return self._step(words, self._cause(Kind.NODE, sentence), reason)
+            return self._deleted()
         if pod.phase == "Failed" or pod.was_stopped:
             reasons = (text(pod.manifest, "status", name) for name in ("reason", "message"))
             cause = self._cause(Kind.NODE, f"the kubelet has stopped a pod of {self._name}")
@@ -277,3 +305,16 @@ class PendingPod(Explainer):
         command = cluster.command("", f"describe node {pod.node}")
         cause = Diagnosis(Kind.NODE, sentence, (named("Node", "", pod.node),), command)
         return self._step("is not ready", cause, self._event("NodeNotReady"))
+
+    def _deleted(self) -> Step:
+        pod, left = self._pod, self._pod.deleted - self._cluster.now
+        finalizers = part(pod.manifest, "metadata").get("finalizers")
+        reason = f"finalizers: {finalizers}" if finalizers else ""
+        kind, state = Kind.STARTING, "is about to end"
+        if left >= 1:
+            state = f"may take {duration(left)} more to end"
+        elif left < -10:
+            kind, state = Kind.NODE, f"should have ended {duration(-left)} ago"
+            reason = reason or f"the kubelet of {pod.node} has not confirmed its end"
+        cause = self._cause(kind, f"the old pod {self._cluster.called(pod)} has not ended yet")
+        return self._step(f"is being deleted, and {state}", cause, reason)

@@ -13,9 +13,10 @@ from service_precheck.stack.model.names import Place, place_of
 from service_precheck.stack.model.objects import Service, Workload, as_selector
 from service_precheck.stack.model.servers import service_port
 
-from .answer import Advice, Blockers, Diagnosis, Edit, Kind, Subject, listed, named
+from .answer import Blockers, Diagnosis, Edit, Kind, Subject, listed, named
 from .cluster import Cluster
 from .pods import Pod
+from .settings import edit_name
 
 # Each round of the search asks again, and comparing names is slow.
 _cached_similar = cache(similar)
@@ -71,11 +72,16 @@ def no_object(
     cluster: Cluster, kind: str, namespace: str, name: str, waiter: Workload
 ) -> Diagnosis:
     """Return the cause that a Service, a workload or a claim is missing. `kind` is lower case."""
-    sentence = f"there is no {kind} {cluster.called(named(kind, namespace, name))}"
-    advice: Advice = Edit("then create it, or correct the name", waiter)
+    called = cluster.called(named(kind, namespace, name))
+    sentence = f"there is no {kind} {called}"
+    advice = edit_name(cluster, waiter, name, "then create it, or correct the name")
     if near := _similar_names(cluster, kind, namespace, name):
         sentence += f", but there is {near}"
-        advice = Edit("then correct the name", waiter)
+        advice = edit_name(cluster, waiter, name, "then correct the name")
+    elif kind == "job" and (time := cluster.completed(namespace, name)):
+        sentence = f"the job {called} succeeded {cluster.since(time)} ago, but no longer exists"
+        other = ", or run the job again without ttlSecondsAfterFinished"
+        advice = Edit("then remove the wait", waiter, other)
     elif kind == "job":
         advice = "then create it; if it has run already, remove its ttlSecondsAfterFinished"
     command = cluster.command(namespace, f"get {kind}s")
@@ -97,7 +103,7 @@ def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Diagnosis:
     for owner in workloads:
         if name in owner.pods and (governing := text(owner.manifest, "spec", "serviceName")):
             sentence = f"{name} is a pod, not a service"
-            advice = Edit(f"then write {name}.{governing}", waiter)
+            advice = edit_name(cluster, waiter, name, f"then write {name}.{governing}")
             return replace(cause, sentence=sentence, advice=advice, missing_in="")
     if _similar_names(cluster, "service", namespace, name):
         return cause
@@ -110,7 +116,8 @@ def no_service(cluster: Cluster, place: Place, waiter: Workload) -> Diagnosis:
     if not 0 < len(found) <= 3:
         return cause
     hosts = listed((f"{name}.{text(item, 'metadata', 'namespace')}.svc" for item in found), "or")
-    return replace(cause, advice=Edit(f"then create it, or write {hosts}", waiter))
+    action = f"then create it, or write {hosts}"
+    return replace(cause, advice=edit_name(cluster, waiter, name, action))
 
 
 def broken_alias(cluster: Cluster, service: Service) -> Diagnosis | None:

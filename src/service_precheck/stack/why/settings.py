@@ -3,9 +3,14 @@
 `kinds` is always "configMap", "secret" or both.
 """
 
-from service_precheck.kubernetes.objects import Json, part, parts, text
+import re
 
-from .answer import listed
+from service_precheck.kubernetes.objects import Json, part, parts, text
+from service_precheck.stack.model.containers import command, containers
+from service_precheck.stack.model.objects import Workload
+
+from .answer import Advice, Edit, listed
+from .cluster import Cluster
 from .pods import Container
 
 
@@ -33,3 +38,27 @@ def or_sources(container: Container, *kinds: str) -> str:
         and (name := text(volume, kind, "name") or text(volume, kind, "secretName"))
     )
     return listed(dict.fromkeys(("", *files, *of_variables([container.spec], *kinds))), "or")
+
+
+def edit_name(cluster: Cluster, waiter: Workload, name: str, action: str) -> Advice:
+    """Return advice to correct a name in a workload, or else in the sources of its variables."""
+    specs = [spec for spec, _ in containers(waiter)]
+    words = [word for spec in specs for word in command(spec)]
+    words += [text(variable, "value") for spec in specs for variable in parts(spec, "env")]
+    sources = of_variables(specs, "configMap", "secret")
+    if not sources or name in re.findall(r"[\w-]+", " ".join(words)):
+        return Edit(action, waiter)
+    where = f"where {waiter} gets this name, probably in {listed(sources, 'or')}"
+    return f"{action} {where}{restart_advice(cluster, [waiter])}"
+
+
+def restart_advice(cluster: Cluster, users: list[Workload]) -> str:
+    """Return the end of advice to change a source of the variables of `users`, or ""."""
+    ways = [
+        cluster.command(user.namespace, f"rollout restart {user}")
+        if user.kind in ("DaemonSet", "Deployment", "StatefulSet")
+        else f"recreate {user}"
+        for user in dict.fromkeys(users)
+    ]
+    reason = "variables keep their old values until the pods restart"
+    return f"; {reason}: {listed(ways, 'or')}" if ways else ""

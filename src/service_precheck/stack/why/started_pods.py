@@ -3,10 +3,10 @@
 import re
 from collections.abc import Sequence
 
-from service_precheck.kubernetes.objects import number, part, text
+from service_precheck.kubernetes.objects import number, part, parts, text
 from service_precheck.targets.target import Target
 
-from .answer import Diagnosis, Kind, Step, duration, listed, times
+from .answer import Advice, Diagnosis, Kind, Step, duration, listed, times
 from .cluster import Cluster
 from .explainer import ASK_AGAIN, STUCK, Explainer
 from .pods import Container
@@ -23,6 +23,17 @@ _SERVES = re.compile(
 )
 _REFUSED_PORT = re.compile(r":(\d{1,5}): connect: connection refused")
 _SIGNALS = {137: "SIGKILL", 139: "SIGSEGV", 143: "SIGTERM"}
+# The runtime logs only `exec PATH: ERROR` if the kernel cannot run the command's file.
+_EXEC_ERRORS = {
+    "no such file or directory": (
+        "the file exists, but its #! interpreter or its loader does not; "
+        "check a script for CRLF line endings, and a binary for a C library that the image lacks"
+    ),
+    "exec format error": (
+        "check that the image is built for the node's architecture, "
+        "and that a script starts with #!"
+    ),
+}
 
 
 class StartedContainer(Explainer):
@@ -105,8 +116,36 @@ class StartedContainer(Explainer):
         # chance.
         errors = errors_in(quotes)
         evidence = (self._pod.namespace, self._container.image, how, *errors) if errors else ()
-        cause = self._cause(Kind.CRASH, sentence, "", logs, evidence)
+        cause = self._cause(Kind.CRASH, sentence, self._remedy(" ".join(quotes)), logs, evidence)
         return self._step(f"exited with {how}{which}", cause, *quotes, caption="its last words")
+
+    def _remedy(self, words: str) -> Advice:
+        """Return advice if the last words of a crash show a common mistake, or ""."""
+        if found := re.fullmatch(r"exec \S+: (.+)", self.last_log().strip()):
+            return _EXEC_ERRORS.get(found[1], "")
+        if name := self._service_link(words):
+            return self._edit(
+                f"Kubernetes sets {name} to this tcp:// address; "
+                "if the application expects a number, set enableServiceLinks: false"
+            )
+        is_read_only = part(self._container.spec, "securityContext").get("readOnlyRootFilesystem")
+        if is_read_only and "read-only file system" in words.lower():
+            return self._edit(
+                "the container has readOnlyRootFilesystem: true; "
+                "if the path is not on a volume, mount an emptyDir there"
+            )
+        return ""
+
+    def _service_link(self, words: str) -> str:
+        """Return the name of a service link `NAME_PORT` whose value is in these words, or ""."""
+        pod, found = self._pod, re.search(r"tcp://([\d.]+):\d", words)
+        place = self._cluster.place(found[1], pod.namespace) if found else None
+        has_links = pod.pod.get("enableServiceLinks") is not False
+        if not place or place.namespace != pod.namespace or not has_links:
+            return ""
+        name = f"{place.service.upper().replace('-', '_')}_PORT"
+        own = (text(variable, "name") for variable in parts(self._container.spec, "env"))
+        return "" if name in own else name
 
     def broken_loop(self, line: str) -> Step:
         """Explain that a command in a wait loop cannot run. `line` is the shell's message."""
@@ -170,13 +209,18 @@ class StartedContainer(Explainer):
         path = re.split("[?;]", text(container.spec, f"{probe}Probe", "httpGet", "path"))[0]
         sentence = f"the {probe} probe of {self._name} fails{path and f' at {path}'}"
         # The application, something that it needs, or the probe itself may be at fault.
-        advice = self._edit("look for the reason there; if the application works, check the probe")
+        action = "look for the reason there; if the application works, check the probe"
+        advice: Advice = self._edit(action)
         if port := _REFUSED_PORT.search(message):
             sentence = f"{self._name} runs, but its {probe} probe finds nothing on port {port[1]}"
             # The application may be in a pause between two attempts to reach a dependency.
             advice += f"; {ASK_AGAIN}"
         words = f"has run for {duration(runs)}, but is not ready{self._which}"
         lines = container.quoted(last_words(self._cluster.requests.log(container)))
+        if lines and "no space left on device" in lines[-1].lower():
+            sentence += ', and its log ends with "No space left on device"'
+            disks = f"the volumes of {self._workload}, and the node's disk"
+            advice = f"a disk may be full: check {disks}"
         cause = self._cause(Kind.PROBE, sentence, advice, self._logs)
         return self._step(words, cause, message, *(f"its log: {line}" for line in lines))
 
