@@ -496,6 +496,7 @@ MISSED = "the service api exists, but web"
     ("spec", "line", "answer"),
     [
         (ALIAS, SILENT, f"{MISSED} maps api to 10.96.250.17 in its hostAliases"),
+        ({}, SILENT, f"{MISSED} resolves api to 10.96.250.17"),
         ({"dnsPolicy": "Default"}, UNKNOWN, f"{MISSED} has dnsPolicy: Default"),
         ({"dnsPolicy": "None"}, "api:80: no [resolver-timeout]", f"{MISSED} has dnsPolicy: None"),
         ({"hostNetwork": True}, UNKNOWN, f"{MISSED} has hostNetwork without dnsPolicy"),
@@ -1359,6 +1360,7 @@ def test_a_missing_kind_in_any_words(monkeypatch: pytest.MonkeyPatch) -> None:
         snapshot, "run", lambda words: refusal if "widget.example.com" in words else run(words)
     )
     assert "does not have the kind widget.example.com" in first_line(snapshot, "web")
+    assert snapshot.document("web")["causes"][0]["objects"] == []
 
 
 def test_a_loop_that_prints_a_url() -> None:
@@ -1501,8 +1503,8 @@ def test_a_refusal_of_a_gate_that_a_probe_contradicts() -> None:
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
     probe = {"tcpSocket": {"port": "main"}}
     snapshot.manifest("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = probe
-    assert first_line(snapshot, "web") == "web is not up: api:80 refuses connections."
-    assert kinds(snapshot, "web") == ["dependency"]
+    answer = "web is not up: api:80 passes its readiness probe, but web has not reached it."
+    assert first_line(snapshot, "web") == answer
 
 
 def test_pods_at_different_stages_of_their_start() -> None:
@@ -1781,3 +1783,19 @@ def test_a_wrong_answer_from_a_pod_that_stays_old(
     answer = f"web is not up: api-0 runs an old revision, because the StatefulSet api has {setting}"
     assert text.startswith(answer) == bool(setting)
     assert "404 Not Found" in text
+
+
+@pytest.mark.parametrize(
+    ("host", "cause", "blamed"),
+    [
+        ("10.96.50.80", "name-not-found", True),
+        ("erp.example.org", "name-not-found", False),
+        ("10.96.50.80", "refused", False),
+    ],
+)
+def test_an_alias_for_an_address(host: str, cause: str, blamed: bool) -> None:
+    """An IP address in `externalName` is the cause, unless the name has resolved all the same."""
+    snapshot = waiting_for_api(f"api:80: no connection [{cause}]")
+    snapshot.manifest("Service", "api")["spec"] = {"type": "ExternalName", "externalName": host}
+    reason = f"the externalName of the service api must be a DNS name, but is the IP address {host}"
+    assert (first_line(snapshot, "web") == f"web is not up: {reason}.") == blamed

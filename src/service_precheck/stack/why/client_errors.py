@@ -5,6 +5,7 @@ cause, so only suspicions remain for them: a port that no container has, or a ho
 cluster.
 """
 
+import re
 import shlex
 from dataclasses import replace
 
@@ -88,8 +89,8 @@ class ClientErrors(Explainer):
         if since := container.running_since:
             self._last_attempt = cluster.now - (5 if cluster.now - since < 300 else 35)
 
-    def explain(self, target: Target, cause: str) -> Subject | Diagnosis | None:
-        """Return why the container waits for a target. Without a cause, this may be None."""
+    def explain(self, target: Target, cause: str, words: str = "") -> Subject | Diagnosis | None:
+        """Return why the container waits, or None without a cause. `words` is the gate's line."""
         cluster, namespace = self._cluster, self._pod.namespace
         reported = self.reported(target.name, cause)
         if not target.host or target.host in LOCAL:
@@ -104,7 +105,7 @@ class ClientErrors(Explainer):
         pods = cluster.ready_at(host, namespace)
         # A line from before the pods were ready may be about an earlier Service with this name.
         is_current = alias or any(pod.ready_since <= self._last_attempt for pod in pods)
-        if is_current and (missed := self._missed(host, service, cause)):
+        if is_current and (missed := self._missed(host, service, cause, words)):
             return missed
         if created(service) > self._last_attempt:
             return self._just_ready(cluster.called(service))
@@ -181,12 +182,14 @@ class ClientErrors(Explainer):
         service = self._cluster.service(self._cluster.place(target.host, self._pod.namespace))
         return self._just_ready(self._cluster.called(service) if service else target.host)
 
-    def _missed(self, host: str, service: Service, cause: str) -> Diagnosis | None:
+    def _missed(self, host: str, service: Service, cause: str, words: str) -> Diagnosis | None:
         """Return a diagnosis if the pod's settings keep a name from leading to its Service."""
         policy, on_host = text(self._pod.pod, "dnsPolicy"), self._pod.pod.get("hostNetwork")
         remedy = f"set dnsPolicy: ClusterFirst{'WithHostNet' if on_host else ''}"
         if alias := self._pod.aliases.get(host):
             how, remedy = f"maps {host} to {alias} in its hostAliases", "correct hostAliases"
+        elif not is_address(host) and (address := _other_address(service, words)):
+            how, remedy = f"resolves {host} to {address}", "correct the DNS settings"
         elif is_address(host) or cause not in ("", *NO_NAME):
             return None
         elif policy == "Default" or (policy == "None" and cause):
@@ -230,6 +233,11 @@ class ClientErrors(Explainer):
         # The kubelet's probe outweighs a client's refusal, which may be old or may come from the
         # network.
         deaf = [pod for pod in pods if not pod.passes_probe_on(port)]
+        if cause and not deaf:
+            problem = f"passes its readiness probe, but {self._name} has not reached it"
+            command = cluster.command(service.namespace, f"describe service {service.name}")
+            advice = f"{ASK_AGAIN}; otherwise check the network policies and kube-proxy"
+            return self._cause(Kind.UNKNOWN, f"{target.where()} {problem}", advice, command)
         if not is_refused or not deaf:
             return None
         # Without a readiness probe, a pod is ready while its command still waits.
@@ -313,6 +321,11 @@ class ClientErrors(Explainer):
             other = service.external_name
             what = f"another name for {other}" if other else "a service without a selector"
             command = cluster.command(service.namespace, f"describe service {service.name}")
+            if cause in ("", *NO_NAME) and is_address(other.removesuffix(".")):
+                problem = f"must be a DNS name, but is the IP address {other}"
+                sentence = f"the externalName of the service {cluster.called(service)} {problem}"
+                advice = "then write a DNS name, or use a Service with an EndpointSlice"
+                return Diagnosis(Kind.LOOKUP, sentence, (service,), command, advice)
             return Diagnosis(Kind.OUTSIDE, f"{name}, {what}, {meaning}", (service,), command)
         if place and not cluster.requests.can_read(place.namespace):
             is_forbidden = cluster.requests.is_forbidden(place.namespace)
@@ -343,6 +356,17 @@ class ClientErrors(Explainer):
         if all(map(set_of, pod)) and cluster.requests.can_read(last):
             return services.no_service(cluster, Place(name, last, *pod), waiter)
         return None
+
+
+def _other_address(service: Service, words: str) -> str:
+    """Return the address in a gate's line if the Service does not have it, or ""."""
+    found = re.search(r": \[?([\da-f.:]+)\]?:(\d+) ", words)
+    own = part(service.manifest, "spec").get("clusterIPs")
+    # The addresses of a headless Service change with its pods, so a line may show an old one.
+    if not found or service.is_headless or not isinstance(own, list):
+        return ""
+    is_other = is_address(found[1]) and found[1] not in own
+    return found[1] if is_other and int(found[2]) in service.ports else ""
 
 
 def not_listening(cluster: Cluster, pod: Pod, port: object = None) -> Diagnosis:

@@ -134,7 +134,8 @@ class Dependencies:
             found = self._hosts(target, cause)
             # A server that is not ready may still be setting up its accounts and its certificate.
             needs_line = line and (not found or cause in (Cause.LOCAL, Cause.MESH))
-            symptom = self._client_errors.explain(target, cause) if needs_line else None
+            words = line.text if line else ""
+            symptom = self._client_errors.explain(target, cause, words) if needs_line else None
         # A Service needs only one of its workloads, but a selector needs all of its objects.
         is_choice = len(found) > 1 and (target.scheme.name != "kube" or "service" in target.path)
         steps = [self._step(name, to, name * is_choice) for to in found]

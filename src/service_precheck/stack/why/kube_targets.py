@@ -130,7 +130,10 @@ class KubeTarget(Explainer):
             return self._lacks(Kind.MISSING, sentence, describe, "then add it", resource)
         if cluster.requests.lacks_kind(spec.kind, self._namespace):
             sentence = f"the cluster does not have the kind {spec.kind}"
-            return self._lacks(Kind.MISSING, sentence, "get crd", "then install its operator")
+            advice, command = "then install its operator", cluster.command("", "get crd")
+            return Diagnosis(
+                Kind.MISSING, sentence, (), command, advice, missing_in=self._namespace
+            )
         if spec.name:
             return missing(cluster, resource, self._workload)
         words = f"get {spec.kind} --show-labels"
