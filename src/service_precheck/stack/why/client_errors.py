@@ -5,8 +5,7 @@ cause, so only suspicions remain for them: a port that no container has, or a ho
 cluster.
 """
 
-from __future__ import annotations
-
+import re
 import shlex
 from dataclasses import replace
 
@@ -17,11 +16,12 @@ from service_precheck.stack.model.names import LOCAL, Place, lacking_svc, set_of
 from service_precheck.stack.model.objects import Service
 from service_precheck.targets.target import Target
 
-from . import services
-from .answer import Diagnosis, Kind, Subject, listed, named
+from . import services, settings
+from .answer import Diagnosis, Kind, Subject, editable, listed, named
 from .cluster import Cluster, namespace_in
 from .explainer import ASK_AGAIN, Explainer
 from .pods import Container, Pod, created, reachable_since
+from .quotes import fails_to_connect
 
 # What the gate's causes mean in a sentence about a target. For all others, the target "is not
 # ready".
@@ -89,8 +89,8 @@ class ClientErrors(Explainer):
         if since := container.running_since:
             self._last_attempt = cluster.now - (5 if cluster.now - since < 300 else 35)
 
-    def explain(self, target: Target, cause: str) -> Subject | Diagnosis | None:
-        """Return why the container waits for a target. Without a cause, this may be None."""
+    def explain(self, target: Target, cause: str, words: str = "") -> Subject | Diagnosis | None:
+        """Return why the container waits, or None without a cause. `words` is the gate's line."""
         cluster, namespace = self._cluster, self._pod.namespace
         reported = self.reported(target.name, cause)
         if not target.host or target.host in LOCAL:
@@ -105,7 +105,7 @@ class ClientErrors(Explainer):
         pods = cluster.ready_at(host, namespace)
         # A line from before the pods were ready may be about an earlier Service with this name.
         is_current = alias or any(pod.ready_since <= self._last_attempt for pod in pods)
-        if is_current and (missed := self._missed(host, service, cause)):
+        if is_current and (missed := self._missed(host, service, cause, words)):
             return missed
         if created(service) > self._last_attempt:
             return self._just_ready(cluster.called(service))
@@ -113,19 +113,46 @@ class ClientErrors(Explainer):
             command = cluster.command("kube-system", "get pods -l k8s-app=kube-dns")
             no_dns = Diagnosis(Kind.OUTSIDE, "the cluster's DNS server does not work", (), command)
             return self._policy("the cluster's DNS server") or no_dns
+        is_short = cause == Cause.TOO_FEW and place and not place.pod
+        if is_short and (few := self._few_replicas(target, service)):
+            return few
         if pods and (reason := self._server(target, service, pods, cause)):
             return reason
         if not pods or cause in _OF_CLIENT:
             return reported if cause else None
-        owner = cluster.owner(pods[0])
+        server = pods[0].server(pods[0].port_number(services.target_port(service, target.port)))
         if cause in _OF_SERVER:
-            server = pods[0].server(pods[0].port_number(services.target_port(service, target.port)))
-            objects = (owner,) if reported.objects else ()
+            objects = (cluster.owner(pods[0]),) if reported.objects else ()
             return replace(reported, objects=objects, command=cluster.logs_command(server))
-        # The mistake may be on either side.
+        return self._disagreement(reported, cause, server)
+
+    def _disagreement(self, reported: Diagnosis, cause: str, server: Container) -> Diagnosis:
+        """Add both sides to the cause that the gate cannot use a ready server."""
+        cluster, owner = self._cluster, self._cluster.owner(server.pod)
+        secret = ("secret",) if cause in (Cause.AUTH_REFUSED, Cause.AUTH_REQUIRED) else ()
+        sides = (self._container, secret), (server, ("configMap", *secret))
+        own, theirs = (settings.or_sources(side, *kinds) for side, kinds in sides)
+        users = [side for side, kinds in sides if settings.of_variables([side.spec], *kinds)]
+        restart = settings.restart_advice(cluster, [cluster.owner(side.pod) for side in users])
         action = f"{cluster.called(owner)} is ready, so compare the target"
-        advice = self._edit(action, f" with the settings of {owner}")
+        advice = self._edit(
+            action, f"{own} with the settings in {editable(owner)}{theirs}{restart}"
+        )
         return replace(reported, objects=(owner, self._workload), advice=advice)
+
+    def _few_replicas(self, target: Target, service: Service) -> Diagnosis | None:
+        """Return a diagnosis if a `dns:` target needs more addresses than there are replicas."""
+        cluster, behind = self._cluster, self._cluster.behind(service)
+        if target.scheme.name != "dns" or not service.is_headless or len(behind) != 1:
+            return None
+        server, least = behind[0], int(target.number("min") or 1)
+        if server.kind not in ("Deployment", "StatefulSet") or server.replicas >= least:
+            return None
+        count = f"{server.replicas} replica{'s' * (server.replicas != 1)}"
+        sentence = f"{cluster.called(server)} has only {count}, but {self._name} needs {least}"
+        command = cluster.command(server.namespace, f"get {server}")
+        advice = self._edit(f"then add replicas to {server}, or lower #min=")
+        return Diagnosis(Kind.MISSING, sentence, (server,), command, advice)
 
     def reported(self, name: str, cause: str) -> Diagnosis:
         """Return a diagnosis that only repeats the gate's cause."""
@@ -139,17 +166,30 @@ class ClientErrors(Explainer):
         kind = Kind.STARTING if cause == Cause.STARTING else Kind.DEPENDENCY
         return self._cause(kind, sentence, command=f"precheck causes {cause}")
 
+    def in_own_pod(self, target: Target, cause: str, server: Container) -> Diagnosis:
+        """Return the cause that a monitor cannot use `server`, a ready container in its own pod."""
+        logs = self._cluster.logs_command(server)
+        if cause != Cause.REFUSED:
+            return replace(self.reported(target.name, cause), command=logs)
+        where = f"its port {target.port} at {target.host}"
+        sentence = f"{self._name} runs, but refuses connections to {where}"
+        rest = f"{settings.or_sources(server, 'configMap')}; {ASK_AGAIN}"
+        advice = self._edit("check the port and the address that it listens on,", rest)
+        return self._cause(Kind.PORT, sentence, advice, logs)
+
     def recovered(self, target: Target) -> Diagnosis:
         """Return the cause that the container has not noticed yet that a target is ready."""
         service = self._cluster.service(self._cluster.place(target.host, self._pod.namespace))
         return self._just_ready(self._cluster.called(service) if service else target.host)
 
-    def _missed(self, host: str, service: Service, cause: str) -> Diagnosis | None:
+    def _missed(self, host: str, service: Service, cause: str, words: str) -> Diagnosis | None:
         """Return a diagnosis if the pod's settings keep a name from leading to its Service."""
         policy, on_host = text(self._pod.pod, "dnsPolicy"), self._pod.pod.get("hostNetwork")
         remedy = f"set dnsPolicy: ClusterFirst{'WithHostNet' if on_host else ''}"
         if alias := self._pod.aliases.get(host):
             how, remedy = f"maps {host} to {alias} in its hostAliases", "correct hostAliases"
+        elif not is_address(host) and (address := _other_address(service, words)):
+            how, remedy = f"resolves {host} to {address}", "correct the DNS settings"
         elif is_address(host) or cause not in ("", *NO_NAME):
             return None
         elif policy == "Default" or (policy == "None" and cause):
@@ -177,24 +217,54 @@ class ClientErrors(Explainer):
         if cause == Cause.CONNECT_TIMEOUT:
             return self._policy(target.where(), pod)
         if cause in WRONG_ANSWERS and target.scheme.name.startswith("http"):
-            return self._unfinished_rollout(service)
+            return self._old_pods(service, pods)
         if not target.port or cause not in ("", Cause.REFUSED):
             return None
         port = pod.port_number(services.target_port(service, target.port))
         if isinstance(port, int) and pod.ports() and port not in pod.ports():
             return services.wrong_port(cluster, service, target.port, self._workload)
+        unprobed = [container for container in pod.main if "readinessProbe" not in container.spec]
+        # A loop that checks only the port would have ended if something listened there.
+        is_refused = cause or (len(unprobed) == len(pod.main) and self._container.only_connects)
+        if not is_refused and self._container.uses_http:
+            # Many loops print no status. Unless the connection fails, the answer must be wrong.
+            has_failed = fails_to_connect(cluster.requests.log(self._container))
+            return None if has_failed else self._old_pods(service, pods)
         # The kubelet's probe outweighs a client's refusal, which may be old or may come from the
         # network.
-        if not (deaf := [pod for pod in pods if not pod.passes_probe_on(port)]):
+        deaf = [pod for pod in pods if not pod.passes_probe_on(port)]
+        if cause and not deaf:
+            problem = f"passes its readiness probe, but {self._name} has not reached it"
+            command = cluster.command(service.namespace, f"describe service {service.name}")
+            advice = f"{ASK_AGAIN}; otherwise check the network policies and kube-proxy"
+            return self._cause(Kind.UNKNOWN, f"{target.where()} {problem}", advice, command)
+        if not is_refused or not deaf:
             return None
         # Without a readiness probe, a pod is ready while its command still waits.
-        unprobed = [container for container in pod.main if "readinessProbe" not in container.spec]
         if cause and any(container.is_looping or container.is_gate for container in unprobed):
             return cluster.subject(pod)
-        # A loop that checks only the port would have ended if something listened there.
-        if cause or (len(unprobed) == len(pod.main) and self._container.only_connects):
-            return self._unfinished_rollout(service) or not_listening(cluster, deaf[0], port)
-        return None
+        return self._unfinished_rollout(service) or not_listening(cluster, deaf[0], port)
+
+    def _old_pods(self, service: Service, pods: list[Pod]) -> Subject | Diagnosis | None:
+        """Return why the pods that answer a client still have an old template, or None."""
+        cluster, owner = self._cluster, self._cluster.owner(pods[0])
+        newest = text(owner.manifest, "status", "updateRevision")
+        strategy = part(owner.manifest, "spec", "updateStrategy")
+        partition = number(strategy, "rollingUpdate", "partition")
+        kept, setting = owner.pods[:partition], f"partition: {partition}"
+        remedy = f"lower the partition in {owner}"
+        if text(strategy, "type") == "OnDelete":
+            kept, setting = owner.pods, "the update strategy OnDelete"
+            names = " ".join(sorted(pod.name for pod in pods))
+            remedy = f"run {cluster.command(owner.namespace, f'delete pod {names}')}"
+        if not newest or any(pod.name not in kept or pod.revision == newest for pod in pods):
+            return self._unfinished_rollout(service)
+        who = f"{pods[0].name} runs" if len(pods) == 1 else f"{len(pods)} pods run"
+        reason = f"the StatefulSet {cluster.called(owner)} has {setting}"
+        sentence = f"{who} an old revision, because {reason}"
+        command = cluster.command(owner.namespace, "get pods -L controller-revision-hash")
+        advice = f"if the client needs the revision {newest}, {remedy}; otherwise check its request"
+        return Diagnosis(Kind.OUTDATED, sentence, (owner,), command, advice)
 
     def _unfinished_rollout(self, service: Service) -> Subject | None:
         """Return a subject behind a Service whose rollout is incomplete, or None."""
@@ -251,6 +321,11 @@ class ClientErrors(Explainer):
             other = service.external_name
             what = f"another name for {other}" if other else "a service without a selector"
             command = cluster.command(service.namespace, f"describe service {service.name}")
+            if cause in ("", *NO_NAME) and is_address(other.removesuffix(".")):
+                problem = f"must be a DNS name, but is the IP address {other}"
+                sentence = f"the externalName of the service {cluster.called(service)} {problem}"
+                advice = "then write a DNS name, or use a Service with an EndpointSlice"
+                return Diagnosis(Kind.LOOKUP, sentence, (service,), command, advice)
             return Diagnosis(Kind.OUTSIDE, f"{name}, {what}, {meaning}", (service,), command)
         if place and not cluster.requests.can_read(place.namespace):
             is_forbidden = cluster.requests.is_forbidden(place.namespace)
@@ -281,6 +356,17 @@ class ClientErrors(Explainer):
         if all(map(set_of, pod)) and cluster.requests.can_read(last):
             return services.no_service(cluster, Place(name, last, *pod), waiter)
         return None
+
+
+def _other_address(service: Service, words: str) -> str:
+    """Return the address in a gate's line if the Service does not have it, or ""."""
+    found = re.search(r": \[?([\da-f.:]+)\]?:(\d+) ", words)
+    own = part(service.manifest, "spec").get("clusterIPs")
+    # The addresses of a headless Service change with its pods, so a line may show an old one.
+    if not found or service.is_headless or not isinstance(own, list):
+        return ""
+    is_other = is_address(found[1]) and found[1] not in own
+    return found[1] if is_other and int(found[2]) in service.ports else ""
 
 
 def not_listening(cluster: Cluster, pod: Pod, port: object = None) -> Diagnosis:
