@@ -38,7 +38,7 @@ def measure(field: Field, *, quick: bool) -> Iterator[Row]:
     with running_cluster() as cluster, contextlib.ExitStack() as stack:
         namespace = Namespace(cluster, "service")
         namespace.create()
-        namespace.apply(_pod("web", "httpd", "-f"), *map(_service, names))
+        namespace.apply(_pod("web", "sh", "-c", "exec httpd -f"), *map(_service, names))
         observer, *networks = _networks(
             namespace, 1 + len(names) * WAITS_PER_SERVICE * len(programs)
         )
