@@ -72,7 +72,7 @@ class Knocker:
                 clock.sleep(max(0.0, due - clock.monotonic()))
                 now = max(due, clock.monotonic())
         except OSError:
-            # The attempt connects by itself, and explains the error.
+            # The attempt connects on its own, and explains the error.
             return
         finally:
             for sock in pending:
