@@ -7,7 +7,7 @@ import re
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.stack.model.containers import command, containers
-from service_precheck.stack.model.objects import Workload
+from service_precheck.stack.model.objects import TEMPLATES, Workload
 
 from .answer import Advice, Edit, listed
 from .cluster import Cluster
@@ -42,7 +42,8 @@ def or_sources(container: Container, *kinds: str) -> str:
 
 def edit_name(cluster: Cluster, waiter: Workload, name: str, action: str) -> Advice:
     """Return advice to correct a name in a workload, or else in the sources of its variables."""
-    specs = [spec for spec, _ in containers(waiter)]
+    # The waiter may be an Ingress, which has no containers.
+    specs = [spec for spec, _ in containers(waiter)] if waiter.kind in TEMPLATES else []
     words = [word for spec in specs for word in command(spec)]
     words += [text(variable, "value") for spec in specs for variable in parts(spec, "env")]
     sources = of_variables(specs, "configMap", "secret")
