@@ -64,7 +64,7 @@ def test_unknown_tls_parameter() -> None:
     """A parameter that may require TLS is a mistake in a target without TLS."""
     with pytest.raises(OperatorError, match="might connect without TLS"):
         parse("jdbc:clickhouse://db/shop?sslmode=strict")
-    with pytest.raises(OperatorError, match="add #tls"):
+    with pytest.raises(OperatorError, match="write clickhouse://HOST#tls"):
         parse("clickhouses://db/shop")
 
 
