@@ -104,8 +104,13 @@ def contribution(tmp_path_factory: pytest.TempPathFactory) -> Path:
     copy = tmp_path_factory.mktemp("contribution")
     for name in ("bench", "docs", "examples", "src", "tests", "tools"):
         shutil.copytree(ROOT / name, copy / name, ignore=shutil.ignore_patterns("__pycache__"))
-    for name in ("CHANGELOG.md", "CONTRIBUTING.md", "Makefile", "README.md", "pyproject.toml"):
-        shutil.copy(ROOT / name, copy)
+    for file in (
+        *ROOT.glob("*.md"),
+        ROOT / "Makefile",
+        ROOT / "action.yml",
+        ROOT / "pyproject.toml",
+    ):
+        shutil.copy(file, copy)
     page = (ROOT / "CONTRIBUTING.md").read_text()
     steps = STEP.findall(page)
     assert [kind for kind, *_ in steps] == ["file", "file", "file", "file", "add to", "file"]
