@@ -153,4 +153,4 @@ def test_ci(tmp_path: Path) -> None:
         assert runner.run({"targets": "localhost"}, tmp_path)[0] == 0
         status, log = world.inside(lambda: runner.run(job["steps"][1]["with"], tmp_path))
     assert status == 0, log
-    assert "accepts the login" in log
+    assert "answers queries" in log
