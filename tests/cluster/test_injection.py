@@ -60,7 +60,7 @@ def policy(cluster: Cluster) -> Iterator[None]:
 def test_the_pod_waits_for_all_targets(namespace: Namespace) -> None:
     """A pod with the annotation starts after its targets are ready, even under Pod Security
     `restricted`."""
-    spec = pod_of(blocks("posture:plain")[0], namespace)
+    spec = pod_of(blocks("posture:restricted")[0], namespace)
     del spec["initContainers"]
     namespace.cluster.kubectl("label", "namespace", namespace.name, RESTRICTED)
     metadata = {"name": "shop", "annotations": ANNOTATIONS, "labels": {"app": "shop"}}
