@@ -47,10 +47,10 @@ PICTURE = Path(__file__).resolve().parent.parent / "docs/pictures/live.svg"
 COLUMNS, ROWS = 100, 12
 DNS, DATABASE, CACHE, WEB = (f"10.96.0.{last}" for last in (10, 21, 22, 23))
 TARGETS = (
-    "mysql-0.mysql.shop.svc",
-    "mysql://db.shop.svc/orders#user=app#role=primary",
-    "redis://cache.shop.svc",
-    "http://auth.shop.svc/healthz",
+    "mysql-0.mysql",
+    "mysql://db/orders#user=app#role=primary",
+    "redis://cache",
+    "http://auth/healthz",
 )
 COMMAND = (
     f"$ service-precheck {' '.join(map(shlex.quote, TARGETS[:2]))} \\\r\n"
@@ -107,7 +107,7 @@ def stack() -> Iterator[tuple[tuple[World, Etc], Steps]]:
     ):
         names.negative_ttl = 1
         for name, address in (("db", DATABASE), ("cache", CACHE), ("auth", WEB)):
-            names.add(f"{name}.shop.svc", "A", address)
+            names.add(f"{name}", "A", address)
         web.on("/healthz", page(503))
         database.sql("CREATE USER app", "CREATE DATABASE orders", "GRANT SELECT ON orders.* TO app")
         database.stop()
@@ -117,7 +117,7 @@ def stack() -> Iterator[tuple[tuple[World, Etc], Steps]]:
             (
                 (1.5, cache.start),
                 (3.0, database.launch),
-                (4.5, lambda: names.add("mysql-0.mysql.shop.svc", "A", DATABASE)),
+                (4.5, lambda: names.add("mysql-0.mysql", "A", DATABASE)),
                 (6.5, lambda: database.sql("SET GLOBAL read_only = OFF")),
                 (8.0, lambda: web.on("/healthz", page(200))),
             ),
