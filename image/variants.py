@@ -10,7 +10,7 @@ class Variant(StrEnum):
     FULL = "full"
 
     def suffixed(self, name: str) -> str:
-        """Return this image's form of a tag or a name, such as `0.1.0-full`."""
+        """Return this image's form of a tag or a name, such as `0.2.0-full`."""
         return name if self is Variant.DEFAULT else f"{name}-{self}"
 
     @property

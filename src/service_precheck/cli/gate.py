@@ -32,7 +32,7 @@ from .handover import candidates, execute
 from .sources import Request, read_request
 from .syntax import Syntax
 
-VERSION = "0.1.0"
+VERSION = "0.2.0"
 DESCRIPTION = """\
 Wait until every TARGET is ready, and report which one blocks and why.
 Then exit with 0, or run COMMAND.
