@@ -34,6 +34,7 @@ nav:
       - reference/django.md
       - reference/action.md
       - reference/image.md
+      - reference/stability.md
   - Schemes: schemes
   - Explanations:
       - explanations/waiting.md
