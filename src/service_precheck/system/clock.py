@@ -1,11 +1,15 @@
 """The clock for all deadlines. Tests replace it with a simulated one."""
 
+import sys
 import time
-from functools import partial
 
-# Returns the seconds since an arbitrary moment. Changes of the date have no effect on it. In an
-# application's tests, freezegun would replace a plain alias, and no deadline would ever pass.
-monotonic = partial(time.monotonic)
+
+def monotonic() -> float:
+    """Return the seconds since an arbitrary moment. Changes of the date have no effect on it."""
+    if sys.platform == "win32":
+        return time.monotonic()
+    # In an application's tests, freezegun stops `time.monotonic`, and no deadline would ever pass.
+    return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
 def sleep(seconds: float) -> None:
