@@ -92,7 +92,7 @@ def test_each_target_has_its_own_result(run: Run, pages: ScriptedHTTP, enter: En
     pages.on("*", page(200))
     closed = enter(Server(hang, opened=False)).address
     tests = f"""
-import pytest, unittest
+import pytest
 pytestmark = pytest.mark.precheck("{pages.url}/a")
 
 @pytest.mark.precheck("{pages.url}/b", "{closed}", timeout=2)
@@ -104,15 +104,10 @@ def test_one(): pass
 @pytest.mark.skip
 @pytest.mark.precheck("{pages.url}/skipped")
 def test_skipped(): pass
-
-@unittest.skip("no")
-@pytest.mark.precheck("{pages.url}/skipped")
-class Skipped(unittest.TestCase):
-    def test_it(self): pass
 """
     assert run(tests, "--setup-plan").returncode == 0
     done = run(tests)
-    assert "1 passed, 2 skipped, 1 error" in done.stdout
+    assert "1 passed, 1 skipped, 1 error" in done.stdout
     assert f"gave up after 2 s: {closed} is not ready" in done.stdout
     assert [request.target for request in pages.requests] == ["/b", "/a"]
 
@@ -158,16 +153,29 @@ def test_xfail_does_not_hide_the_reason(run: Run, enter: Enter) -> None:
     assert f"{closed} is not ready" in done.stdout
 
 
-def test_a_frozen_clock(run: Run, enter: Enter) -> None:
-    """freezegun replaces every module's alias of `time.monotonic`. The time limit still ends."""
-    closed = enter(Server(hang, opened=False)).address
-    freeze = """
-import time
-from service_precheck.system import clock
-for name, value in vars(clock).items():
-    if value is time.monotonic:
-        setattr(clock, name, lambda: 0.0)
+def test_a_class_whose_first_test_is_skipped(run: Run, pages: ScriptedHTTP) -> None:
+    """pytest runs `setUpClass` even for a test that unittest skips, so the wait comes first."""
+    pages.on("/ready", page(200))
+    pages.on("/use", page(200))
+    tests = f"""
+import pytest, unittest, urllib.request
+
+@pytest.mark.precheck("{pages.url}/ready")
+class Tests(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls): urllib.request.urlopen("{pages.url}/use").close()
+    @unittest.skip("no")
+    def test_a(self): pass
+    def test_b(self): pass
 """
+    assert "1 passed, 1 skipped" in run(tests).stdout
+    assert [request.target for request in pages.requests] == ["/ready", "/use"]
+
+
+def test_a_frozen_clock(run: Run, enter: Enter) -> None:
+    """The time limit ends even if freezegun has stopped the time before the gate is loaded."""
+    closed = enter(Server(hang, opened=False)).address
+    freeze = "import freezegun; freezegun.freeze_time('2020-01-01').start()"
     assert "6 errors" in run(MANY.format(marker=f"'{closed}', timeout=0.2") + freeze).stdout
 
 

@@ -38,7 +38,7 @@ def pytest_configure_node(node: Any) -> None:  # noqa: ANN401 xdist may not be i
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Wait for the targets of a test that is not skipped, before its fixtures start."""
-    if item.config.getoption("setupplan", False) or _is_skipped_by_unittest(item):
+    if item.config.getoption("setupplan", False):
         return
     targets, timeout = _settings(item)
     if targets and (failure := _wait(item, TARGETS, targets, timeout)):
@@ -50,12 +50,6 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
         limit = mark.kwargs.get("timeout", timeout)
         if failure := _wait(item, f"the marker {MARKER}", mark.args, limit):
             pytest.fail(failure, pytrace=False)
-
-
-def _is_skipped_by_unittest(item: pytest.Item) -> bool:
-    """Return True for `@unittest.skip`, which takes effect only after the setup."""
-    owners = getattr(item, "obj", None), getattr(item, "cls", None)
-    return any(getattr(owner, "__unittest_skip__", False) for owner in owners)
 
 
 def _settings(item: pytest.Item) -> tuple[list[str], str]:
