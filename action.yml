@@ -21,6 +21,7 @@ inputs:
     default: "false"
 
 # Inputs reach the scripts only as environment variables, so they cannot become commands.
+# Without -I, Python would load modules from the repository of the job.
 # In container jobs, this Python finds its library only through LD_LIBRARY_PATH.
 runs:
   using: composite
@@ -45,7 +46,6 @@ runs:
         VARIANT: ${{ inputs.full == 'true' && 'image-full' || 'image' }}
       run: |
         export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
-        # Without -I, Python would load modules from the repository of the job.
         "$PYTHON" -I -m venv "$RUNNER_TEMP/service-precheck"
         pip=("$RUNNER_TEMP/service-precheck/bin/python" -I -m pip install -q --no-deps --no-compile)
         export PIP_DISABLE_PIP_VERSION_CHECK=1
@@ -63,7 +63,7 @@ runs:
         SARIF_FILE: ${{ inputs.sarif-file }}
       run: |
         export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
-        lint=("$RUNNER_TEMP/service-precheck/bin/precheck" lint)
+        lint=("$RUNNER_TEMP/service-precheck/bin/python" -I -m service_precheck lint)
         [ -z "$NAMESPACE" ] || lint+=("--namespace=$NAMESPACE")
         while read -r path; do
           # A path must not become an option.
@@ -84,4 +84,5 @@ runs:
         PRECHECK_TIMEOUT: ${{ inputs.timeout || '5m' }}
       run: |
         export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
-        "$RUNNER_TEMP/service-precheck/bin/service-precheck"
+        bin="$RUNNER_TEMP/service-precheck/bin"
+        "$bin/python" -I "$bin/service-precheck"

@@ -101,6 +101,15 @@ def test_hostile_inputs(runner: Runner, tmp_path: Path) -> None:
 
 
 @pytest.mark.system
+def test_the_modules_of_the_job(runner: Runner, enter: Enter, tmp_path: Path) -> None:
+    """A job's `PYTHONPATH` does not replace the modules that the action needs."""
+    (tmp_path / "argparse.py").write_text("raise SystemExit('hacked')")
+    inputs = {"targets": enter(Server(hang)).address, "lint": str(STACKS / "48-all-is-up")}
+    status, log = runner.run(inputs, tmp_path, {"PYTHONPATH": "."})
+    assert status == 0, log
+
+
+@pytest.mark.system
 def test_nothing_to_do(runner: Runner, tmp_path: Path) -> None:
     """An empty variable must not make the step succeed."""
     assert runner.run({}, tmp_path)[0] == 2
