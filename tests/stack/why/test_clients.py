@@ -575,12 +575,32 @@ def test_a_monitor_whose_application_is_not_ready() -> None:
     assert "refuses connections" not in snapshot.text("web")
 
 
-def test_a_monitor_whose_application_is_starting() -> None:
-    """An application needs some time to open its port."""
+@pytest.mark.parametrize("ages", [(3, 3), (200, 3), (3, 200)])
+def test_a_monitor_whose_application_is_starting(ages: tuple[int, int]) -> None:
+    """An application needs some time to open its port, and its monitor to notice this."""
     snapshot = beside_a_monitor(REFUSED_LOCALLY)
-    for status in snapshot.manifest("Pod", "web")["status"]["containerStatuses"]:
-        status["state"] = {"running": {"startedAt": ago(snapshot, 3)}}
+    statuses = snapshot.manifest("Pod", "web")["status"]["containerStatuses"]
+    for status, age in zip(statuses, ages, strict=True):
+        status["state"] = {"running": {"startedAt": ago(snapshot, age)}}
     assert snapshot.answer("web").verdict == "starting"
+
+
+def test_a_monitor_with_an_optional_target_in_a_configmap() -> None:
+    """An optional target cannot fail the probe, so it does not hide the real cause."""
+    snapshot = monitoring(f"cache: no such name: cache [name-not-found]\n{REFUSED_LOGIN}")
+    pod = snapshot.manifest("Pod", "web")
+    condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 205)
+    pod["spec"]["containers"][0]["envFrom"] = [{"configMapRef": {"name": "needs"}}]
+    targets = "cache:6379#name=cache#optional\nhttp://api/from-the-map#name=stock"
+    metadata = {"name": "needs", "namespace": "shop"}
+    data = {"PRECHECK_TARGETS": targets}
+    snapshot.objects.append(
+        {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
+    )
+    text = snapshot.text("web")
+    assert text.startswith("web is not up: stock refuses the login of web.")
+    assert "cache" not in text
+    assert "from-the-map" not in text
 
 
 def quorum_loop() -> Snapshot:

@@ -1,5 +1,6 @@
 """Find out from its log which dependencies keep `precheck monitor` from passing its probe."""
 
+from collections.abc import Iterable
 from dataclasses import replace
 
 from service_precheck.core.causes import Cause
@@ -7,6 +8,7 @@ from service_precheck.kubernetes.objects import text
 from service_precheck.stack.model.containers import command
 from service_precheck.stack.model.gates import read_arguments
 from service_precheck.stack.model.names import LOCAL
+from service_precheck.stack.model.objects import Stack
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
@@ -30,7 +32,7 @@ def not_ready(cluster: Cluster, container: Container, log: str) -> list[Step]:
     return found or [
         step
         for line, node in nodes.items()
-        if line not in lines and isinstance(node, Target) and not node.option("optional")
+        if line not in lines and isinstance(node, Target)
         for step in _application(cluster, container, line, node)
     ]
 
@@ -43,12 +45,14 @@ def _application(cluster: Cluster, monitor: Container, line: Line, target: Targe
     has_step = any(not other.is_ready or other.is_crashing(cluster.now) for other in others)
     if has_step or not target.port or server not in others:
         return []
-    step = StartedContainer(cluster, monitor).not_ready()
-    if step.kind == Kind.STARTING:
-        return [step]
+    # A sidecar starts before the application, whose image may take long to pull.
+    youngest = max(monitor, server, key=lambda container: container.running_since)
+    if (early := StartedContainer(cluster, youngest).not_ready()).kind == Kind.STARTING:
+        return [early]
     # Without a readiness probe, a container is ready while its command still waits.
     if line.cause == Cause.REFUSED and (found := programs.waiting(cluster, server)):
         return found
+    step = StartedContainer(cluster, monitor).not_ready()
     return [replace(step, to=ClientErrors(cluster, monitor).in_own_pod(target, line.cause, server))]
 
 
@@ -58,14 +62,9 @@ def _down(cluster: Cluster, container: Container, log: str) -> dict[Line, Node |
     is_monitor = [word.rpartition("/")[2] for word in words[:2]] == ["precheck", "monitor"]
     if not is_monitor or text(container.spec, "readinessProbe", "httpGet", "path") != "/readyz":
         return {}
-    arguments = _target_arguments(words[2:])
-    spec = read_arguments(arguments, container.spec, container.pod, cluster.stack)
-    nodes = sorted([*spec.targets, *spec.partial], key=lambda node: -len(node.name))
-    # The node of a line is None if its target comes from a Secret or a file.
-    down = {
-        line: next((node for node in nodes if line.is_about(node.name)), None)
-        for line in gate_log.read_monitor(log)
-    }
+    # The options may come from a ConfigMap, but the answer must not quote its values.
+    nodes = _nodes(gate_log.read_monitor(log), container, cluster.with_config_maps(container.pod))
+    down = {line: node for line, node in nodes.items() if not (node and node.option("optional"))}
     local = [line for line, node in down.items() if _is_local(node or gates.node_in(line))]
     if time_of(container.pod.condition("Ready"), "lastTransitionTime") > container.running_since:
         # The pod has been ready, so only a target with `#on-lost=leave` can fail the probe. The log
@@ -76,7 +75,17 @@ def _down(cluster: Cluster, container: Container, log: str) -> dict[Line, Node |
             if (node.option("on-lost") == "leave" if node else line in local)
         }
         down = leaving or {line: node for line, node in down.items() if node is None}
-    return down
+    return _nodes(down, container, cluster.stack)
+
+
+def _nodes(lines: Iterable[Line], monitor: Container, stack: Stack) -> dict[Line, Node | None]:
+    """Return the target of each line. It is None if it comes from an object outside `stack`."""
+    arguments = _target_arguments(command(monitor.spec)[2:])
+    spec = read_arguments(arguments, monitor.spec, monitor.pod, stack)
+    nodes = sorted([*spec.targets, *spec.partial], key=lambda node: -len(node.name))
+    return {
+        line: next((node for node in nodes if line.is_about(node.name)), None) for line in lines
+    }
 
 
 def _target_arguments(arguments: list[str]) -> list[str]:
