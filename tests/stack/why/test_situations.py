@@ -1207,6 +1207,23 @@ def test_fewer_replicas_than_a_gate_needs(least: int, reason: str) -> None:
     assert ("add replicas to deployment/api" in snapshot.text("web")) == (least > 1)
 
 
+def test_a_rollout_without_a_spare_node() -> None:
+    """If the old pods fill all nodes, one of them has to go first."""
+    snapshot = Snapshot.of("83")
+    new = copy.deepcopy(snapshot.manifest("Pod", "api"))
+    new["metadata"] |= {"name": "api-new", "uid": "new"}
+    new["metadata"]["labels"]["pod-template-hash"] = "new"
+    new["metadata"]["ownerReferences"][0]["name"] = "api-new"
+    new["metadata"]["creationTimestamp"] = ago(snapshot, 20)
+    del new["spec"]["nodeName"]
+    message = "0/1 nodes are available: 1 node(s) didn't match pod anti-affinity rules."
+    scheduled = {"type": "PodScheduled", "status": "False", "message": message}
+    new["status"] = {"phase": "Pending", "conditions": [scheduled]}
+    snapshot.objects.append(new)
+    snapshot.manifest("Deployment", "api")["status"]["replicas"] = 2
+    assert "then raise maxUnavailable in deployment/api" in snapshot.text("api")
+
+
 def test_the_anti_affinity_of_old_pods() -> None:
     """A StatefulSet does not replace the pods whose old rule keeps its new pod out."""
     snapshot = Snapshot.of("72")
@@ -1244,6 +1261,16 @@ def test_a_host_from_a_configmap(value: str, where: str) -> None:
     gate = snapshot.manifest("Deployment", "cart")["spec"]["template"]["spec"]["initContainers"][0]
     gate |= {"args": [value], "envFrom": [{"configMapRef": {"name": "settings"}}]}
     assert f".svc {where}\n" in snapshot.text("cart")
+
+
+def test_a_wrong_name_with_a_dot() -> None:
+    """The template contains the name, so a Secret with other variables does not get the blame."""
+    snapshot = waiting_for_api("kube://deployment/api.v2: there is none [missing-object]")
+    template = snapshot.manifest("Deployment", "web")["spec"]["template"]
+    for pod in (template, snapshot.manifest("Pod", "web")):
+        pod["spec"]["containers"][0]["envFrom"] = [{"secretRef": {"name": "stripe"}}]
+        pod["spec"]["initContainers"][0]["args"] = ["kube://deployment/api.v2"]
+    assert " in deployment/web\n" in snapshot.text("web")
 
 
 def test_a_service_in_a_namespace_without_objects() -> None:
@@ -1783,6 +1810,12 @@ def test_a_wrong_answer_from_a_pod_that_stays_old(
     answer = f"web is not up: api-0 runs an old revision, because the StatefulSet api has {setting}"
     assert text.startswith(answer) == bool(setting)
     assert "404 Not Found" in text
+    if "OnDelete" in setting:
+        second = copy.deepcopy(snapshot.manifest("Pod", "api-0"))
+        second["metadata"] |= {"name": "api-1", "uid": "second"}
+        snapshot.objects.append(second)
+        owner["spec"]["replicas"] = owner["status"]["readyReplicas"] = 2
+        assert "delete pod api-0 and replace the others one at a time" in snapshot.text("web")
 
 
 @pytest.mark.parametrize(

@@ -255,8 +255,8 @@ class ClientErrors(Explainer):
         remedy = f"lower the partition in {owner}"
         if text(strategy, "type") == "OnDelete":
             kept, setting = owner.pods, "the update strategy OnDelete"
-            names = " ".join(sorted(pod.name for pod in pods))
-            remedy = f"run {cluster.command(owner.namespace, f'delete pod {names}')}"
+            remedy = f"run {cluster.command(owner.namespace, f'delete pod {pods[0].name}')}"
+            remedy += " and replace the others one at a time" if len(pods) > 1 else ""
         if not newest or any(pod.name not in kept or pod.revision == newest for pod in pods):
             return self._unfinished_rollout(service)
         who = f"{pods[0].name} runs" if len(pods) == 1 else f"{len(pods)} pods run"

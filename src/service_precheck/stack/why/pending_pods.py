@@ -165,20 +165,22 @@ class PendingPod(Explainer):
         old = sorted(
             pod.name for pod in self._cluster.current_pods(workload) if parts(pod.pod, *rule)
         )
+        make_room = self._edit("then raise maxUnavailable", ", so that an old pod makes room")
         advice: Advice
         if "match pod anti-affinity" in message:
             which = "suitable node" if message.count("node(s)") > 1 else "node"
             sentence = f"the pod anti-affinity of {self._name} rules out every {which}"
             rest = " and delete its old pods" if is_set else ""
             advice = self._edit("then add a node, or make podAntiAffinity preferred", rest)
+            is_complete = self._cluster.count_ready(workload) >= workload.replicas
+            if is_complete and workload.kind == "Deployment":
+                advice = make_room
         elif "existing pods anti-affinity" in message and old and not parts(workload.pod, *rule):
             problem = "still require anti-affinity, which keeps the new one out"
             sentence = f"the old pods of {self._name} {problem}"
-            advice = f"then delete {listed(old)}, because the rollout waits for {self._pod.name}"
-            if not is_set:
-                advice = self._edit(
-                    "then raise maxUnavailable", ", so that the rollout removes them"
-                )
+            delete = f"then delete {listed(old)}{' one at a time' if len(old) > 1 else ''}"
+            reason = f"because the rollout waits for {self._pod.name}"
+            advice = f"{delete}, {reason}" if is_set else make_room
         else:
             return None
         return self._cause(Kind.SCHEDULING, sentence, advice, self._kubectl("get pods -o wide"))

@@ -46,8 +46,9 @@ def edit_name(cluster: Cluster, waiter: Workload, name: str, action: str) -> Adv
     specs = [spec for spec, _ in containers(waiter)] if waiter.kind in TEMPLATES else []
     words = [word for spec in specs for word in command(spec)]
     words += [text(variable, "value") for spec in specs for variable in parts(spec, "env")]
+    words += [str(value) for spec in specs for key, value in spec.items() if key.endswith("Probe")]
     sources = of_variables(specs, "configMap", "secret")
-    if not sources or name in re.findall(r"[\w-]+", " ".join(words)):
+    if not sources or re.search(rf"(?<![\w-]){re.escape(name)}(?![\w-])", " ".join(words)):
         return Edit(action, waiter)
     where = f"where {waiter} gets this name, probably in {listed(sources, 'or')}"
     return f"{action} {where}{restart_advice(cluster, [waiter])}"
