@@ -17,9 +17,8 @@ from .rivals import GATE, NAME, PAGE, PORT, Field
 from .scene import HOST, RESOLVER, SILENT, Pod, Ports, pod
 
 MAX_EXIT_MS = 200.0
-# Seconds between two bytes of a reply. This is so slow that even the shortest reply outlasts an
-# attempt.
-BYTE_DELAY_SECONDS = 0.3
+# Seconds between two bytes of a reply. Even MQTT's four bytes must last until the last signal.
+BYTE_DELAY_SECONDS = 1.0
 
 
 def sigterm(field: Field, *, quick: bool) -> Iterator[Row]:
