@@ -32,6 +32,7 @@ STACKS = {
 }
 AIRFLOW = {
     "airflow/ready": "all pods Ready",
+    "airflow/task": "first task finished",
     "airflow/peak": "largest waiting container",
     "airflow/slow-restarts": "slow migration: restarts",
 }
@@ -51,6 +52,7 @@ LATENESS = {
 MEMORY = {
     "memory/port": "checking a port",
     "services-memory/postgresql-tls": "PostgreSQL login over TLS",
+    "hdfs/gates-peak": "HDFS: largest gate's container",
     "monitor/memory-10": "monitoring 10 ports",
     "size/default": "compressed image",
     "size/full": "compressed image `full`",
