@@ -1,8 +1,8 @@
 """Score the edges of public stacks against labels: `python -m bench.edges FOLDER`.
 
-The first line of each file in `bench/edge_labels` names a repository, a commit and a path. Render
-that stack to `FOLDER/NAME.yaml`, with the release name that its labels show. In the labels, `a|b`
-are equivalent Services, and `*` marks a dependency that the manifests do not show.
+The first line of each file in `bench/edge_labels` names a repository, a commit, a path and Helm's
+options. Render that stack to `FOLDER/NAME.yaml`, with the release name that its labels show. In the
+labels, `a|b` are equivalent Services, and `*` marks a dependency that the manifests do not show.
 
 If FOLDER has all stacks of a group, the group's totals go to `bench/results/edges.json`.
 """
