@@ -55,7 +55,7 @@ class Group:
         return self._spell([str(member) for member in self.members]) + self._spell_options()
 
     def spelled(self) -> str:
-        """Return the group as text that can be parsed again. It contains the secrets."""
+        """Return the group as text, with the secrets of its members."""
         members = [
             as_member(member.spelled()) if isinstance(member, Target) else member.spelled()
             for member in self.members

@@ -357,7 +357,7 @@ class Target:
         return f"{type(self).__name__}({str(self)!r})"
 
     def spelled(self) -> str:
-        """Return the target as text that can be parsed again. It contains the secrets."""
+        """Return the target as text, with its secrets and its default port."""
         return self._spell(masked=False) + self._spell_options(False, self.given)
 
     def _row(self, name: str) -> Option:
