@@ -249,5 +249,6 @@ dist/image.stamp: $(shell find src image -type f -not -name '*.pyc' 2>/dev/null)
 	@touch $@
 
 dist/package.stamp: $(shell find src -type f -not -name '*.pyc' 2>/dev/null) pyproject.toml README.md LICENSE | .venv/dev.stamp
+	rm -f dist/service_precheck-*
 	$(BIN)/python -m build --no-isolation --outdir dist >/dev/null
 	@touch $@
