@@ -128,9 +128,12 @@ def _targets(raw: bytes) -> str:
         node = grammar.parse(raw.decode("utf-8", "surrogateescape"))
     except OperatorError as error:
         return str(error)
-    # The spelling adds the port, and the parser rejects `db:5432/a@b` as a possible login.
-    if not any("@" in leaf.path + leaf.query for leaf in leaves(node)):
+    try:
         assert grammar.parse(node.spelled()) == node
+    except OperatorError:
+        # The spelling adds the port, and the parser rejects `db:5432/a@b` as a possible login.
+        if not any("@" in leaf.path + leaf.query for leaf in leaves(node)):
+            raise
     assert all(leaf.name for leaf in leaves(node))
     assert str(node).isprintable()
     return str(node)
