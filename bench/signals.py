@@ -1,7 +1,8 @@
-"""Measures how soon the gate reacts to SIGTERM in each phase of a wait."""
+"""Measures how soon the gate reacts to SIGTERM in each phase of a wait, and counts hangs."""
 
 from __future__ import annotations
 
+import platform
 import random
 import signal
 import time
@@ -9,6 +10,7 @@ from collections.abc import Iterator
 
 from tests.bed.recording import Recording, all_recordings, at, replay, shown
 from tests.bed.sockets import Behaviour, Connection, Server, hang
+from tests.bed.suspending import count_hanging_gates, suspend_a_monitor
 from tests.bed.tls import TLS, Authority
 
 from .launch import Failed
@@ -19,6 +21,7 @@ from .scene import HOST, RESOLVER, SILENT, Pod, Ports, pod
 MAX_EXIT_MS = 200.0
 # Seconds between two bytes of a reply. Even MQTT's four bytes must last until the last signal.
 BYTE_DELAY_SECONDS = 1.0
+GATES_AT_ONCE = 10
 
 
 def sigterm(field: Field, *, quick: bool) -> Iterator[Row]:
@@ -61,6 +64,16 @@ def sigterm(field: Field, *, quick: bool) -> Iterator[Row]:
                 rivals = {GATE: ask(at(recording.target, service.address, authority))}
                 spoken += _taken(scene, recording.name, rivals, rounds // 4)[GATE]
         yield _row("while a service replies one byte at a time", {GATE: spoken})
+
+
+def suspend(_field: Field, *, quick: bool) -> Iterator[Row]:
+    """Suspend and resume many gates, and one monitor as often. Both run on this Python."""
+    count = GATES_AT_ONCE if quick else 200
+    hangs = sum(count_hanging_gates(GATES_AT_ONCE) for _ in range(count // GATES_AT_ONCE))
+    title = f"gates of {count} that hang after Ctrl-Z"
+    note = f"Python {platform.python_version()}"
+    yield Row("suspend/gates", title, "gates", {GATE: [hangs]}, Goal(0), note=note)
+    suspend_a_monitor(count)
 
 
 def _drawled(recording: Recording, tls: TLS) -> Behaviour:

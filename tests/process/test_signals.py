@@ -27,6 +27,7 @@ from tests.bed.names import Reply, ScriptedDNS
 from tests.bed.process import Gate, Wrapper, run
 from tests.bed.recording import all_recordings, play
 from tests.bed.sockets import Connection, Full, Server, hang
+from tests.bed.suspending import count_hanging_gates, suspend_a_monitor
 from tests.bed.tls import Authority
 from tests.bed.world import Etc, World, resolv_conf
 
@@ -349,6 +350,16 @@ def test_a_second_signal() -> None:
             os.kill(gate.pid, signal.SIGTERM)
             os.kill(gate.pid, signal.SIGTERM)
             assert gate.wait(SOON).status == 143
+
+
+def test_gates_open_after_ctrl_z() -> None:
+    """A gate continues even if one of its timed waits has ended while it was suspended."""
+    assert count_hanging_gates(4) == 0
+
+
+def test_a_suspended_monitor_continues() -> None:
+    """A monitor still reports outages after it was suspended."""
+    suspend_a_monitor(3)
 
 
 def test_a_paused_gate_that_can_open() -> None:

@@ -7,9 +7,9 @@ thread, so it never blocks a worker.
 
 from __future__ import annotations
 
-import queue
 import threading
 from collections.abc import Callable
+from queue import SimpleQueue  # noqa: TID251 only without a time limit
 from typing import Any, NamedTuple
 
 from service_precheck.system import threads
@@ -42,8 +42,8 @@ class Workers:
         self._idle = threading.Semaphore(0)
         self._watches: set[object] = set()
         # In both queues, None only wakes the reader.
-        self._jobs: queue.SimpleQueue[Job | None] = queue.SimpleQueue()
-        self._results: queue.SimpleQueue[Result | None] = queue.SimpleQueue()
+        self._jobs: SimpleQueue[Job | None] = SimpleQueue()
+        self._results: threads.Mailbox[Result | None] = threads.Mailbox()
 
     @property
     def runs_inline(self) -> bool:
@@ -100,7 +100,7 @@ class Workers:
             token, work = job
             return token, _result_of(work)
         try:
-            return threads.receive(self._results, timeout)
+            return self._results.get(timeout)
         except TimeoutError:
             return None
 

@@ -130,5 +130,5 @@ class Live:
         """Handle Ctrl-Z: return the terminal to the shell, and later continue below its output."""
         self._display.restore()
         os.kill(os.getpid(), signal.SIGSTOP)
-        # Draw again when the gate's loop runs next. The signal has already woken it.
+        # Draw again when the gate's loop runs next, which is within a second.
         self._due = self.wake = clock.monotonic()

@@ -6,7 +6,6 @@ stuck on a file system that hangs.
 
 import math
 import os
-import queue
 import sys
 import threading
 import time
@@ -14,7 +13,9 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import TypeVar
+from typing import Generic, TypeVar
+
+from . import clock
 
 T = TypeVar("T")
 
@@ -64,17 +65,37 @@ def spawn(function: Callable[[], object], name: str) -> threading.Thread:
     return thread
 
 
-def receive(items: queue.SimpleQueue[T], timeout: float | None = None) -> T:
-    """Return the next item of a queue. Raises TimeoutError after `timeout` seconds."""
-    deadline = math.inf if timeout is None else time.monotonic() + timeout
-    is_main = threading.current_thread() is threading.main_thread()
-    max_wait = SIGNAL_CHECK_SECONDS if is_main else threading.TIMEOUT_MAX
-    while True:
-        remaining = max(0.0, deadline - time.monotonic())
-        with suppress(queue.Empty):
-            return items.get(timeout=min(remaining, max_wait))
-        if remaining <= max_wait:
-            raise TimeoutError
+class Mailbox(Generic[T]):
+    """A queue with one reader, who waits with a time limit.
+
+    Neither queue of the standard library fits. Before Python 3.13, `SimpleQueue.get` blocks for
+    ever if its time limit passes at the wrong moment. `Queue` holds a mutex in each method, so a
+    signal handler that closes a monitor, or a KeyboardInterrupt, could cause a deadlock.
+    """
+
+    def __init__(self) -> None:
+        self._items: deque[T] = deque()
+        # This lock guards nothing. A writer releases it to wake the reader.
+        self._wakeup = threading.Lock()
+
+    def put(self, item: T) -> None:
+        """Add an item. This never blocks, so any thread or signal handler may call it."""
+        self._items.append(item)
+        # Another writer may have released the lock already.
+        with suppress(RuntimeError):
+            self._wakeup.release()
+
+    def get(self, timeout: float | None = None) -> T:
+        """Return the oldest item. Raises TimeoutError after `timeout` seconds."""
+        deadline = math.inf if timeout is None else clock.monotonic() + timeout
+        is_main = threading.current_thread() is threading.main_thread()
+        max_wait = SIGNAL_CHECK_SECONDS if is_main else threading.TIMEOUT_MAX
+        while not self._items:
+            remaining = deadline - clock.monotonic()
+            if remaining <= 0:
+                raise TimeoutError
+            self._wakeup.acquire(timeout=min(remaining, max_wait))
+        return self._items.popleft()
 
 
 def call(function: Callable[[], T], name: str, timeout: float | None = None) -> T:
@@ -85,7 +106,7 @@ def call(function: Callable[[], T], name: str, timeout: float | None = None) -> 
     running. If no thread can be started, the function runs in the calling thread.
     """
     results: list[T] = []
-    errors: queue.SimpleQueue[BaseException | None] = queue.SimpleQueue()
+    errors: Mailbox[BaseException | None] = Mailbox()
 
     def run() -> None:
         try:
@@ -101,20 +122,20 @@ def call(function: Callable[[], T], name: str, timeout: float | None = None) -> 
     # Inside `except`, the RuntimeError would become the context of the function's own exceptions.
     if thread is None:
         run()
-    if (error := receive(errors, timeout)) is not None:
+    if (error := errors.get(timeout)) is not None:
         raise error
     return results[0]
 
 
 def join_all(timeout: float) -> None:
     """Wait at most `timeout` seconds until all threads that `spawn` has started are gone."""
-    deadline = time.monotonic() + timeout
+    deadline = clock.monotonic() + timeout
     for thread in threading.enumerate():
         if thread.name.startswith(NAME_PREFIX) and thread.is_alive():
-            thread.join(max(0.0, deadline - time.monotonic()))
+            thread.join(max(0.0, deadline - clock.monotonic()))
     # C libraries clean up after a thread when Python already considers it ended. Linux shows when
     # they are done. Elsewhere, one short pause has to do.
     tasks = [Path(f"/proc/self/task/{task}") for task in set(_ended) - {threading.get_native_id()}]
-    while tasks and time.monotonic() < deadline:
+    while tasks and clock.monotonic() < deadline:
         time.sleep(0.001)
         tasks = [task for task in tasks if task.exists()]
