@@ -106,7 +106,10 @@ def is_quick(port: int) -> bool:
         (b"GET\r\n\r\n", 400),
         (b"\0\xff\r\n", 400),
         (b"x" * 100_000, 431),
-        (b"GET //[ HTTP/1.0\r\n\r\n", 400),
+        (b"GET http://[ HTTP/1.0\r\n\r\n", 400),
+        (b"GET //readyz HTTP/1.0\r\n\r\n", 404),
+        (b"GET //readyz/ HTTP/1.0\r\n\r\n", 404),
+        (b"GET readyz: HTTP/1.0\r\n\r\n", 404),
     ],
 )
 def test_each_request_gets_a_valid_reply(request_: bytes, status: int) -> None:

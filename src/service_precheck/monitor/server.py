@@ -181,7 +181,7 @@ class Server:
         if request.method not in (b"GET", b"HEAD"):
             return Reply(HTTPStatus.METHOD_NOT_ALLOWED, b"only GET and HEAD are possible\n")
         try:
-            path = urlsplit(request.target.decode()).path or "/"
+            path = _path(request.target.decode())
         except ValueError:
             return Reply(HTTPStatus.BAD_REQUEST, b"the request is not valid\n")
         accept = b",".join(value for name, value in request.headers if name == b"accept")
@@ -203,6 +203,14 @@ class Server:
                 expires = now + min(MAX_REUSE_SECONDS, REUSE_FACTOR * (now - begun))
                 self._replies[path, openmetrics] = reply, expires
         return reply
+
+
+def _path(target: str) -> str:
+    """Return the path in a request's target (RFC 9112, 3.2). Raises ValueError."""
+    if target.lower().startswith(("http://", "https://")):
+        return urlsplit(target).path or "/"
+    # `urlsplit` would read `//readyz` as a host and the page `/`, which always returns 200.
+    return target.partition("?")[0]
 
 
 def _receive(connection: h11.Connection, sock: socket.socket) -> None:
