@@ -233,23 +233,78 @@ while True:
 """
 
 
-def test_stopped_process(enter: Enter) -> None:
-    """If the process that probes hangs, what the others know expires.
+def beside(replica: Replica) -> list[str]:
+    """Return the start of a command line that runs a program with the mounts of a replica."""
+    return ["nsenter", f"--mount=/proc/{replica.pid}/ns/mnt"]
 
-    They never report it as up.
+
+def observe(enter: Enter, replica: Replica, target: str) -> Gate:
+    """Start another worker in the pod of a replica, and wait until it is ready."""
+    env = {"PYTHONPATH": str(SOURCE), "PRECHECK_TARGETS": target}
+    env["KUBERNETES_SERVICE_HOST"] = "10.96.0.1"
+    observer = enter(Gate(command=[*beside(replica), sys.executable, "-c", OBSERVER], env=env))
+    observer.wait_output("pass True\n")
+    return observer
+
+
+def test_frozen_leader(enter: Enter) -> None:
+    """While the leader is frozen, another worker probes for itself, and logs this.
+
+    When the leader continues, its old results do not make that worker ready.
     """
     server = enter(Server())
-    replica = enter(Replica(f"{server.address}#name=db", every=0.2))
+    target = f"{server.address}#name=db#on-lost=leave"
+    replica = enter(Replica(target, every=0.2))
     replica.wait_for("/readyz", "pass")
-    env = {"PYTHONPATH": str(SOURCE), "PRECHECK_TARGETS": f"{server.address}#name=db"}
-    command = [sys.executable, "-c", OBSERVER]
-    observer = enter(Gate(command=command, env=env, inside=[replica.pod]))
-    observer.wait_output("pass True\n")
-    seen = len(observer.stdout)
+    observer = observe(enter, replica, target)
     replica.pause()
-    observer.wait_output("warn None\n", after=seen)
+    server.shut()
+    observer.wait_output("shares no results")
+    observer.wait_output("down: db")
+    observer.wait_output("fail False\n")
+    seen = len(observer.stdout)
     replica.resume()
+    observer.wait_output("no longer probes for itself")
+    assert observer.stdout[seen:] == ""
+    server.open()
     observer.wait_output("pass True\n", after=seen)
+
+
+def test_frozen_leader_is_killed(enter: Enter) -> None:
+    """A worker that probes for itself becomes the leader once the lock is free."""
+    target = f"{enter(Server()).address}#name=db"
+    replica = enter(Replica(target, every=0.2))
+    replica.wait_for("/readyz", "pass")
+    observers = [observe(enter, replica, target) for _ in range(2)]
+    replica.pause()
+    for observer in observers:
+        observer.wait_output("shares no results")
+    replica.stop(signal.SIGKILL)
+    replica.wait_until(lambda: any("no longer probes" in observer.stderr for observer in observers))
+
+
+@pytest.mark.parametrize("from_the_start", [True, False])
+def test_full_folder(enter: Enter, from_the_start: bool) -> None:
+    """While /dev/shm is full, another worker probes for itself, and logs this."""
+    server = enter(Server())
+    target = f"{server.address}#name=db#on-lost=leave"
+    mount = "mount -t tmpfs -o size=1m none /dev/shm"
+    fill = "cat /dev/zero >>/dev/shm/large"
+    script = f"{mount} && {fill}" if from_the_start else mount
+    replica = enter(Replica(target, every=0.2, code=f"os.system({script!r})"))
+    replica.wait_for("/readyz", "pass")
+    observer = observe(enter, replica, target)
+
+    def is_noticed() -> bool:
+        # If the leader was just replacing a file, some space is free again.
+        run(command=[*beside(replica), "sh", "-c", fill])
+        return "shares no results" in observer.stderr
+
+    replica.wait_until(is_noticed)
+    server.shut()
+    observer.wait_output("fail False\n")
+    run(command=[*beside(replica), "rm", "/dev/shm/large"])
+    observer.wait_output("no longer probes for itself")
 
 
 # The monitor already runs when the server starts its workers, as with `gunicorn --preload`.

@@ -9,6 +9,7 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from typing import Generic, TypeVar
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import ready
@@ -17,6 +18,8 @@ from service_precheck.report import words
 from service_precheck.system import threads
 
 from .health import Condition, Dependency, Severity
+
+T = TypeVar("T")
 
 MAX_WAITING_CHANGES = 1000
 
@@ -59,14 +62,14 @@ class Event:
         )
 
 
-class Listener:
+class Listener(Generic[T]):
     """Passes changes to a function, in order and in another thread, since it may block or fail.
 
     If no thread can start, the changes wait for `deliver`. Only an `urgent` listener, such as the
     log, then runs in the caller's thread.
     """
 
-    def __init__(self, function: Callable[[Dependency], object], *, urgent: bool = False) -> None:
+    def __init__(self, function: Callable[[T], object], *, urgent: bool = False) -> None:
         self._function = function
         self._is_urgent = urgent
         self.reset()
@@ -74,12 +77,12 @@ class Listener:
     def reset(self) -> None:
         """Forget the changes of an earlier start, or of the parent process."""
         # If the function never returns, forget the oldest changes.
-        self._waiting: deque[Dependency] = deque(maxlen=MAX_WAITING_CHANGES)
+        self._waiting: deque[T] = deque(maxlen=MAX_WAITING_CHANGES)
         self._calling = threading.Lock()
 
-    def notify(self, dependency: Dependency) -> None:
+    def notify(self, change: T) -> None:
         """Call the function soon. Any thread may call this."""
-        self._waiting.append(dependency)
+        self._waiting.append(change)
         if not self.deliver() and self._is_urgent:
             self._call()
 

@@ -21,7 +21,7 @@ class Ledger:
         self._store = store
         self._recorders = recorders
         self._own: Tallies = ()
-        # The sums, once this worker leads.
+        # The sums, once this worker probes.
         self._sums: Tallies | None = None
 
     def share(self) -> None:
@@ -34,10 +34,21 @@ class Ledger:
 
     def add_up(self) -> Tallies:
         """Return and share the calls of all workers. Only the leader may call this."""
+        before = self._sums
+        sums = self._merge(self._store.collect_calls(self._own))
+        if sums and sums != before:
+            self._store.write_calls(sums)
+        return sums
+
+    def add_own(self) -> Tallies:
+        """Return the leader's last sums plus the calls of this worker, without sharing them."""
+        return self._merge({self._store.worker_id: self._own})
+
+    def _merge(self, workers: Mapping[str, Tallies]) -> Tallies:
         before = self._store.read_calls() if self._sums is None else self._sums
         known = {tally.name: tally for tally in before}
         parts: defaultdict[str, dict[str, Tally]] = defaultdict(dict)
-        for worker, tallies in self._store.collect_calls(self._own).items():
+        for worker, tallies in workers.items():
             for tally in tallies:
                 parts[tally.name][worker] = tally
                 known.setdefault(tally.name, Tally(tally.name))
@@ -45,6 +56,4 @@ class Ledger:
             tally.merged(parts[name], self._settings.limits_of(name), clock.monotonic())
             for name, tally in known.items()
         )
-        if self._sums != before:
-            self._store.write_calls(self._sums)
         return self._sums

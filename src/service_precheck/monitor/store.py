@@ -93,8 +93,8 @@ class Store:
         self._key = f"{FORMAT_VERSION} {settings.public_key()}"
         # Other users could use this hash to guess passwords if it were in the folder's name.
         self._prefix = f"{digest(settings.secret_key())}-"
-        self._id = os.urandom(8).hex()
-        self._worker = f"worker-{self._id}"
+        self.worker_id = os.urandom(8).hex()
+        self._worker = f"worker-{self.worker_id}"
         self._folder: Folder | None = None
         self._snapshot = Snapshot()
         # For each other worker: the content of its file of calls, and the calls in it.
@@ -152,7 +152,7 @@ class Store:
 
     def write_own_calls(self, tallies: Tallies) -> None:
         """Share the calls of this worker."""
-        self._write(f"calls-{self._id}.json", records.encode(tallies))
+        self._write(f"calls-{self.worker_id}.json", records.encode(tallies))
 
     def write_calls(self, tallies: Tallies) -> None:
         """Share the calls of all workers."""
@@ -180,6 +180,10 @@ class Store:
                 )
         return self._snapshot
 
+    def read_probes(self) -> Health:
+        """Return the results for the targets, as the leader has last shared them."""
+        return records.decode(Health, self._read("probes.json")) or Health()
+
     def read_calls(self) -> Tallies:
         """Return the calls of all workers, as the leader has last shared them."""
         return records.decode(Tallies, self._read("calls.json")) or ()
@@ -193,13 +197,14 @@ class Store:
         if self._folder is not None:
             with suppress(OSError):
                 self._calls = dict(self._collect_calls(self._folder))
-        return {worker: calls for worker, (_, calls) in self._calls.items()} | {self._id: own}
+        others = {worker: calls for worker, (_, calls) in self._calls.items()}
+        return others | {self.worker_id: own}
 
     def _collect_calls(self, folder: Folder) -> Iterator[tuple[str, tuple[bytes, Tallies]]]:
         start = f"{self._prefix}calls-"
         for name in folder.names():
             worker = name.removeprefix(start).removesuffix(".json")
-            if not name.startswith(start) or worker == self._id:
+            if not name.startswith(start) or worker == self.worker_id:
                 continue
             has_ended = not folder.is_locked(f"{self._prefix}worker-{worker}.lock")
             data = folder.read(name)

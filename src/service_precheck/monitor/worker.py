@@ -2,7 +2,8 @@
 
 Every worker runs the application's checks, and shares its calls. The worker with the lock, the
 leader, also probes the targets. The first worker that opens the port serves the pages; normally,
-that is the leader, too. The others keep trying both, so they take over when it ends.
+that is the leader, too. The others keep trying both, so they take over when it ends. While
+the leader shares no results, they probe for themselves.
 """
 
 from __future__ import annotations
@@ -18,10 +19,11 @@ from dataclasses import replace
 from service_precheck.system import clock, threads
 from service_precheck.targets.groups import Group
 
-from . import timeline
+from . import folder, timeline
 from .changes import Listener, warn
 from .health import Dependency, Health, Timeline
 from .ledger import Ledger
+from .roles import Election, Role
 from .server import Server
 from .settings import Settings, Site
 from .store import Report, Snapshot, Store
@@ -37,6 +39,12 @@ MAX_APP_INTERVAL_SECONDS = 2.0
 APP_GRACE_SECONDS = 15.0
 APP_FIRST_PROBE_SECONDS = 0.5
 
+LEADER_SILENT = (
+    "the worker that probes shares no results, so process {pid} probes for itself; "
+    "check whether that worker is frozen, or {folder} is full"
+)
+LEADER_BACK = "the workers share their results again, so process {pid} no longer probes for itself"
+
 # Guards all workers and their stores. A fork waits for it, so the child knows every descriptor
 # that it must close. Nobody holds it during a probe or a check.
 LOCK = threading.RLock()
@@ -46,7 +54,10 @@ class Worker:
     """Runs the threads of a monitor. Hold `LOCK` to create, start or close it."""
 
     def __init__(
-        self, settings: Settings, listeners: Sequence[Listener], recorders: Mapping[str, Recorder]
+        self,
+        settings: Settings,
+        listeners: Sequence[Listener[Dependency]],
+        recorders: Mapping[str, Recorder],
     ) -> None:
         self.pid = os.getpid()
         self._settings = settings
@@ -54,6 +65,9 @@ class Worker:
         self._recorders = recorders
         self._store = Store(settings)
         self._ledger = Ledger(settings, self._store, recorders)
+        self._election = Election(self._store)
+        self._role = Role.FOLLOWER
+        self._log = Listener(warn, urgent=True)
         self._timelines: tuple[Timeline, ...] = ()
         self._report = Report()
         self._server: Server | None = None
@@ -89,10 +103,10 @@ class Worker:
         Raises RuntimeError if a thread cannot start, and OSError if the port cannot be opened for
         another reason than that it is in use.
         """
-        if not self._store.try_lead():
-            self._stop_probes()
-        elif self._probes is None:
-            self._start_probes()
+        own = Health() if self._probes is None else self._probes.health()
+        role = self._election.next_role(self._role, own)
+        if role is not self._role:
+            self._become(role)
         if self._settings.site is not None and self._server is None:
             self._start_server(self._settings.site)
 
@@ -115,7 +129,7 @@ class Worker:
             )
             self._was_ready = snapshot.without_app(self._settings).was_ready
             if self._was_ready and not shared.was_ready:
-                if self._probes is not None:
+                if self._role is Role.LEADER:
                     # A new worker that finds the mark must not read older results.
                     self._store.write_probes(snapshot.probes)
                 self._store.mark_ready()
@@ -169,8 +183,10 @@ class Worker:
 
     def _exchange_calls(self) -> None:
         self._ledger.share()
-        if self._probes is not None:
+        if self._role is Role.LEADER:
             tallies = self._ledger.add_up()
+        elif self._role is Role.STANDALONE:
+            tallies = self._ledger.add_own()
         elif any(name in self._recorders for name in self._settings.check_names()):
             tallies = self._store.read_calls()
         else:
@@ -202,6 +218,22 @@ class Worker:
         threads.spawn(watcher.run, name)
         self._watchers.append(watcher)
 
+    def _become(self, role: Role) -> None:
+        """Start or stop the probes for a new role. Raises RuntimeError if no thread can start."""
+        if role is Role.FOLLOWER:
+            self._stop_probes()
+        elif self._probes is None:
+            self._start_probes()
+        if role is Role.STANDALONE:
+            self._log.notify(LEADER_SILENT.format(pid=self.pid, folder=folder.PARENT))
+        elif self._role is Role.STANDALONE and role is Role.FOLLOWER:
+            self._log.notify(LEADER_BACK.format(pid=self.pid))
+        self._role = role
+        # Continue the shared sums of calls, not those from an earlier role.
+        self._ledger = Ledger(self._settings, self._store, self._recorders)
+        if self._probes is not None:
+            self._post_probes(self._probes.health())
+
     def _start_probes(self) -> None:
         """Continue the history of the last leader."""
         snapshot = self.snapshot()
@@ -214,7 +246,6 @@ class Worker:
             self._store.resign()
             raise
         self._probes = watcher
-        self._post_probes(watcher.health())
 
     def _stop_probes(self) -> None:
         if self._probes is not None:
@@ -224,7 +255,8 @@ class Worker:
 
     def _post_probes(self, health: Health) -> None:
         with LOCK:
-            self._store.write_probes(health)
+            if self._role is Role.LEADER:
+                self._store.write_probes(health)
             self.snapshot()
 
     def _post_checks(self, health: Health) -> None:
