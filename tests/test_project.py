@@ -199,45 +199,53 @@ def test_source_archive_is_complete(built: Path) -> None:
         assert f"{stem}/{name}" in names
 
 
-@pytest.mark.parametrize(
-    ("fails", "times", "status"),
-    [("none", 0, 0), ("test", 1, 0), ("test", 2, 2), ("cluster-test", 1, 0), ("check", 1, 1)],
-)
-def test_ci_repeats_failed_tests_alone(tmp_path: Path, fails: str, times: int, status: int) -> None:
-    """If tests fail, `.ci/run` repeats them once, one at a time, and reports this. If anything else
-    fails, `.ci/run` stops.
+# Replaces make. In the target $TARGET, one of two real tests fails $FAILURES times.
+MAKE = """#!/bin/sh
+[ "$1" = "$TARGET" ] || exit 0
+[ "$FAILURES" ] || exit 2
+exec "$PYTHON" -m pytest -p xdist -n1 --dist=loadgroup ${2#ARGS=}
+"""
+SUITE = """
+import os, pathlib, pytest
 
-    docs/decisions/0009-run-again-alone.md explains why.
-    """
-    stub = tmp_path / "make"
-    stub.write_text(f"""#!/bin/sh
-echo "make $*" >>{tmp_path}/log
-[ "$1" = {fails} ] && [ "$(grep -c "^make $1\\b" {tmp_path}/log)" -le {times} ] && exit 2
-exit 0
-""")
-    stub.chmod(0o755)
-    ran = subprocess.run(
-        [ROOT / ".ci/run"],
-        env=os.environ | {"PATH": f"{tmp_path}:{os.environ['PATH']}"},
-        capture_output=True,
-        text=True,
-        timeout=50,
-        check=False,
-    )
-    assert ran.returncode == status, ran.stderr
-    log = (tmp_path / "log").read_text().splitlines()
-    targets = ["check", "test", "slow-test", "lowest-test", "newest-test", "system-test"]
-    targets += ["services-test", "image", "image-test", "cluster-test"]
-    expected = [f"make {target}" for target in targets]
-    if times:
-        done = targets.index(fails) + 1
-        again = f"make {fails} ARGS=-n0 --last-failed --last-failed-no-failures=none"
-        rest = [] if status else expected[done:]
-        expected = expected[:done] + ([again] if fails != "check" else []) + rest
-    # As root on Debian, `.ci/run` may call `make python` first, to check whether Python is
-    # installed.
-    assert [line for line in log if line != "make python"] == expected
-    assert ("failed at first" in ran.stdout) == (times == 1 and fails != "check")
+@pytest.mark.xdist_group("lane")
+@pytest.mark.parametrize("name", ["steady", "flaky"])
+def test(name):
+    with open("runs", "a") as runs:
+        print(name, file=runs)
+    tries = pathlib.Path("runs").read_text().count("flaky")
+    assert name == "steady" or tries > int(os.environ["FAILURES"])
+"""
+
+
+@pytest.mark.parametrize(
+    ("target", "failures", "runs", "passes"),
+    [
+        ("none", "", "", True),
+        ("check", "", "", False),
+        ("system-test", "", "", False),
+        ("test", "1", "steady flaky", False),
+        ("system-test", "1", "steady flaky flaky", True),
+        ("system-test", "2", "steady flaky flaky", False),
+    ],
+)
+def test_ci_repeats_failed_tests_alone(
+    tmp_path: Path, target: str, failures: str, runs: str, passes: bool
+) -> None:
+    """`.ci/run` repeats and names a failed test of a slower suite. Other failures end the run."""
+    shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
+    (tmp_path / "make").write_text(MAKE)
+    (tmp_path / "make").chmod(0o755)
+    (tmp_path / "test_it.py").write_text(SUITE)
+    (tmp_path / "runs").touch()
+    env = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    env |= {"TARGET": target, "FAILURES": failures, "PYTHON": sys.executable}
+    ran = subprocess.run([tmp_path / ".ci/run"], env=env, capture_output=True, text=True)
+    assert (ran.returncode == 0) is passes, ran
+    assert ("make cluster-test: status 0" in ran.stdout) is passes
+    assert (tmp_path / "runs").read_text().split() == runs.split()
+    is_named = "needed a second try: test_it.py::test[flaky]" in ran.stdout
+    assert is_named is (runs.count("flaky") == 2)
 
 
 def test_the_rooms() -> None:
