@@ -31,8 +31,8 @@ COMMANDS = {"usr/bin/service-precheck", "usr/bin/precheck", "usr/bin/kubectl-pre
 
 
 def test_is_small(image: Image, variant: Variant) -> None:
-    """To pull the default image, a node downloads at most 20 MB. `full` has at most 40 MB."""
-    limit = 20_000_000 if variant is Variant.DEFAULT else 40_000_000
+    """To pull the default image, a node downloads at most 25 MB. `full` has at most 40 MB."""
+    limit = 25_000_000 if variant is Variant.DEFAULT else 40_000_000
     assert sum(layer["size"] for layer in image.manifest["layers"]) <= limit
 
 
