@@ -8,7 +8,6 @@ continue. `stop()` ends the server, and `start()` starts it again. `wait_until(c
 from __future__ import annotations
 
 import contextlib
-import glob
 import os
 import shlex
 import signal
@@ -127,11 +126,12 @@ class Daemon:
     def _states(self) -> set[str]:
         assert self._popen is not None, "not started"
         states = set()
-        for path in glob.iglob("/proc/[0-9]*/task/[0-9]*/stat"):
+        # Reading all threads of a busy machine can take longer than the election of a new leader.
+        for pid in filter(str.isdigit, os.listdir("/proc")):
             with contextlib.suppress(OSError):
-                state, _parent, group = Path(path).read_text().rpartition(")")[2].split()[:3]
-                if int(group) == self._popen.pid:
-                    states.add(state)
+                if os.getpgid(int(pid)) == self._popen.pid:
+                    for path in Path("/proc", pid).glob("task/*/stat"):
+                        states.add(path.read_text().rpartition(")")[2].split()[0])
         return states
 
     @property

@@ -451,11 +451,14 @@ def test_leader_hangs(which: str, enter: Enter, ask: Ask) -> None:
     """
     cluster = enter(EtcdCluster(3, which))
     leader = cluster.leader()
-    follower = next(member for member in cluster.members if member is not leader)
+    follower, voter = (member for member in cluster.members if member is not leader)
     follower.wait_serving()
+    # Without this member's vote, the election cannot end before the probe.
+    voter.pause()
     leader.pause()
-    verdict = ask(f"etcd://{follower.place}", 0.2)
+    verdict = ask(f"etcd://{follower.place}", 2)
     assert verdict.cause in ("no-quorum", "no-leader"), verdict
+    voter.resume()
     follower.wait_until(lambda: ask(f"etcd://{follower.place}").ready)
     assert served(follower, 5)
     assert ask(f"etcd://{leader.place},{follower.place}", 2).ready
