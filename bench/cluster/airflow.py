@@ -217,6 +217,6 @@ def awaited(read: Callable[[], str], problem: str, namespace: Namespace) -> str:
     end = time.monotonic() + TIMEOUT_SECONDS
     while not (found := read()):
         if time.monotonic() > end:
-            raise Failed(f"{problem} after {TIMEOUT_SECONDS:.0f} s: {namespace.problems()}")
+            raise Failed(f"{problem} after {TIMEOUT_SECONDS:.0f} s: {namespace.evidence()}")
         time.sleep(2)
     return found

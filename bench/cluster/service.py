@@ -73,7 +73,7 @@ def _networks(namespace: Namespace, count: int) -> list[Network]:
     namespace.apply(*(_pod(f"idle-{number}", *command) for number in range(count)))
     until(
         lambda: all(pod["status"]["phase"] == "Running" for pod in namespace.pods()),
-        namespace.problems,
+        namespace.evidence,
     )
     pids = subprocess.check_output(["pgrep", "--full", "--exact", " ".join(command)]).split()
     return [Network(int(pid)) for pid in pids]

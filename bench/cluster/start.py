@@ -76,7 +76,7 @@ def _start(namespace: Namespace, pods: list[Object]) -> dict[str, float]:
     time.sleep(2 * INTERVAL_SECONDS)
     until(
         lambda: all(pod["status"]["phase"] == "Succeeded" for pod in namespace.pods()),
-        namespace.problems,
+        namespace.evidence,
     )
     seconds = {}
     for event in namespace.cluster.audit():

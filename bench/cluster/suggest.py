@@ -111,7 +111,7 @@ def play(cluster: Cluster, flux: Flux, story: str, order: str, way: str) -> Run:
             run.seconds = (run.seconds or now) if is_up else None
             time.sleep(1)
         if run.seconds is None:
-            print(namespace.problems())
+            print(namespace.evidence())
         run.others_percent = spent.others()
         return run
 

@@ -12,14 +12,16 @@ The tests apply the examples from the documentation, and replace only the images
 
 from __future__ import annotations
 
+import fcntl
 import json
 import re
 import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, ClassVar, Self
 
 import yaml
 
@@ -45,8 +47,17 @@ IMAGES = {
     "busybox": f"{images.REGISTRY}/busybox:1",
 }
 TIMEOUT_SECONDS = 120.0
+MAX_LOG_LINES = 30
 
 Object = dict[str, Any]
+
+
+@contextmanager
+def exclusively() -> Iterator[None]:
+    """Keep the other test processes of this checkout from setting up the cluster meanwhile."""
+    with open(__file__) as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
 
 
 class Cluster:
@@ -55,14 +66,17 @@ class Cluster:
     def __init__(self) -> None:
         self.first = run.first(run.pid())
         self._loaded: set[str] = set()
-        self.load(images.ours(ROOT / "dist" / "image"))
+        with exclusively():
+            archive = images.ours(ROOT / "dist" / "image")
+        self.load(archive)
 
     def load(self, archive: Path) -> None:
         """Import an image archive into both nodes, unless they already have the image."""
         if archive.name in self._loaded:
             return
-        for node in nodes():
-            images.put(node, archive)
+        with exclusively():
+            for node in nodes():
+                images.put(node, archive)
         self._loaded.add(archive.name)
 
     def inside(self, *words: str) -> list[str]:
@@ -85,10 +99,15 @@ class Cluster:
         assert not check or done.returncode == 0, f"kubectl {' '.join(words)}: {done.stderr}"
         return done.stdout if done.returncode == 0 else done.stderr
 
-    def audit(self) -> Iterator[Object]:
-        """Yield the events in the API server's audit log."""
-        for line in AUDIT.read_text().splitlines():
-            yield json.loads(line)
+    def audit(self, containing: str = "") -> Iterator[Object]:
+        """Yield the events in the API server's audit log that contain a text."""
+        with AUDIT.open() as log:
+            for line in log:
+                if not line.endswith("\n"):
+                    # The API server is still writing this line.
+                    return
+                if containing in line:
+                    yield json.loads(line)
 
     def log(self, name: str) -> str:
         """Return the log of a program in the cluster, such as `kube-apiserver` or
@@ -97,12 +116,25 @@ class Cluster:
 
 
 class Namespace:
-    """The namespace of one test."""
+    """The namespace of one test. A `with` block creates and deletes it.
+
+    Let a fixture such as `enter` end the block, so that the report of a failure finds the pods.
+    """
+
+    # The namespaces in which the current test has run kubectl.
+    used: ClassVar[set[Namespace]] = set()
 
     def __init__(self, cluster: Cluster, name: str) -> None:
         self.cluster = cluster
         words = re.sub(r"[^a-z0-9]+", "-", name.lower().removeprefix("test_"))[:40].strip("-")
         self.name = f"{words}-{time.monotonic_ns() & 0xFFFFFF:x}"
+
+    def __enter__(self) -> Self:
+        self.create()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.delete()
 
     def create(self) -> None:
         """Create the namespace, and wait for its service account, which every pod needs."""
@@ -118,6 +150,7 @@ class Namespace:
 
     def kubectl(self, *words: str, stdin: str | None = None, check: bool = True) -> str:
         """Run kubectl in this namespace, and return its output."""
+        Namespace.used.add(self)
         return self.cluster.kubectl("--namespace", self.name, *words, stdin=stdin, check=check)
 
     def rendered(self, source: Path) -> list[Object]:
@@ -228,14 +261,24 @@ class Namespace:
         return time.monotonic() - began
 
     def problems(self) -> str:
-        """Return details for the message of a failed test, such as events and the gates' logs."""
-        parts = [", ".join(self.unready()), self.kubectl("get", "pods", "-o=wide", check=False)]
-        parts.append(self.kubectl("get", "events", "--sort-by=.lastTimestamp", check=False)[-3000:])
-        for pod in self.pods():
-            for container in pod["spec"].get("initContainers", ()):
-                name = pod["metadata"]["name"]
-                log = self.kubectl("logs", name, "-c", container["name"], "--tail=5", check=False)
-                parts.append(f"{name}/{container['name']}: {log}")
+        """Return the unready workloads and a table of the pods, for the message of a failure."""
+        return f"{', '.join(self.unready())}\n{self.kubectl('get', 'pods', check=False)}"
+
+    def evidence(self) -> str:
+        """Return the pods' states, the events, and the end of each log. This never fails."""
+        containers = "{.status.initContainerStatuses}{.status.containerStatuses}"
+        states = f'{{range .items[*]}}{{.metadata.name}}: {containers}{{"\\n"}}{{end}}'
+        parts = [
+            self.kubectl("get", "pods,endpointslices", "-o=wide", check=False),
+            self.kubectl("get", "pods", f"-o=jsonpath={states}", check=False),
+            self.kubectl("get", "events", "--sort-by=.lastTimestamp", check=False),
+        ]
+        # The kubelet's files include the runs before a restart, and need no API server.
+        for log in sorted(STATE.glob(f"*/pod-logs/{self.name}_*/*/*.log")):
+            pod = log.parents[1].name.split("_")[1]
+            parts.append(f"log of {pod}/{log.parent.name} after {log.stem} restarts:")
+            with suppress(FileNotFoundError):
+                parts += log.read_text(errors="replace").splitlines()[-MAX_LOG_LINES:]
         return "\n".join(parts)
 
 
@@ -252,6 +295,7 @@ def normalized(log: str) -> list[str]:
         # The log may name any of several servers, such as etcd-2 instead of etcd-0.
         r"-\d+(\.\S+ \(10\.0\.0\.1:)": r"-0\1",
         r"after (\d+ min( \d+ s)?|[\d.]+ m?s)": "after 1.0 s",
+        "open at once": "open after 1.0 s",
         r"\d+ m?s behind": "0 s behind",
     }
     for pattern, instead in replacements.items():
@@ -307,11 +351,13 @@ def until(
 
     If this takes more than `timeout` seconds, fail with a message that contains `description`.
     """
-    end = time.monotonic() + timeout
+    began = time.monotonic()
     while not condition():
-        if time.monotonic() > end:
+        waited = time.monotonic() - began
+        if waited > timeout:
             raise AssertionError(
                 f"not within {timeout:.0f} s: "
                 f"{description if isinstance(description, str) else description()}"
             )
-        time.sleep(0.1)
+        # Most conditions run kubectl, which takes CPU time from the pods.
+        time.sleep(min(0.1 + waited / 10, 1.0))

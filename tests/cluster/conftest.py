@@ -7,6 +7,9 @@
 | `namespace` | a new `Namespace`, deleted after the test                              |
 | `custom`    | a function that installs a custom kind                                 |
 
+Several test processes share one cluster. The report of a failed test shows the pods, events and
+logs of the namespaces that it has used.
+
 With `PRECHECK_CLUSTER=keep`, the tests use the cluster that is already running, and do not stop it.
 """
 
@@ -14,29 +17,58 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 
 import pytest
 
 import tools.cluster.services
-from tests.cluster.bed import Cluster, Namespace, Object, new, until
+from tests.cluster.bed import Cluster, Namespace, Object, exclusively, new, until
 from tools.cluster import __main__ as run
+
+# The files of one group run one after another. Each other file is a group of its own.
+GROUPS = {
+    # `why` and `graph` would see the Flux objects of another test, because they read all of them.
+    "flux": ("test_flux", "test_graph", "test_why", "test_why_not_up"),
+    # These start servers that need the whole CPU.
+    "servers": ("test_hdfs", "test_mysql", "test_order", "test_traces", "test_zookeeper"),
+}
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    file = item.path.stem
+    group = next((name for name, files in GROUPS.items() if file in files), file)
+    item.add_marker(pytest.mark.xdist_group(group))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Describe the namespaces of a failed test, before its fixtures delete them."""
+    report = yield
+    if report.failed:
+        for used in tuple(Namespace.used):
+            report.sections.append((f"namespace {used.name}", used.evidence()))
+    if report.when == "teardown":
+        Namespace.used.clear()
+    return report
+
+
+def pytest_sessionfinish() -> None:
+    if run.belongs_to(os.getpid()):
+        run.down()
 
 
 @pytest.fixture(scope="session")
-def cluster() -> Iterator[Cluster]:
-    """Start the cluster, and stop it after the last test."""
+def cluster(worker_id: str) -> Cluster:
+    """Start the cluster, unless another process of this run has. It ends with the main process."""
     if why := run.missing():
         pytest.skip(why)
-    kept = os.environ.get("PRECHECK_CLUSTER") == "keep" and run.pid()
-    try:
-        if not kept:
+    owner = os.getpid() if worker_id == "master" else os.getppid()
+    with exclusively():
+        is_kept = os.environ.get("PRECHECK_CLUSTER") == "keep" and run.pid()
+        if not is_kept and not run.belongs_to(owner):
             run.down()
-            assert run.up(owner=os.getpid()) == 0
-        yield Cluster()
-    finally:
-        if not kept:
-            run.down()
+            assert run.up(owner) == 0
+    return Cluster()
 
 
 @pytest.fixture(scope="session")
@@ -51,10 +83,15 @@ def services(cluster: Cluster) -> None:
 @pytest.fixture
 def namespace(cluster: Cluster, request: pytest.FixtureRequest) -> Iterator[Namespace]:
     """Create a namespace for one test, and delete it after the test."""
-    made = Namespace(cluster, request.node.name)
-    made.create()
-    yield made
-    made.delete()
+    with Namespace(cluster, request.node.name) as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def module_namespace(cluster: Cluster, request: pytest.FixtureRequest) -> Iterator[Namespace]:
+    """Create a namespace for all tests of a file, and delete it after the last one."""
+    with Namespace(cluster, request.path.stem) as made:
+        yield made
 
 
 @pytest.fixture

@@ -110,10 +110,8 @@ def sides(namespace: Namespace, folder: Path) -> Sides:
 @pytest.fixture
 def shop(cluster: Cluster) -> Iterator[Namespace]:
     """Create a second namespace."""
-    made = Namespace(cluster, "shop")
-    made.create()
-    yield made
-    made.delete()
+    with Namespace(cluster, "shop") as made:
+        yield made
 
 
 def pod(name: str, app: str, **spec: object) -> Object:

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import json
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 
@@ -117,31 +120,24 @@ def test_the_first_example(namespace: Namespace) -> None:
     namespace.kubectl(*wait)
 
 
-def test_pod_security_restricted(cluster: Cluster) -> None:
+def test_pod_security_restricted(cluster: Cluster, namespace: Namespace) -> None:
     """A pod with a gate can run in a namespace that enforces the Pod Security level `restricted`.
 
     The test also creates a pod without a `securityContext`. The API server refuses it, which proves
     that the namespace enforces the level.
     """
-    namespace = Namespace(cluster, "restricted")
-    namespace.create()
     cluster.kubectl(
         "label", "namespace", namespace.name, "pod-security.kubernetes.io/enforce=restricted"
     )
-    try:
-        namespace.apply(waiting_pod("localhost"))
-        plain = waiting_pod("localhost")
-        plain["metadata"] = {"name": "plain"}
-        spec = plain["spec"]
-        assert isinstance(spec, dict)
-        del spec["securityContext"]
-        error = namespace.kubectl("apply", "-f", "-", stdin=json.dumps(plain), check=False)
-        assert "violates PodSecurity" in error
-        until(
-            lambda: namespace.get("pod", "shop")["status"]["phase"] == "Running", namespace.problems
-        )
-    finally:
-        namespace.delete()
+    namespace.apply(waiting_pod("localhost"))
+    plain = waiting_pod("localhost")
+    plain["metadata"] = {"name": "plain"}
+    spec = plain["spec"]
+    assert isinstance(spec, dict)
+    del spec["securityContext"]
+    error = namespace.kubectl("apply", "-f", "-", stdin=json.dumps(plain), check=False)
+    assert "violates PodSecurity" in error
+    until(lambda: namespace.get("pod", "shop")["status"]["phase"] == "Running", namespace.problems)
 
 
 def test_two_nodes_are_ready(cluster: Cluster) -> None:
@@ -153,3 +149,24 @@ def test_two_nodes_are_ready(cluster: Cluster) -> None:
     assert [node["metadata"]["name"] for node in nodes] == ["node-1", "node-2"]
     agents = {event.get("userAgent", "").partition("/")[0] for event in cluster.audit()}
     assert {"kubelet", "kubectl", "kube-scheduler", "CoreDNS"} <= agents
+
+
+def test_evidence_of_a_failure(namespace: Namespace, tmp_path: Path) -> None:
+    """The report of a failed test contains the states, events and logs of its pods."""
+    namespace.apply(waiting_pod(f"absent.{namespace.name}.svc"))
+    log = ("logs", "shop", "-c", "precheck")
+    until(lambda: "[name-not-found]" in namespace.kubectl(*log, check=False), namespace.problems)
+    (tmp_path / "test_failure.py").write_text(f"""
+from tests.cluster.bed import Cluster, Namespace
+
+def test():
+    namespace = Namespace(Cluster(), "")
+    namespace.name = "{namespace.name}"
+    assert bool(namespace.pods()) is False
+""")
+    words = [sys.executable, "-m", "pytest", "-p", "tests.cluster.conftest"]
+    words += [f"--rootdir={tmp_path}", str(tmp_path)]
+    report = subprocess.run(words, cwd=ROOT, capture_output=True, text=True).stdout
+    evidence = report.partition(f" namespace {namespace.name} ")[2]
+    for part in ('"restartCount":0', "Scheduled", "log of shop/precheck", "[name-not-found]"):
+        assert part in evidence, report

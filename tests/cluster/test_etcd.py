@@ -7,13 +7,10 @@ The tests apply all objects at once.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
 from tests.cluster.bed import (
     EXAMPLES,
-    Cluster,
     Namespace,
     addresses_since,
     expected_log,
@@ -28,14 +25,11 @@ STORY = EXAMPLES / "etcd"
 
 
 @pytest.fixture(scope="module")
-def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
+def story(module_namespace: Namespace, services: None) -> Namespace:
     """Apply the etcd example, and wait until all its pods are ready."""
-    namespace = Namespace(cluster, "etcd")
-    namespace.create()
-    namespace.apply(STORY)
-    namespace.wait_ready()
-    yield namespace
-    namespace.delete()
+    module_namespace.apply(STORY)
+    module_namespace.wait_ready()
+    return module_namespace
 
 
 def test_apps_start_after_their_dependencies(story: Namespace) -> None:

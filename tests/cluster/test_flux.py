@@ -98,8 +98,8 @@ class Shop:
         return f"{self.ready()}\n{self.namespace.problems()}\n{self.flux.log[-3000:]}"
 
     def delete(self) -> None:
-        """Delete the Kustomization. Flux then deletes everything that it has applied."""
-        self.namespace.kubectl("delete", "kustomization", "shop", "--timeout=60s", check=False)
+        """Delete the Kustomizations. Flux then deletes everything that it has applied."""
+        self.namespace.kubectl("delete", "kustomization", "--all", "--timeout=60s", check=False)
 
 
 @pytest.fixture
@@ -271,9 +271,10 @@ def test_flux_waits_for_the_gate_job(shop: Shop) -> None:
     assert "both dependencies are ready" in log()
 
 
-def test_why_follows_flux(shop: Shop) -> None:
+def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
     """`why` finds the first failure of each revision, from the namespace of the application."""
     central, home = shop.namespace, Namespace(shop.namespace.cluster, "flux-app")
+    request.addfinalizer(home.delete)
 
     def wait_for(question: str, *phrases: str) -> None:
         def answer() -> str:
@@ -291,29 +292,25 @@ def test_why_follows_flux(shop: Shop) -> None:
             spec=spec | {"path": "./apps"},
         )
     )
-    try:
-        wait_for("", "waits for gitrepository/shop")
-        shop.push(1, {"other/cache.yaml": yaml.safe_dump(CACHE)})
-        wait_for("ks/apps", "waits for kustomization/shop", "path not found")
-        shop.push(2, {"base/kustomization.yaml": "resources: [absent.yaml]"})
-        wait_for("cache", "cannot be built", "absent.yaml")
+    wait_for("", "waits for gitrepository/shop")
+    shop.push(1, {"other/cache.yaml": yaml.safe_dump(CACHE)})
+    wait_for("ks/apps", "waits for kustomization/shop", "path not found")
+    shop.push(2, {"base/kustomization.yaml": "resources: [absent.yaml]"})
+    wait_for("cache", "cannot be built", "absent.yaml")
 
-        home.create()
-        teller = WAITING.replace("shop", "teller").replace(".namespace.svc", "")
-        home.apply(yaml.safe_load(teller.replace("service-precheck", IMAGES["service-precheck"])))
-        shop.push(3, {"base/widget.yaml": yaml.safe_dump(new("Widget", "one", "a.test/v1"))})
-        wait_for("teller", "there is no service cache", 'no matches for kind "Widget"')
-        viewer = User.viewer(home, everywhere=False)
-        assert "You may not read kustomizations" in viewer.why().stdout
+    home.create()
+    teller = WAITING.replace("shop", "teller").replace(".namespace.svc", "")
+    home.apply(yaml.safe_load(teller.replace("service-precheck", IMAGES["service-precheck"])))
+    shop.push(3, {"base/widget.yaml": yaml.safe_dump(new("Widget", "one", "a.test/v1"))})
+    wait_for("teller", "there is no service cache", 'no matches for kind "Widget"')
+    viewer = User.viewer(home, everywhere=False)
+    assert "You may not read kustomizations" in viewer.why().stdout
 
-        cache = workload("Deployment", "cache", server(image="absent", imagePullPolicy="Never"))
-        shop.push(4, {"base/cache.yaml": yaml.safe_dump(cache)})
-        wait_for("ks/apps", "waits for deployment/cache", "the image absent cannot be pulled")
-        # This ends the health check, which would delay the deletion.
-        home.kubectl("scale", "deployment/cache", "--replicas=0")
-    finally:
-        central.kubectl("delete", "kustomization", "--all", "--timeout=60s", check=False)
-        home.delete()
+    cache = workload("Deployment", "cache", server(image="absent", imagePullPolicy="Never"))
+    shop.push(4, {"base/cache.yaml": yaml.safe_dump(cache)})
+    wait_for("ks/apps", "waits for deployment/cache", "the image absent cannot be pulled")
+    # This ends the health check, which would delay the deletion.
+    home.kubectl("scale", "deployment/cache", "--replicas=0")
 
 
 @pytest.mark.usefixtures("services")

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
 import tools.cluster.hadoop
 from tests.cluster.bed import (
     EXAMPLES,
-    Cluster,
     Namespace,
     Object,
     expected_log,
@@ -26,18 +23,15 @@ CONTENT = "all is well\n"
 
 
 @pytest.fixture(scope="module")
-def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
+def story(module_namespace: Namespace, services: None) -> Namespace:
     """Apply the HDFS example, and wait until all its pods are ready."""
     archive = tools.cluster.hadoop.archive()
     if not archive.exists():
         pytest.skip("needs the image of Hadoop (`python -m tools.servers cluster`)")
-    cluster.load(archive)
-    namespace = Namespace(cluster, "hdfs")
-    namespace.create()
-    namespace.apply(STORY)
-    print(f"all ready after {namespace.wait_ready(TIMEOUT_SECONDS):.0f} s")
-    yield namespace
-    namespace.delete()
+    module_namespace.cluster.load(archive)
+    module_namespace.apply(STORY)
+    module_namespace.wait_ready(TIMEOUT_SECONDS)
+    return module_namespace
 
 
 def test_daemons_start_after_their_dependencies(story: Namespace) -> None:

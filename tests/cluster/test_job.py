@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import subprocess
-from collections.abc import Iterator
 
 import pytest
 import yaml
@@ -11,7 +10,6 @@ import yaml
 from tests.bed.process import TOOLBOX
 from tests.cluster.bed import (
     EXAMPLES,
-    Cluster,
     Namespace,
     expected_log,
     gate_result,
@@ -26,14 +24,11 @@ STORY = EXAMPLES / "job"
 
 
 @pytest.fixture(scope="module")
-def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
+def story(module_namespace: Namespace, services: None) -> Namespace:
     """Apply the job example, and wait until all its workloads are ready."""
-    namespace = Namespace(cluster, "job")
-    namespace.create()
-    namespace.apply(STORY)
-    namespace.wait_ready()
-    yield namespace
-    namespace.delete()
+    module_namespace.apply(STORY)
+    module_namespace.wait_ready()
+    return module_namespace
 
 
 def test_containers_start_in_order(story: Namespace) -> None:

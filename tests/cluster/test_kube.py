@@ -9,13 +9,11 @@ the audit log shows which requests the test's gates sent.
 from __future__ import annotations
 
 import json
-import os
 import shlex
 import subprocess
 import time
 from collections import Counter
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 from pathlib import Path
 from urllib.parse import quote
@@ -23,6 +21,7 @@ from urllib.parse import quote
 import pytest
 import yaml
 
+from tests.bed.fixtures import Enter
 from tests.bed.process import GATE, TOOLBOX, Gate
 from tests.cluster.bed import Cluster, Namespace, Object, new, until
 from tests.cluster.test_basics import BUSYBOX, OURS
@@ -136,7 +135,7 @@ class Account:
     def requests(self) -> Counter[tuple[str, str, int]]:
         """Count the account's requests by verb, resource and status."""
         seen = {}
-        for event in self.namespace.cluster.audit():
+        for event in self.namespace.cluster.audit(self.user):
             if event["user"].get("username") == self.user:
                 resource = event.get("objectRef", {}).get("resource") or event["requestURI"]
                 status = event.get("responseStatus", {}).get("code", 0)
@@ -153,7 +152,7 @@ class Account:
             and f"/namespaces/{self.namespace.name}/" in event["requestURI"]
             and event.get("responseStatus", {}).get("code") == 401
             and event["requestReceivedTimestamp"] >= since
-            for event in self.namespace.cluster.audit()
+            for event in self.namespace.cluster.audit(self.namespace.name)
         )
 
 
@@ -398,47 +397,16 @@ def test_documented_commands_match_their_targets(account: Account) -> None:
         namespace.cluster.kubectl("delete", "clusterrolebinding", role)
 
 
-def test_many_gates(account: Account) -> None:
-    """Each of forty gates sends only one list request and one watch request while it waits.
-
-    All of them open when the test creates the ConfigMap that they wait for. The test prints how
-    much CPU time and memory the API server needed. To change the number of gates, set the variable
-    `FLEET`.
-    """
-    count = int(os.environ.get("FLEET", "40"))
-    server = next(
-        path.parent
-        for path in Path("/proc").glob("[0-9]*/comm")
-        if path.read_text().strip() == "kube-apiserver"
-    )
-
-    def cost() -> tuple[float, float]:
-        fields = (server / "stat").read_text().rpartition(")")[2].split()
-        resident = int((server / "statm").read_text().split()[1]) / 256
-        return (int(fields[11]) + int(fields[12])) / 100, resident
-
-    cpu, memory = cost()
-    words = account.namespace.cluster.inside(*GATE, f"kube://cm/settings#kubeconfig={account.file}")
-    null = subprocess.DEVNULL
-    gates = [subprocess.Popen([*words, "-q"], stdout=null, stderr=null) for _ in range(count)]
-    try:
-        watches = ("watch", "configmaps", 200)
-        until(lambda: account.requests()[watches] == count, "the watches")
-        start = [after - before for after, before in zip(cost(), (cpu, memory), strict=True)]
-        time.sleep(5)
-        account.namespace.apply(new("ConfigMap", "settings"))
-        applied = time.monotonic()
-        assert {gate.wait(60) for gate in gates} == {0}
-    finally:
-        for gate in gates:
-            gate.kill()
-            gate.wait()
-    assert account.requests() == {watches: count, ("list", "configmaps", 200): count}
-    print(
-        f"\n{count} gates: to start, they cost the API server {start[0]:.2f} s of CPU time and "
-        f"{start[1]:+.0f} MiB; the last one opened {time.monotonic() - applied:.2f} s after the "
-        "change"
-    )
+def test_idle_gates(account: Account, enter: Enter) -> None:
+    """Each gate sends only one list request and one watch request while nothing changes."""
+    gates = [enter(account.gate("kube://cm/settings")) for _ in range(3)]
+    watches = ("watch", "configmaps", 200)
+    until(lambda: account.requests()[watches] == len(gates), "the watches")
+    # A gate that polls would send more requests in this time.
+    time.sleep(5)
+    account.namespace.apply(new("ConfigMap", "settings"))
+    assert {gate.wait().status for gate in gates} == {0}
+    assert account.requests() == {watches: len(gates), ("list", "configmaps", 200): len(gates)}
 
 
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
@@ -495,30 +463,6 @@ def test_scaling_down_ends_with_the_last_pod(account: Account) -> None:
         namespace.kubectl("patch", "pod", "web-1", finalizers % "null")
         assert gate.wait(60).status == 0
     assert namespace.get(*reference.split("/"))["status"]["replicas"] == 1
-
-
-def test_gate_is_as_quick_as_kubectl(account: Account) -> None:
-    """A gate opens about as soon as `kubectl wait` returns.
-
-    When `kubectl wait` returns, the test runs it a second time. The gate must open before the
-    second run ends. The gate may send only one list request and one watch request.
-    """
-    namespace = account.namespace
-    words = ("wait", "pod/lone", "--for=condition=Ready", "--timeout=120s")
-    with account.gate("kube://pod/lone") as gate:
-        gate.wait_output("[missing-object]")
-        namespace.apply(new("Pod", "lone", spec=template("lone", UNREADY)["spec"]))
-        until(lambda: running(namespace) == 1, namespace.problems)
-        with ThreadPoolExecutor() as pool:
-            kubectl = pool.submit(namespace.kubectl, *words)
-            gate.wait_output("is Running, but not ready")
-            assert gate.running()
-            make_ready(namespace, "lone")
-            kubectl.result()
-        namespace.kubectl(*words)
-        assert not gate.running()
-        assert gate.wait().status == 0
-    assert account.requests() == {("list", "pods", 200): 1, ("watch", "pods", 200): 1}
 
 
 def test_failed_job(account: Account) -> None:

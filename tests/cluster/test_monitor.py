@@ -10,7 +10,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests.bed.daemon import Daemon
-from tests.cluster.bed import EXAMPLES, Cluster, Namespace, until
+from tests.cluster.bed import EXAMPLES, Namespace, until
 from tools.cluster.addons import KUBECTL
 
 pytestmark = [pytest.mark.timeout(600)]
@@ -49,14 +49,11 @@ def endpoints(namespace: Namespace) -> Iterator[Callable[[], list[set[str]]]]:
 
 
 @pytest.fixture(scope="module")
-def story(cluster: Cluster) -> Iterator[Namespace]:
+def story(module_namespace: Namespace) -> Namespace:
     """Apply the monitor example, and wait until all its workloads are ready."""
-    namespace = Namespace(cluster, "monitor")
-    namespace.create()
-    namespace.apply(STORY)
-    namespace.wait_ready()
-    yield namespace
-    namespace.delete()
+    module_namespace.apply(STORY)
+    module_namespace.wait_ready()
+    return module_namespace
 
 
 @pytest.fixture

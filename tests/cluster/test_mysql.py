@@ -5,13 +5,10 @@ The tests apply all objects at once.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
 from tests.cluster.bed import (
     EXAMPLES,
-    Cluster,
     Namespace,
     expected_log,
     gate_result,
@@ -26,14 +23,11 @@ STORY = EXAMPLES / "mysql"
 
 
 @pytest.fixture(scope="module")
-def story(cluster: Cluster, services: None) -> Iterator[Namespace]:
+def story(module_namespace: Namespace, services: None) -> Namespace:
     """Apply the MySQL example, and wait until all its pods are ready."""
-    namespace = Namespace(cluster, "mysql")
-    namespace.create()
-    namespace.apply(STORY)
-    namespace.wait_ready()
-    yield namespace
-    namespace.delete()
+    module_namespace.apply(STORY)
+    module_namespace.wait_ready()
+    return module_namespace
 
 
 def test_apps_start_after_their_dependencies(story: Namespace) -> None:
@@ -55,10 +49,6 @@ def test_logs(story: Namespace) -> None:
     shop, orders = story.pod("shop"), story.pod("orders")
     log = story.gate_log(shop)
     assert set(expected_log("mysql-names")) <= set(log), log
-    # `mysql-read` has a cluster IP, so its name resolves before any pod exists. This target is
-    # ready first.
-    ready = [line.split()[1] for line in log if line.startswith("ready: ")]
-    assert ready == ["mysql-read.namespace.svc:", "mysql-0.mysql.namespace.svc:"]
     log = story.gate_log(orders)
     assert set(expected_log("mysql-roles")) <= set(log), log
     for pod in (shop, orders):

@@ -176,10 +176,8 @@ class Running:
 
 @pytest.fixture(scope="module")
 def viewer(cluster: Cluster) -> Iterator[User]:
-    home = Namespace(cluster, "viewer")
-    home.create()
-    yield User.viewer(home, everywhere=True)
-    home.delete()
+    with Namespace(cluster, "viewer") as home:
+        yield User.viewer(home, everywhere=True)
 
 
 @pytest.fixture(scope="module")
@@ -223,7 +221,7 @@ def stacks(cluster: Cluster, viewer: User) -> Iterator[dict[str, Running]]:
 def test_answer(stacks: dict[str, Running], stack: Broken) -> None:
     """The answer names the objects to correct, and contains what `expected.txt` demands."""
     running = stacks[str(stack)[:2]]
-    assert running.problems == [], running.text
+    assert running.problems == [], running.text + running.namespace.problems()
 
 
 def test_where_permissions_end(stacks: dict[str, Running]) -> None:
@@ -243,7 +241,7 @@ def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
     """In all these stacks, `why` has requested no Secret, and has changed nothing."""
     requests = {
         (event["verb"], event["objectRef"]["resource"])
-        for event in cluster.audit()
+        for event in cluster.audit(":viewer")
         if re.search(r":(viewer|why)-[\w-]+:viewer$", event["user"].get("username", ""))
         and "objectRef" in event
         # Whether kubectl knows Flux's kinds depends on the tests before this one.

@@ -14,7 +14,17 @@ from pathlib import Path
 
 from . import images
 from .daemons import nodes
-from .settings import BIN, CONTROL_GROUPS, NUMBER, ROOT, STATE, STATUS, control_group, kubeconfig
+from .settings import (
+    BIN,
+    CONTROL_GROUPS,
+    NUMBER,
+    OWNER,
+    ROOT,
+    STATE,
+    STATUS,
+    control_group,
+    kubeconfig,
+)
 
 # The full name of the image that the manifests under `examples/` call `service-precheck`.
 IMAGE = "docker.io/library/service-precheck:latest"
@@ -63,6 +73,11 @@ def first(outer: int) -> int:
     return int(Path(f"/proc/{outer}/task/{outer}/children").read_text().split()[0])
 
 
+def belongs_to(owner: int) -> bool:
+    """Return True if `up` has started this checkout's cluster for the process with this PID."""
+    return OWNER.exists() and OWNER.read_text() == str(owner)
+
+
 def up(owner: int = 0) -> int:
     """Start the cluster and return an exit status.
 
@@ -76,6 +91,7 @@ def up(owner: int = 0) -> int:
         return 0
     sweep()
     STATE.mkdir(parents=True)
+    OWNER.write_text(str(owner))
     NUMBER.write_text(f"{os.getpid()}-{time.monotonic_ns() & 0xFFFFFF:x}")
     inside = f"exec {UNSHARE} {shlex.quote(sys.executable)} -m tools.cluster.inside"
     detached(f"echo $$ >pid.part && mv pid.part pid && {inside}", STATE / "outer.log")

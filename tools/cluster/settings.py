@@ -15,6 +15,8 @@ STATE = cache() / f"cluster-{hashlib.sha256(str(ROOT).encode()).hexdigest()[:8]}
 STATUS = STATE / "status"
 # A file with a number that no other cluster on this machine has.
 NUMBER = STATE / "number"
+# A file with the PID of the process with which the cluster ends, or 0.
+OWNER = STATE / "owner"
 BIN = cache() / "bin"
 NODES = ("node-1", "node-2")
 # The address of each node, and the addresses of its pods.
