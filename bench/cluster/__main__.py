@@ -18,12 +18,13 @@ from bench.session import Session, parser
 from tools.cluster import __main__ as run
 from tools.cluster.settings import BIN
 
-from . import airflow, service, start, stories, why
+from . import airflow, orders, service, start, stories, why
 
 MEASURES: dict[str, Callable[..., Iterator[Row]]] = {
     "start": start.measure,
     "service": service.measure,
     "mysql": stories.mysql,
+    "orders": orders.measure,
     "hdfs": stories.hdfs,
     "airflow": airflow.measure,
     "why": why.measure,
@@ -32,6 +33,7 @@ TITLES = {
     "start": "The start of a pod",
     "service": "Delay after a Service gets its first endpoint",
     "mysql": "MySQL: two apps wait for a primary and its replicas",
+    "orders": "MySQL: the objects arrive in a random order",
     "hdfs": "HDFS with automatic failover: every daemon waits",
     "airflow": "Apache Airflow: our gates, and the init containers of its chart",
     "why": "Why is a namespace of a hundred workloads not up?",
