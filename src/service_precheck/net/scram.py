@@ -1,8 +1,8 @@
 """SCRAM: a login in which client and server prove to each other that they know the password.
 
 This module supports SCRAM-SHA-1 (RFC 5802), SCRAM-SHA-256 (RFC 7677), and SCRAM-SHA-512 as in
-Kafka. It does not support channel binding. Each protocol transports the four messages in its own
-way. Decision 20 explains why we do not use scramp.
+Kafka. Each protocol transports the four messages in its own way. Decision 20 explains why we do not
+use scramp.
 """
 
 import binascii
@@ -10,6 +10,7 @@ import hashlib
 import hmac
 import secrets
 from base64 import b64decode, b64encode
+from contextlib import suppress
 from functools import lru_cache
 
 from service_precheck.core.causes import Cause
@@ -31,24 +32,34 @@ class Scram:
     `user` may be empty if the protocol has already sent it. If the protocol normalizes passwords,
     pass a normalized `password`. `peer` is the server's name in messages. `min_iterations` is the
     lowest number of iterations to accept. If a single iteration were enough, a fake server could
-    easily guess the password from our proof.
+    easily guess the password from our proof. With `binding`, the result of `server_end_point`, the
+    login works only on this TLS connection. The protocol then adds `-PLUS` to the mechanism's name.
     """
 
     def __init__(
-        self, mechanism: str, user: str, password: str, peer: str, *, min_iterations: int = 4096
+        self,
+        mechanism: str,
+        user: str,
+        password: str,
+        peer: str,
+        *,
+        min_iterations: int = 4096,
+        binding: bytes = b"",
     ) -> None:
         self._digest = _DIGESTS[mechanism]
         self._password = password.encode()
         self._nonce = b64encode(secrets.token_bytes(_NONCE_BYTES))
         escaped = user.replace("=", "=3D").replace(",", "=2C").encode()
         self._bare = b"n=%b,r=%b" % (escaped, self._nonce)
+        self._header = b"p=tls-server-end-point,," if binding else b"n,,"
+        self._binding = binding
         self._signature = b""
         self._min_iterations = min_iterations
         self.peer = peer
 
     def first(self) -> bytes:
         """Return the client's first message."""
-        return b"n,," + self._bare
+        return self._header + self._bare
 
     def final(self, server_first: bytes) -> bytes:
         """Return the client's final message. Raises NotReady (`protocol`, `unsupported`)."""
@@ -77,7 +88,7 @@ class Scram:
             seen = f"this Python's OpenSSL refuses the SCRAM parameters of {self.peer}"
             raise blocked(Cause.UNSUPPORTED, seen, "check its rules for FIPS mode") from error
         client_key = hmac.digest(salted, b"Client Key", self._digest)
-        without_proof = b"c=biws,r=" + nonce
+        without_proof = b"c=%b,r=%b" % (b64encode(self._header + self._binding), nonce)
         signed = b",".join((self._bare, server_first, without_proof))
         stored_key = hashlib.new(self._digest, client_key).digest()
         signature = hmac.digest(stored_key, signed, self._digest)
@@ -98,6 +109,23 @@ class Scram:
 
     def _invalid(self, what: str) -> NotReady:
         return blocked(Cause.PROTOCOL, f"{self.peer} sent {what} in the SCRAM login")
+
+
+def server_end_point(certificate: bytes, peer: str) -> bytes:
+    """Return the data for channel binding: the hash of the server's certificate, given in DER.
+
+    See RFC 5929 section 4.1. Raises NotReady (`unsupported`) if it defines no hash, as for Ed25519.
+    """
+    from cryptography import exceptions, x509  # noqa: PLC0415 it is large
+
+    with suppress(ValueError, exceptions.UnsupportedAlgorithm, x509.InvalidVersion):
+        parsed = x509.load_der_x509_certificate(certificate)
+        if algorithm := parsed.signature_hash_algorithm:
+            if algorithm.name in ("md5", "sha1"):
+                return hashlib.sha256(certificate).digest()
+            return parsed.fingerprint(algorithm)
+    seen = f"the certificate of {peer} does not allow channel binding"
+    raise blocked(Cause.UNSUPPORTED, seen, "issue a certificate with an RSA or ECDSA signature")
 
 
 @lru_cache(maxsize=64)

@@ -8,7 +8,7 @@ import re
 from contextlib import suppress
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady
+from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net.addresses import host_port, is_address, is_name
 from service_precheck.net.attempt import Attempt
@@ -86,6 +86,10 @@ STARTTLS = Option(
     "require: use TLS and check the certificate (every other TLS option implies this); "
     "off: do not use TLS",
     "prefer",
+)
+# A probe with this option calls `require_tls_version`.
+MIN_TLS = Option(
+    "min-tls", choice("1.2", "1.3"), "the oldest version to accept if the server uses TLS", "1.2"
 )
 
 
@@ -282,6 +286,13 @@ def start_tls(connection: Stream, target: Target, host: str, alpn: str = "") -> 
             hint = f"if this port does not speak TLS, {remedy}"
             raise NotReady(verdict.replace(hint=hint)) from error
         raise
+
+
+def require_tls_version(target: Target, peer: str, version: str) -> None:
+    """Raise NotReady (`unsupported`) if `#min-tls=` forbids a version such as "TLSv1.2"."""
+    if target.text("min-tls") == "1.3" and version == "TLSv1.2":
+        seen = f"{peer} uses TLS 1.2, but the target requires TLS 1.3"
+        raise blocked(Cause.UNSUPPORTED, seen, "enable TLS 1.3 on the server")
 
 
 def try_tls_files(target: Target, attempt: Attempt, alpn: str = "") -> None:

@@ -47,6 +47,7 @@ OPTIONS = (
     Option("galera", FLAG, "the server must be a synced node of a working Galera cluster", False),
     Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
     security.STARTTLS,
+    security.MIN_TLS,
     *security.TLS_OPTIONS,
 )
 NEED_LOGIN = ("aws-iam", "role", "max-lag", "table", "query", "galera")

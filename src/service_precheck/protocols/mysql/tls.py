@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.net.tls_settings import Settings
-from service_precheck.targets.security import tls_settings
+from service_precheck.targets.security import require_tls_version, tls_settings
 from service_precheck.targets.target import Target
 
 from .client import Capability, Client, login_header
@@ -47,8 +47,9 @@ def start_tls(target: Target, server: Client, *, checked: bool) -> None:
         verifier = server.stream.tls_client(replace(wanted, alpn=(), common_name=True), target.host)
     server.send(login_header(capabilities(server.greeting.capabilities) | Capability.SSL))
     session = server.stream.upgrade(replace(wanted, ca="", min_days=0, insecure=True), target.host)
-    if checked:
-        with _ending_with_login(server):
+    with _ending_with_login(server):
+        require_tls_version(target, server.peer, session.version)
+        if checked:
             _verify(verifier, session.chain)
             if not (wanted.insecure or verifier.verified):
                 seen = f"the certificate of {server.peer} was not verified"

@@ -64,15 +64,16 @@ class Client:
     """A connection to a PostgreSQL server.
 
     `version` is the version of the server, or an empty text until the login is finished. `tls` is
-    the version of TLS, or an empty text if the connection does not use TLS. All methods that read
-    from the server raise ServerError if the server returns an error, and NotReady for other
-    problems.
+    the version of TLS, or an empty text if the connection does not use TLS. `certificate` is the
+    server's own, in DER. All methods that read from the server raise ServerError if the server
+    returns an error, and NotReady for other problems.
     """
 
     def __init__(self, stream: Stream) -> None:
         self._stream = stream
         self.peer = stream.peer
         self.tls = ""
+        self.certificate = b""
         self.version = ""
         self._messages_left = MAX_MESSAGES
 
@@ -88,7 +89,9 @@ class Client:
 
     def start_tls(self, settings: Settings, host: str) -> None:
         """Do the TLS handshake."""
-        self.tls = self._stream.upgrade(settings, host).version
+        session = self._stream.upgrade(settings, host)
+        self.tls = session.version
+        self.certificate = session.chain[0] if session.chain else b""
 
     def start(self, **parameters: str) -> None:
         """Open the session (StartupMessage)."""

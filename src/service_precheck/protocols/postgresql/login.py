@@ -1,7 +1,7 @@
 """Log in to PostgreSQL with the login method that the server chooses.
 
 See "Start-up" and "SASL Authentication" under "Frontend/Backend Protocol" in PostgreSQL's
-documentation. The supported methods are `scram-sha-256` (without channel binding), `md5` and
+documentation. The supported methods are `scram-sha-256` (also with channel binding), `md5` and
 `password`. Servers also use the messages of `password` for `ldap`, `pam` and `radius`. For `trust`,
 `cert`, `peer` and `ident`, the probe sends nothing.
 """
@@ -42,7 +42,15 @@ METHODS = {
     9: "SSPI",
     Authentication.SASL: "SASL",
 }
+# The names of the methods in `#require-auth=`.
+_OPTION_VALUES: dict[int, str] = {
+    Authentication.OK: "none",
+    Authentication.PASSWORD: "password",
+    Authentication.MD5: "md5",
+    Authentication.SASL: "scram-sha-256",
+}
 _SCRAM = "SCRAM-SHA-256"
+_SCRAM_PLUS = "SCRAM-SHA-256-PLUS"
 
 
 def receive_request(server: Client) -> tuple[int, bytes]:
@@ -63,17 +71,34 @@ def log_in(server: Client, target: Target, *, private: bool) -> None:
     server refuses the login, and NotReady for other problems.
     """
     method, data = receive_request(server)
+    _check_method(server, target, method, data)
     if method != Authentication.OK:
         _send_password(server, target, method, data, private)
     for _ in server.rows():
         raise server.invalid("a row before any query")
 
 
+def _check_method(server: Client, target: Target, method: int, data: bytes) -> None:
+    """Raise NotReady unless both the gate and the target allow the server's login method."""
+    if method not in _OPTION_VALUES:
+        raise _unsupported(server, METHODS.get(method, f"method {method}"))
+    name, allowed = _OPTION_VALUES[method], target.texts("require-auth")
+    offers_binding = method == Authentication.SASL and _SCRAM_PLUS.encode() in data.split(b"\0")
+    if target.flag("channel-binding") and not offers_binding:
+        demand = "channel binding"
+    elif allowed and name not in allowed:
+        demand = " or ".join(allowed)
+    else:
+        return
+    seen = f"{server.peer} chose the login method '{name}', but the target requires {demand}"
+    hint = "the gate sent no password; check that this is the right server, and its pg_hba.conf"
+    raise blocked(Cause.UNSUPPORTED, seen, hint)
+
+
 def _send_password(server: Client, target: Target, method: int, data: bytes, private: bool) -> None:
-    user, name = target.login_user, METHODS.get(method, f"method {method}")
-    if method not in (Authentication.PASSWORD, Authentication.MD5, Authentication.SASL):
-        raise _unsupported(server, name)
-    if method == Authentication.SASL and _SCRAM.encode() not in data.split(b"\0"):
+    user, name = target.login_user, METHODS[method]
+    mechanism = _SCRAM_PLUS if target.flag("channel-binding") else _SCRAM
+    if method == Authentication.SASL and mechanism.encode() not in data.split(b"\0"):
         offered = data.rstrip(b"\0").replace(b"\0", b", ").decode("utf-8", "replace")
         raise _unsupported(server, offered)
     password = credentials.password(target)
@@ -87,7 +112,7 @@ def _send_password(server: Client, target: Target, method: int, data: bytes, pri
         seen = f"{server.peer} requires the password in clear text, without TLS"
         raise blocked(Cause.UNSUPPORTED, seen, hint)
     if method == Authentication.SASL:
-        _run_scram(server, password)
+        _run_scram(server, mechanism, password)
         return
     if method == Authentication.MD5:
         password = _md5(server, password, user, data[:4])
@@ -95,15 +120,18 @@ def _send_password(server: Client, target: Target, method: int, data: bytes, pri
     _expect(server, Authentication.OK)
 
 
-def _run_scram(server: Client, password: str) -> None:
+def _run_scram(server: Client, mechanism: str, password: str) -> None:
     """Log in with SCRAM (RFC 7677). The server takes the user from the StartupMessage."""
     # If SASLprep rejects a password, PostgreSQL uses it unchanged ("SCRAM-SHA-256 Authentication").
     with suppress(ValueError):
         password = saslprep.prepared(password)
+    binding = b""
+    if mechanism == _SCRAM_PLUS:
+        binding = scram.server_end_point(server.certificate, server.peer)
     # Accept a single iteration, because a server may set `scram_iterations` to 1.
-    login = scram.Scram(_SCRAM, "", password, server.peer, min_iterations=1)
+    login = scram.Scram(_SCRAM, "", password, server.peer, min_iterations=1, binding=binding)
     first = login.first()
-    server.send(b"p", _SCRAM.encode() + b"\0" + len(first).to_bytes(4, "big") + first)
+    server.send(b"p", mechanism.encode() + b"\0" + len(first).to_bytes(4, "big") + first)
     server.send(b"p", login.final(_expect(server, Authentication.SASL_CONTINUE)))
     login.verify(_expect(server, Authentication.SASL_FINAL))
     _expect(server, Authentication.OK)

@@ -1,10 +1,10 @@
 """The options of a `postgresql:` target, and the checks that concern several of them at once."""
 
 from service_precheck.core.text import percent_decoded
-from service_precheck.targets import security
+from service_precheck.targets import libpq, security
 from service_precheck.targets.aws import AWS_IAM, AWS_REGION
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import DURATION, PATH, TEXT, Kind, Wrong, choice
+from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, Kind, Wrong, choice
 
 _READING = ("select", "with", "values", "table", "show", "(")
 
@@ -38,6 +38,18 @@ OPTIONS = (
     ),
     Option("options", TEXT, "settings for the session, as in libpq: -c role=reader"),
     *security.LOGIN_OPTIONS,
+    Option(
+        "require-auth",
+        choice(*libpq.LOGIN_METHODS),
+        "a login method that the server may choose; without this option, it may choose any",
+        many=True,
+    ),
+    Option(
+        "channel-binding",
+        FLAG,
+        "log in only with SCRAM-SHA-256-PLUS, which proves that nobody intercepts TLS",
+        False,
+    ),
     AWS_IAM,
     AWS_REGION,
     security.ON_AUTH_REFUSED,
@@ -47,6 +59,7 @@ OPTIONS = (
         "a Unix socket to connect to instead of the host, or the directory that contains it",
     ),
     security.STARTTLS,
+    security.MIN_TLS,
     *security.TLS_OPTIONS,
 )
 NEED_LOGIN = ("aws-iam", "role", "max-lag", "table", "query")
@@ -76,6 +89,7 @@ class Spec:
             if security.wants_tls(target)
             else target.text("tls")
         )
+        self.allows_plaintext = self.tls != "require" and not target.flag("channel-binding")
 
 
 def check(target: Target) -> tuple[str, ...]:
@@ -90,6 +104,10 @@ def check(target: Target) -> tuple[str, ...]:
         mistakes.append("#max-lag= does not work with #role=primary; use #role=replica")
     if spec.socket and security.wants_tls(target):
         mistakes.append("PostgreSQL does not offer TLS on Unix sockets; remove the TLS options")
+    if target.flag("channel-binding") and spec.tls == "off":
+        mistakes.append(
+            "channel binding needs TLS; use TLS over TCP, or do not require channel binding"
+        )
     has_nul = "\0" in spec.query + target.text("options")
     if has_nul or not (spec.database + spec.table).isprintable():
         mistakes.append("the database or an option contains a control character; remove it")

@@ -58,7 +58,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     try:
         return _probe_once(target, spec, attempt, spec.tls)
     except ServerError as error:
-        if spec.tls != "prefer" or not error.encrypted or not error.no_matching_rule:
+        if not spec.allows_plaintext or not error.encrypted or not error.no_matching_rule:
             raise _explain(spec, error) from error
         first = error
     try:
@@ -98,7 +98,8 @@ def _start_tls(target: Target, spec: Spec, server: Client) -> None:
             security.tls_settings(target) if spec.tls == "require" else Settings(insecure=True)
         )
         server.start_tls(settings, target.host)
-    elif spec.tls != "prefer":
+        security.require_tls_version(target, server.peer, server.tls)
+    elif not spec.allows_plaintext:
         hint = "set ssl=on in postgresql.conf"
         raise blocked(Cause.TLS_PLAINTEXT, f"{server.peer} does not offer TLS", hint)
 
@@ -182,7 +183,7 @@ SCHEMES = (
         example="postgresql://app@db.shop.svc/orders#password-file=/run/secrets/db#role=primary",
         cost="one backend process and one query; `table` and `query` each add a query",
         logins=(
-            *("scram-sha-256", "md5", "password", "ldap", "pam", "radius"),
+            *("scram-sha-256", "scram-sha-256-plus", "md5", "password", "ldap", "pam", "radius"),
             *("cert", "trust", "peer", "ident"),
         ),
         causes=(
