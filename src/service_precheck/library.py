@@ -8,6 +8,7 @@ attempt. Mistakes in the input raise `OperatorError` before the first probe.
 from __future__ import annotations
 
 import atexit
+import logging
 import math
 import os
 from collections.abc import Callable
@@ -23,7 +24,7 @@ from service_precheck.engine.workers import Workers
 from service_precheck.report.words import reasons, sentence
 from service_precheck.system import cleanup, threads
 from service_precheck.targets.grammar import parse_all
-from service_precheck.targets.groups import Group
+from service_precheck.targets.groups import Group, leaves
 
 __all__ = [
     "DependencyError",
@@ -182,7 +183,7 @@ def _is_positive(name: str, seconds: float) -> bool:
 
 
 def parsed(targets: tuple[object, ...]) -> Group:
-    """Return the group of all targets. Raises OperatorError with the mistakes in them."""
+    """Return the group of all targets, and log their notes. Raises OperatorError for mistakes."""
     if not targets:
         raise OperatorError((Mistake("", "no target was given", 'write wait("db:5432", ...)'),))
     texts = []
@@ -196,7 +197,11 @@ def parsed(targets: tuple[object, ...]) -> Group:
                 advice = "write url.render_as_string(hide_password=False)"
             raise TypeError(f"a target must be a str, not {type(target).__name__}; {advice}")
         texts.append((target, f"target {place}"))
-    return parse_all(texts, os.environ)
+    root = parse_all(texts, os.environ)
+    for leaf in leaves(root):
+        for note in leaf.notes:
+            logging.getLogger("service_precheck").warning("%s: %s", leaf.name, note)
+    return root
 
 
 @atexit.register

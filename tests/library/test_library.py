@@ -488,3 +488,10 @@ def test_wait_lets_other_greenlets_run(preload: str, tmp_path: Path) -> None:
         f"assert os.path.exists('{tmp_path}/ready')\n"
     )
     assert (done.returncode, done.stderr) == (0, "")
+
+
+def test_notes_are_in_the_log(caplog: pytest.LogCaptureFixture) -> None:
+    """The application learns about a parameter that the gate ignores."""
+    with pytest.raises(WaitTimeout):
+        wait("redis://127.0.0.1:1?magic=1#name=cache", timeout=0.01)
+    assert caplog.messages == ["cache: the gate does not know ?magic=, and ignores it"]
