@@ -9,9 +9,6 @@ from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.groups import leaves
 
 NOTE = "the gate does not know ?magic=, and ignores it"
-MECHANISM = (
-    "the gate ignores ?auth_mechanism=, because it supports only plain, and external with amqps://"
-)
 
 
 @pytest.mark.parametrize(
@@ -19,14 +16,12 @@ MECHANISM = (
     [
         ("mongodb://db/?magic=1", (NOTE,)),
         ("mongodb+srv://db.example.net/?retryWrites=true&magic=1&magic=2", (NOTE,)),
-        ("mongodb://db/?replicaset=rs0&w=majority&appName=shop&tlsInsecure=false", ()),
+        ("mongodb://db/?replicaset=rs0&w=majority&appName=shop&tls=true&tlsInsecure=false", ()),
         ("amqp://broker?magic=1", (NOTE,)),
         ("amqp://broker?a=1&b=2", ("the gate does not know ?a=, ?b=, and ignores them",)),
         ("amqps://broker?heartbeat=10&magic=1", (NOTE,)),
         ("pyamqp://broker//?magic=1", (NOTE,)),
         ("amqp://broker?heartbeat=10&auth_mechanism=plain", ()),
-        ("amqp://broker?auth_mechanism=external", (MECHANISM,)),
-        ("amqps://broker?auth_mechanism=bogus", (MECHANISM,)),
         ("amqps://broker?auth_mechanism=external#cert=/c", ()),
         ("amqp://broker?auth_mechanism=external&auth_mechanism=PLAIN", ()),
         # A part without a value may be the end of a password.
@@ -106,7 +101,7 @@ def test_a_question_mark_in_a_value(url: str) -> None:
         ("amqp://app:hunter22@db?ssl=true", "use amqps://"),
         ("pyamqp://db?ssl=1", "use amqps://"),
         ("redis://db?password=hunter22&ssl=true", "use rediss://"),
-        ("mongodb://db/?ssl_ca_certs=/ca", "add #tls,"),
+        ("mongodb://db/?useTls=1", "add #tls,"),
         ("mysql://db?useTls=1", "add #tls=require"),
         ("jdbc:postgresql://db/shop?useSSL=true", "add #tls=require"),
     ],
@@ -124,13 +119,13 @@ def test_a_request_for_tls_is_not_ignored(url: str, right: str) -> None:
         "redis://db?ssl=False",
         "rediss://db?ssl=true",
         "amqps://db?ssl=true",
-        "mongodb://db/?tls=true&ssl_ca_certs=/ca",
-        "mongodb+srv://db.example.net/?ssl_ca_certs=/ca",
+        "rediss://db?skip_verify=false",
+        "clickhouse://db?secure=1&verify=true",
         "mysql://db?useTls=1#tls=require",
-        "postgresql://db?sslmode=disable&useSSL=true",
+        "postgresql://db?sslmode=require&useSSL=true",
     ],
 )
 def test_an_unknown_parameter_that_does_not_decide_about_tls(url: str) -> None:
-    """A note is enough if the parameter is off, or if the target specifies whether to use TLS."""
+    """A note is enough if the parameter is off, or if the target already meets its demand."""
     (target,) = leaves(parse(url))
     assert "does not know" in target.notes[0]

@@ -4,11 +4,40 @@ The readers of drivers' URLs and `suggest` all describe them with `Demands`. The
 demand, or rejects the target.
 """
 
-from dataclasses import dataclass
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
 from enum import IntEnum
 
 from .security import TLS
-from .target import Scheme, quoted
+from .target import Scheme, listed_parameters, quoted
+from .values import Wrong
+
+# No list of all drivers' parameters is complete, so these patterns judge the unknown ones. They
+# match names in lower case, without punctuation.
+_ABOUT_SECURITY = re.compile(
+    "ssl|tls|cert|crl|ocsp|revocation|verif|crypt|secur[ei]|trust|cipher|fips|fingerprint|keystore"
+    "|wallet|pub(lic)?key|binding|auth|sasl|scram|gss|kerberos|loginmethod|passwords$|checksum"
+    "|^(root)?ca(file|path|data|bundle)?$|peername|servername|hostname"
+    # A file of options or a class of the application may contain any demand.
+    "|readdefault|optionfiles|socketfactory(class)?$"
+)
+# These only describe other settings, or limit a feature that the gate does not use.
+_NO_DEMAND = re.compile(
+    ".*(timeout|password|passphrase|storetype)|ssl(sni|compression|negotiation|maxprotocolversion)"
+    "|gsslib|gssdelegation|kerberosservername|allow(old|cleartext)passwords"
+    "|columnencryptionsetting|servernameasace"
+)
+# These make a demand if they are off, and none if they are on.
+_PERMISSION = re.compile("allow|accept|skip|disable|insecure|noverify|trustserver")
+_TLS_SWITCH = re.compile("(use|require|enable)?(ssl|tls)(enabled|required)?|secure|encrypt")
+_VERIFY_SWITCH = re.compile(
+    "(ssl|tls)?((insecure)?(skip)?verify(peer|peername)?|insecure|checkhostname"
+    "|trustservercertificate)"
+)
+ON = ("1", "true", "yes", "on")
+OFF = ("0", "false", "no", "off", "none", "disable", "disabled")
+TLS_SCHEMES = ("tls", "ssl", "https", "rediss", "amqps")
 
 
 class Tls(IntEnum):
@@ -31,6 +60,7 @@ class Demands:
     tls_1_3: True if the client refuses TLS 1.2. Only for PostgreSQL and MySQL.
     channel_binding: True if the login must be bound to the TLS connection. Only for PostgreSQL.
     login_methods: the allowed values of `#require-auth=`, or none for all. Only for PostgreSQL.
+    key_retrieval: False if the client refuses an RSA key that the server sends. Only for MySQL.
     unsupported: the names of the settings that the gate cannot honour. If there is one, the gate
         must not log in.
     """
@@ -43,6 +73,7 @@ class Demands:
     tls_1_3: bool = False
     channel_binding: bool = False
     login_methods: tuple[str, ...] = ()
+    key_retrieval: bool = True
     unsupported: tuple[str, ...] = ()
 
     @property
@@ -70,7 +101,41 @@ class Demands:
             options.append("min-tls=1.3")
         if self.channel_binding:
             options.append("channel-binding")
+        if self.tls is Tls.OFF and not self.key_retrieval:
+            options.append("no-key-retrieval")
         return options + [f"require-auth={method}" for method in self.login_methods]
+
+    def overridden_by(self, options: list[str]) -> "Demands":
+        """Return the demands with the mode of TLS that the user's own options choose."""
+        given = {option.removesuffix("=true") for option in options}
+        names = {option.partition("=")[0] for option in options}
+        if given & {"tls=off", "tls=false", "tls=prefer"} or "unix-socket" in names:
+            return replace(self, tls=Tls.UNSPECIFIED)
+        if "insecure" in given:
+            return replace(self, tls=Tls.ENCRYPTED)
+        if names & {"tls", "insecure", "ca", "server-name", "min-days"}:
+            return replace(self, tls=Tls.VERIFIED)
+        if "aws-iam" in given and self.tls > Tls.OFF:
+            # A token needs verified TLS, even if the URL asks for less.
+            return replace(self, tls=Tls.VERIFIED)
+        return self
+
+    def mistakes(self, scheme: Scheme, unknown: Mapping[str, str], url: str) -> Iterator[str]:
+        """Yield a mistake for each demand that a target of this scheme would not honour.
+
+        `unknown` contains the parameters in `url` that the gate does not know, with their values.
+        """
+        for setting in self.unsupported:
+            yield cannot_honour(setting)
+        for name, value in unknown.items():
+            needed, shown = needed_tls(name, value), listed_parameters([name], url)
+            if needed is None:
+                yield cannot_honour(shown)
+            elif needed > self.tls:
+                yield (
+                    f"the gate does not know {shown}, which seems to demand TLS; "
+                    f"{_how_to_verify(scheme)}, or remove the parameter"
+                )
 
     def _tls_mode(self, scheme: Scheme) -> list[str]:
         switch = scheme.option("tls")
@@ -84,3 +149,57 @@ class Demands:
             return ["tls"] if self.tls is Tls.VERIFIED else []
         modes = {Tls.OFF: "off", Tls.PREFERRED: "prefer", Tls.VERIFIED: "require"}
         return [f"tls={modes[self.tls]}"]
+
+
+def cannot_honour(setting: str) -> str:
+    """Return the mistake for a setting such as `?sslcrl=`: "what is wrong; what to do instead"."""
+    return (
+        f"the gate cannot honour the security setting in {setting}; "
+        "remove it for the gate, or write HOST:PORT to check only the port"
+    )
+
+
+def needed_tls(name: str, value: str) -> Tls | None:
+    """Return the TLS that satisfies an unknown parameter, or None if it may demand more."""
+    name, value = _letters(name), value.lower()
+    if value in TLS_SCHEMES:
+        return Tls.VERIFIED
+    if not value or not _ABOUT_SECURITY.search(name) or _NO_DEMAND.fullmatch(name):
+        return Tls.UNSPECIFIED
+    strict, lax = (OFF, ON) if _PERMISSION.search(name) else (ON, OFF)
+    if value in lax:
+        return Tls.UNSPECIFIED
+    if value in strict and _TLS_SWITCH.fullmatch(name):
+        return Tls.ENCRYPTED
+    if value in strict and _VERIFY_SWITCH.fullmatch(name):
+        return Tls.VERIFIED
+    return None
+
+
+def may_demand(name: str, value: object) -> bool:
+    """Return True if a driver's setting that the gate does not know may demand security."""
+    return needed_tls(name, str(value)) is not Tls.UNSPECIFIED
+
+
+def reject_contradictions(parameters: Iterable[tuple[str, str]]) -> None:
+    """Raise Wrong if a security setting has two values. Drivers disagree about which one counts."""
+    first: dict[str, str] = {}
+    for written, value in parameters:
+        name = _letters(written)
+        if _ABOUT_SECURITY.search(name) and first.setdefault(name, value) != value:
+            raise Wrong("a security setting appears twice, with different values; keep one of them")
+
+
+def take(parameters: dict[str, str], *synonyms: str) -> str:
+    """Remove the first of these parameters that has a value, and return this value, or ""."""
+    return next((parameters.pop(name) for name in synonyms if parameters.get(name)), "")
+
+
+def _letters(name: str) -> str:
+    return re.sub("[^a-z]", "", name.lower())
+
+
+def _how_to_verify(scheme: Scheme) -> str:
+    if scheme.option("tls"):
+        return "add #tls" if scheme.option("tls") is TLS else "add #tls=require"
+    return "add #ca=PATH" if scheme.option("ca") else f"use {scheme.name}s://"

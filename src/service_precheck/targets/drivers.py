@@ -4,7 +4,11 @@ The module `urls` of a protocol knows how its drivers read them, and returns an 
 module writes it as a target.
 """
 
+from __future__ import annotations
+
+from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 from service_precheck.core.errors import split_advice
 from service_precheck.core.text import percent_decoded
@@ -13,9 +17,12 @@ from . import schemes
 from .groups import GROUP_OPTIONS, as_member
 from .logins import precedes_url
 from .problems import Problem, Rejected, rejected
-from .security import CUT_LOGIN, LOGIN, TLS_OPTIONS, check_unknown_tls
-from .target import cut_password, quoted, second_query, unknown_notes, written_login
+from .security import CUT_LOGIN, LOGIN
+from .target import Scheme, cut_password, quoted, second_query, unknown_notes, written_login
 from .values import Wrong
+
+if TYPE_CHECKING:
+    from .demands import Demands
 
 SQL_SERVER = ("jdbc:sqlserver://", "sqlserver://")
 # PHP's names for its drivers.
@@ -25,12 +32,10 @@ _PDO = {"mysql": "mysql", "pgsql": "postgresql"}
 _GO = ("tcp(", "unix(")
 # libpq's connection strings start with one of these: `host=db dbname=shop`.
 _LIBPQ = ("host", "hostaddr", "port", "dbname", "user", "password", "sslmode", "application_name")
+# The names of libpq's variables for security start with these. They also apply to a plain target.
+_OF_LIBPQ = ("PGSSL", "PGREQUIRE", "PGCHANNELBINDING", "PGGSSENCMODE", "PGSERVICE")
 # These characters would end the host.
 _ENCODED = {ord(mark): f"%{ord(mark):02X}" for mark in "#/?@"}
-# The client's own certificate. It does not decide whether the client checks that of the server.
-_IDENTITY = {"cert", "cert-key", "alpn"}
-# Some schemes use `key` for a key in the data.
-_ABOUT_TLS = {"tls", "cert-key", *(option.name for option in TLS_OPTIONS)} - {"key"}
 # Starts an escape in a connection string, where a % alone is ordinary text. Users write `%24` for a
 # `$` there.
 _ESCAPE = "%$%"
@@ -42,7 +47,10 @@ class Address:
 
     hosts: each host as in a target, with or without a port.
     path: a database or a virtual host, decoded and without the slash before it.
-    options: options of the gate, as `NAME=VALUE`, that require the same as the URL.
+    scheme: the name of our scheme, if the parameters change it.
+    demands: the security settings, or None if there are none, or if they stay in `query`.
+    inherits_tls: True if the URL leaves the mode of TLS to environment variables.
+    options: options of the gate, as `NAME=VALUE`, that require the same as the other parameters.
     for_queries: options that replace those in `options` if the target has `#table=` or `#query=`.
     group: how many of several hosts the driver needs: "any", "all", or "first" for the first one
         and any of the others. It is "" if a target can contain them all.
@@ -50,7 +58,7 @@ class Address:
     default_login: the user and the password that the driver takes if the URL lacks them.
     path_needs_user: True if the gate cannot check the path without a login.
     needs: options that the user must add, each with the mistake if it is missing.
-    unknown: the parameters that the gate does not know. They may change what the driver requires.
+    unknown: the parameters that the gate does not know, with their values.
     notes: sentences for the start of the log.
     """
 
@@ -58,6 +66,9 @@ class Address:
     user: str = ""
     password: str = ""
     path: str = ""
+    scheme: str = ""
+    demands: Demands | None = None
+    inherits_tls: bool = False
     options: list[str] = field(default_factory=list)
     for_queries: list[str] = field(default_factory=list)
     group: str = "any"
@@ -65,7 +76,7 @@ class Address:
     default_login: tuple[str, str] = ("", "")
     path_needs_user: bool = False
     needs: dict[str, str] = field(default_factory=dict)
-    unknown: list[str] = field(default_factory=list)
+    unknown: dict[str, str] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)
 
 
@@ -144,27 +155,31 @@ def _is_for_driver(url: str) -> bool:
     if name.lower() == "nats":
         return precedes_url(rest)
     if name.lower() in schemes.OF_KOMBU or schemes.canonical(name.lower()) == "clickhouse":
-        return "://" not in rest
+        return "://" not in rest or ("?" in rest and not precedes_url(rest))
+    if name.lower() in ("amqp", "amqps"):
+        return "?" in rest and not precedes_url(rest)
     return any(mark in rest for mark in "?,(") and not precedes_url(rest)
 
 
-def translate(text: str) -> tuple[str, list[str]]:
+def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]]:
     """Return the target or group that requires the same as a driver's URL, and notes for the log.
 
-    The target is "" if the text is not for a known driver. Raises Rejected.
+    The target is "" if the text is not for a known driver. `environment` may contain the
+    variables of libpq. Raises Rejected.
     """
     url, *given = text.split("#")
     if url.startswith((*SQL_SERVER, "jdbc:oracle:")):
         target, notes = schemes.protocol("sql.jdbc").read(url, given)
         return "#".join((target, *given)), list(notes)
     driver, name, rest = _driver(url)
-    if name not in schemes.DRIVERS or not _is_for_driver(url):
+    if name not in schemes.DRIVERS:
+        return "", []
+    has_variables = name == "postgresql" and any(key.startswith(_OF_LIBPQ) for key in environment)
+    if not _is_for_driver(url) and (not has_variables or precedes_url(rest)):
         return "", []
     module = schemes.protocol(schemes.DRIVERS[name])
-    scheme = schemes.load(name.partition("+")[0])
-    assert scheme is not None
     try:
-        address: Address = module.read(name, driver, rest)
+        address: Address = module.read(name, driver, rest, environment)
     except Wrong as error:
         raise rejected(*split_advice(str(error))) from None
     names = {option.partition("=")[0] for option in given}
@@ -174,15 +189,10 @@ def translate(text: str) -> tuple[str, list[str]]:
         address.password = address.password or address.default_login[1]
     names |= {"user"} if address.user else set()
     names |= {"ca"} if "insecure" in names else set()
-    missing = [problem for option, problem in address.needs.items() if option not in names]
-    chosen = names | {option.partition("=")[0] for option in address.options}
-    if not scheme.plain and chosen.isdisjoint((*_ABOUT_TLS, "unix-socket")):
-        # A connection string may have no query to take the values from.
-        values = dict(pair.partition("=")[::2] for pair in url.partition("?")[2].split("&"))
-        unknown = [(key, values.get(key, "true")) for key in address.unknown]
-        missing += check_unknown_tls(scheme, unknown)
-    if missing:
-        raise Rejected(*(Problem(*split_advice(sentence)) for sentence in missing))
+    _reject([problem for option, problem in address.needs.items() if option not in names])
+    scheme = schemes.built_in(address.scheme or name.partition("+")[0])
+    assert scheme is not None
+    address.options = _security_options(address, scheme, given, url) + address.options
     if driver and address.path and address.path_needs_user and names.isdisjoint(("user", "table")):
         # Many applications pass the login separately. A table needs the database.
         note = "the URL contains no login, so the gate checks neither the login nor the database"
@@ -191,7 +201,32 @@ def translate(text: str) -> tuple[str, list[str]]:
     if not names.isdisjoint(("table", "query")):
         kept = _without_conflicts(address.options, address.for_queries)
         address.options = kept + address.for_queries
-    return _written(name, address, given), [*address.notes, *unknown_notes(address.unknown, url)]
+    notes = [*address.notes, *unknown_notes(address.unknown, url)]
+    return _written(scheme.name, address, given), notes
+
+
+def _security_options(address: Address, scheme: Scheme, given: list[str], url: str) -> list[str]:
+    """Return the options that honour the demands of a URL. Raises Rejected if none can."""
+    demands = address.demands
+    if demands is None:
+        return []
+    if address.inherits_tls and any(option.startswith(("cert=", "alpn=")) for option in given):
+        # These imply `#tls=require`, which a variable must not weaken.
+        demands = demands.overridden_by(["tls=require"])
+    if scheme.option("ca"):
+        demands = demands.overridden_by(given)
+    _reject(list(demands.mistakes(scheme, address.unknown, url)))
+    options = demands.options(scheme)
+    if any(option.startswith(("ca=", "server-name=", "min-days=")) for option in given):
+        # These imply `#tls`.
+        return _without_conflicts(options, ["tls"])
+    return options
+
+
+def _reject(mistakes: list[str]) -> None:
+    """Raise Rejected if there are mistakes: "what is wrong; what to write instead"."""
+    if mistakes:
+        raise Rejected(*(Problem(*split_advice(sentence)) for sentence in mistakes))
 
 
 def _driver(url: str) -> tuple[str, str, str]:
@@ -230,7 +265,7 @@ def _driver(url: str) -> tuple[str, str, str]:
 
 def _written(scheme: str, address: Address, given: list[str]) -> str:
     """Return an address as a target, or as a group of targets. `given` contains further options."""
-    start = f"{scheme.partition('+')[0]}://{written_login(address.user, address.password)}"
+    start = f"{scheme}://{written_login(address.user, address.password)}"
     path = f"/{quoted(address.path, b'/?@ $')}" if address.path or address.query else ""
     if address.query:
         path += f"?{address.query}"
@@ -253,11 +288,4 @@ def _written(scheme: str, address: Address, given: list[str]) -> str:
 def _without_conflicts(options: list[str], given: list[str]) -> list[str]:
     """Return the options from a URL, except those that options of the user replace."""
     names = {option.partition("=")[0] for option in given}
-    if names & {"tls", "insecure", "unix-socket"}:
-        names |= _ABOUT_TLS
-    elif names & (_ABOUT_TLS - _IDENTITY):
-        names |= {"tls", "insecure"}
-    elif "aws-iam" in given or "aws-iam=true" in given:
-        # A token needs verified TLS, even if the URL asks for less.
-        options = [option for option in options if option not in ("insecure", "tls=prefer")]
     return [option for option in options if option.partition("=")[0] not in names]

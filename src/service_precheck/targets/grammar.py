@@ -41,7 +41,7 @@ def parse_all(
 
     Each text comes with its place, such as "argument 2". The values of variables, as in
     `$(DB_HOST):5432`, come from `environment`. If the targets will be `probed`, the variables with
-    their passwords must be set there, too.
+    their passwords must be set there, too, and libpq's variables for security apply.
     """
     members: list[Node] = []
     mistakes: list[Mistake] = []
@@ -123,7 +123,7 @@ def _read_url(text: str, environment: Mapping[str, str] | None) -> Node:
     """Read a target or a driver's URL. A URL with several hosts may become a group."""
     # SQL Server's URLs have an unencoded login after the host.
     notes = () if text.startswith(drivers.SQL_SERVER) else logins.check_unambiguous(text)
-    translation, driver_notes = drivers.translate(text)
+    translation, driver_notes = drivers.translate(text, environment or {})
     if translation:
         node = _read(translation, environment, translate=False)
     else:

@@ -63,6 +63,9 @@ def demands(environment: Mapping[str, str], parameters: Mapping[str, str] | None
     own = dict(parameters or {})
     if own.get("requiressl") == "1":
         own.setdefault("sslmode", "require")
+    if own.get("sslrootcert"):
+        # A weaker mode in a variable must not turn the check off.
+        own.setdefault("sslmode", "verify-ca")
     given = {name: own.get(name, environment.get(VARIABLES[name], "")) for name in VARIABLES}
     found = _tls_demands(given)
     if found.tls < Tls.ENCRYPTED and not own.get("sslmode"):

@@ -75,7 +75,7 @@ ALIASES = {
 OF_KOMBU = ("librabbitmq", "pyamqp")
 # The modules under `protocols` that read the URLs of drivers.
 DRIVERS = {
-    **dict.fromkeys(OF_KOMBU, "amqp.urls"),
+    **dict.fromkeys(("amqp", "amqps", *OF_KOMBU), "amqp.urls"),
     "clickhouse": "http.clickhouse",
     "mongodb+srv": "mongodb.urls",
     "mysql": "mysql.urls",

@@ -18,7 +18,7 @@ from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
 
 from . import proxies
-from .target import Option, Scheme, Target, enclosed
+from .target import Option, Target, enclosed
 from .values import COUNT, FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, choice
 
 # The values of these headers are not secret. A mask would remove their words from all messages.
@@ -318,25 +318,6 @@ def wants_tls(target: Target) -> bool:
     return target.option("tls") in (True, "require") or any(
         name in names and value is not False for name, value in target.given
     )
-
-
-def check_unknown_tls(scheme: Scheme, unknown: list[tuple[str, str]]) -> tuple[str, ...]:
-    """Return a mistake if one of the `unknown` parameters of a URL without TLS may request TLS.
-
-    The message does not name the parameter, because it may be the rest of a password.
-    """
-    tls = scheme.option("tls")
-    for name, value in unknown:
-        is_on = value.lower() not in ("", "0", "false", "no", "off", "none", "disable", "disabled")
-        if tls and tls is not TLS:
-            # These drivers prefer TLS anyway. A setting such as `sslfactory` does not require it.
-            is_on = value.lower().startswith(("1", "true", "yes", "on", "require", "verify"))
-        if is_on and ("ssl" in name.lower() or "tls" in name.lower()):
-            advice = "add #tls" if tls is TLS else "add #tls=require"
-            advice = advice if tls else f"use {scheme.name}s://"
-            message = "the gate does not know a parameter with ssl or tls in its name"
-            return (f"{message}, and might connect without TLS; {advice}, or remove the parameter",)
-    return ()
 
 
 def check_tls_choice(target: Target) -> tuple[str, ...]:

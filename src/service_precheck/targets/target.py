@@ -342,11 +342,11 @@ class Target:
         """The display name: the `name` option, or else the address with the options in `apart`."""
         return escaped(self.text("name")) or self.address() + self._spell_options(True, self.apart)
 
-    def unknown_parameters(self, known: Collection[str]) -> list[tuple[str, str]]:
+    def unknown_parameters(self, known: Collection[str]) -> dict[str, str]:
         """Return the parameters in the query that are not `known`, in any case."""
         names = {name.lower() for name in known}
         # A part without a value may be the end of a password.
-        return [pair for pair in self.parameters if pair[1] and pair[0].lower() not in names]
+        return {key: value for key, value in self.parameters if value and key.lower() not in names}
 
     def __str__(self) -> str:
         """Return the target with its options, with its secrets masked."""
@@ -496,13 +496,21 @@ _PLAIN = frozenset(f"{string.punctuation} ".encode()) - frozenset(b"#%@")
 
 
 def unknown_notes(names: Collection[str], url: str) -> tuple[str, ...]:
-    """Return a note if a URL has unknown parameters. It names none after a password."""
+    """Return a note if a URL has unknown parameters."""
     if not names:
         return ()
+    pronoun = "them" if len(set(names)) > 1 else "it"
+    return (f"the gate does not know {listed_parameters(names, url)}, and ignores {pronoun}",)
+
+
+def listed_parameters(names: Collection[str], url: str) -> str:
+    """Return a text like "?a=, another parameter". It names none that follows a password."""
     # If a password contains an &, its end looks like another parameter.
-    after = percent_decoded(url[password_start(url) or len(url) :])
+    after = percent_decoded(url[password_start(url) or len(url) :]).lower()
     shown = [
-        f"?{name}=" for name in dict.fromkeys(names) if name.isidentifier() and name not in after
+        f"?{name}="
+        for name in dict.fromkeys(names)
+        if name.replace("-", "_").isidentifier() and name.lower() not in after
     ]
     count = len(set(names))
     if more := count - len(shown):
@@ -510,8 +518,7 @@ def unknown_notes(names: Collection[str], url: str) -> tuple[str, ...]:
         shown.append(
             f"{more} {other}parameters" if more > 1 else f"{'another' if shown else 'a'} parameter"
         )
-    pronoun = "them" if count > 1 else "it"
-    return (f"the gate does not know {', '.join(shown)}, and ignores {pronoun}",)
+    return ", ".join(shown)
 
 
 def quoted(text: str, also: bytes = b"") -> str:

@@ -62,7 +62,7 @@ def test_urls_of_drivers(url: str, target: str) -> None:
 
 def test_unknown_tls_parameter() -> None:
     """A parameter that may require TLS is a mistake in a target without TLS."""
-    with pytest.raises(OperatorError, match="might connect without TLS"):
+    with pytest.raises(OperatorError, match="cannot honour"):
         parse("jdbc:clickhouse://db/shop?sslmode=strict")
     with pytest.raises(OperatorError, match="write clickhouse://HOST#tls"):
         parse("clickhouses://db/shop")

@@ -34,7 +34,7 @@ ONE = "mysql://app:pw@db/shop"
         ("jdbc:mysql://app:pw@db/shop?requireSSL=yes", f"{ONE}#insecure"),
         ("app:pw@tcp(db)/shop?tls=0", f"{ONE}#tls=off"),
         ("app:pw@tcp(db)/shop?tls=1", f"{ONE}#tls=require"),
-        ("app:pw@tcp(db)/shop?tls=custom", f"{ONE}#insecure"),
+        ("app:pw@tcp(db)/shop?tls=custom#ca=/ca", f"{ONE}#ca=/ca"),
         ("mysql://app:p%40w@tcp(db:3306)/shop?x-no-lock=1", "mysql://app:p%40w@db/shop"),
         (
             "mysql://user:password@tcp(localhost:3306)/mydb",
@@ -97,13 +97,6 @@ def test_mistakes(url: str, message: str) -> None:
     (mistake,) = caught.value.mistakes
     assert message in str(mistake)
     assert "hunter22" not in str(mistake)
-
-
-def test_named_settings_for_tls() -> None:
-    """Go's named settings turn TLS on, so the note must not claim that the gate ignores them."""
-    (target,) = leaves(parse(f"{ONE}?tls=custom"))
-    (note,) = target.notes
-    assert note.endswith("the gate requires TLS but does not verify the certificate")
 
 
 def test_parameters_without_effect() -> None:

@@ -27,13 +27,6 @@ ONE = "postgresql://app@db/shop"
         ("postgresql://db/shop?user=app&application_name=x", ONE),
         ("postgresql://app@db/shop?sslmode=disable", f"{ONE}#tls=off"),
         ("PostgreSQL://app@db/shop?sslmode=verify-full", f"{ONE}#tls=require"),
-        ("postgresql://app@db/shop?channel_binding=require", f"{ONE}#insecure"),
-        ("postgresql://app@db/shop?channel_binding=require&sslmode=prefer", f"{ONE}#insecure"),
-        (
-            "postgresql://app@db/shop?channel_binding=require&sslmode=verify-ca",
-            f"{ONE}#tls=require",
-        ),
-        ("jdbc:postgresql://db/shop?user=app&channelBinding=require", f"{ONE}#insecure"),
         ("postgresql://app@db/shop?sslmode=no-verify", f"{ONE}#insecure"),
         ("postgresql://app@db/shop?sslmode=require&sslcert=/c", f"{ONE}#insecure#cert=/c"),
         ("postgresql://app@db/shop?sslmode=verify-full&sslrootcert=system", f"{ONE}#tls=require"),
@@ -201,7 +194,7 @@ def test_connection_strings_agree_with_libpq(
 
 def test_parameters_without_effect() -> None:
     """The gate ignores these parameters silently, and names any other in a note."""
-    harmless = "&".join(name if "=" in name else f"{name}=1" for name in HARMLESS)
+    harmless = "&".join(f"{name}=1" for name in HARMLESS)
     (target,) = leaves(parse(f"{ONE}?{harmless}&magic=2"))
     assert target.notes == ("the gate does not know ?magic=, and ignores it",)
 
@@ -210,5 +203,3 @@ def test_unknown_settings_for_tls() -> None:
     """The gate does not drop a setting for TLS silently if it does not know the value."""
     with pytest.raises(OperatorError, match="use true or false"):
         parse("postgresql://app@db/shop?ssl=yes")
-    (target,) = leaves(parse("jdbc:postgresql://db/shop?user=app&sslfactory=com.shop.Own"))
-    assert target.notes == ("the gate does not know ?sslfactory=, and ignores it",)

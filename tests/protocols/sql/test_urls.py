@@ -11,6 +11,7 @@ from service_precheck.targets.target import Target
 
 MSSQL, ORACLE = "mssql+pymssql://", "oracle+oracledb://"
 JDBC, THIN = "jdbc:sqlserver://", "jdbc:oracle:thin:"
+VERIFIED = "?encryption=require#ca=system"
 
 
 def read(text: str, **environment: str) -> Target:
@@ -22,16 +23,19 @@ def read(text: str, **environment: str) -> Target:
 @pytest.mark.parametrize(
     ("url", "expected"),
     [
-        (f"{JDBC}db;DatabaseName=a b;user=u;password={{;}}}}%@}};", "u:;}%25%40@db:1433/a%20b"),
-        (f"{JDBC}db\\EXPRESS", "db\\EXPRESS/"),
-        (f"{JDBC};serverName=::1;portNumber=7;instanceName=x", "[::1]:7/"),
+        (
+            f"{JDBC}db;DatabaseName=a b;user=u;password={{;}}}}%@}};",
+            "u:;}%25%40@db:1433/a%20b" + VERIFIED,
+        ),
+        (f"{JDBC}db\\EXPRESS", "db\\EXPRESS/" + VERIFIED),
+        (f"{JDBC};serverName=::1;portNumber=7;instanceName=x", "[::1]:7/" + VERIFIED),
         (f"{JDBC}db:7;encrypt=true", "db:7/?encryption=require#ca=system"),
         (f"{JDBC}db:7;encrypt=true#ca=/ca", "db:7/?encryption=require#ca=/ca"),
         (f"{JDBC}db:7;trustServerCertificate=true", "db:7/?encryption=require"),
         ("sqlserver://u:p%2F@db?database=shop&encrypt=disable", "u:p%2F@db:1433/shop"),
-        ("sqlserver://db:7/shop", "db:7/shop"),
-        ("sqlserver://db:7/EXPRESS?database=shop", "db:7/shop"),
-        ("sqlserver://db:7;initial catalog=shop;uid=u;pwd=p", "u:p@db:7/shop"),
+        ("sqlserver://db:7/shop", "db:7/shop" + VERIFIED),
+        ("sqlserver://db:7/EXPRESS?database=shop", "db:7/shop" + VERIFIED),
+        ("sqlserver://db:7;initial catalog=shop;uid=u;pwd=p", "u:p@db:7/shop" + VERIFIED),
         (f"{MSSQL}db/x?driver=SQL Server&a=b", "db/x?driver=SQL%20Server&a=b"),
         (f"{THIN}@prod?wallet_password=p", "/?wallet_password=p&dsn=prod"),
         (f"{MSSQL}db,7/shop", "db:7/shop"),
@@ -63,12 +67,6 @@ def test_password_in_a_variable(url: str) -> None:
     """No character of a password counts as syntax."""
     password = '{a}};b=@/#%41 "$x?'
     assert read(url, PW=password).password == password
-
-
-def test_notes_about_tls() -> None:
-    """The log reports where the gate may check less than the JDBC driver."""
-    assert "encrypt=true" in read(f"{JDBC}db").notes[0]
-    assert "truststore" in read(f"{JDBC}db;encrypt=true;trustStore=/x").notes[0]
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets import security
-from service_precheck.targets.target import Option, Target, second_query, unknown_notes
+from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, TEXT, choice
 
 from . import messages
@@ -25,8 +25,6 @@ TLS_ONLY = (
 )
 # RabbitMQ's own clients accept this parameter in the URL of a broker.
 QUERY = ("auth_mechanism",)
-# These parameters do not change whether a client can use the broker, so the gate ignores them.
-_HARMLESS = ("channel_max", "connection_timeout", "heartbeat")
 # A broker does not show queues, exchanges and alarms without a login.
 _NEED_LOGIN = ("queue", "exchange", "alarms")
 
@@ -46,27 +44,14 @@ def _in_url(target: Target) -> set[str]:
     return {value.lower() for name, value in target.parameters if name.lower() in QUERY}
 
 
-def notes(target: Target) -> tuple[str, ...]:
-    """Return notes about the parameters that the gate ignores."""
-    found = unknown_notes(dict(target.unknown_parameters((*QUERY, *_HARMLESS))), target.query)
-    if any(_in_url(target)) and "plain" not in _in_url(target) and not is_external(target):
-        reason = "it supports only plain, and external with amqps://"
-        return (*found, f"the gate ignores ?auth_mechanism=, because {reason}")
-    return found
-
-
 def check(target: Target) -> tuple[str, ...]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    if mistake := second_query(target.query):
-        return (mistake,)
     external, path = is_external(target), target.path[1:]
     errors = [*security.check_login(target, user_alone=external)]
     named = "a vhost" if vhost(target) != "/" else ""
     errors += security.check_needs_login(target, _NEED_LOGIN, named, certificate=external)
-    if not target.scheme.plain:
-        errors += security.check_unknown_tls(
-            target.scheme, target.unknown_parameters((*QUERY, *_HARMLESS))
-        )
+    if _in_url(target) and _in_url(target).isdisjoint(("plain", "amqplain")) and not external:
+        errors.append("the gate lacks this ?auth_mechanism=; use plain, or external with amqps://")
     # Celery writes the default vhost, which is named `/`, with a second slash: `amqp://broker//`.
     if "/" in path and path != "/":
         errors.append(f"the vhost contains a slash; write /{path.replace('/', '%2F')}")

@@ -37,7 +37,7 @@ from . import messages
 from .client import CHANNEL, Client, ServerError
 from .errors import explain, explain_channel
 from .messages import Broker
-from .options import OPTIONS, QUERY, TLS_ONLY, check, is_external, notes, vhost
+from .options import OPTIONS, QUERY, TLS_ONLY, check, is_external, vhost
 
 CONNECTION_CLOSE = messages.method(
     0, messages.CLOSE, messages.number(200, 2), messages.short("done"), bytes(4)
@@ -198,7 +198,6 @@ _AMQP = Scheme(
     port=5672,
     floor=0.1,
     check=check,
-    notes=notes,
     common_name=True,
     databases=True,
 )

@@ -1,18 +1,57 @@
-"""Read the URLs that name one of Celery's drivers, such as `pyamqp://guest@localhost//`.
+"""Read the URLs of RabbitMQ's clients, and those of Celery, such as `pyamqp://guest@localhost//`.
 
-See "URLs" under "Connections and transports" in kombu's documentation.
+See "URI Query Parameters" in RabbitMQ's documentation, and "URLs" under "Connections and
+transports" in kombu's. aio-pika calls the CA file `cafile`.
 """
 
+from collections.abc import Mapping
+from urllib.parse import urlencode
+
+from service_precheck.targets.demands import (
+    Demands,
+    Tls,
+    reject_contradictions,
+    take,
+)
 from service_precheck.targets.drivers import Address, pairs, split
+from service_precheck.targets.values import Wrong
+
+# These parameters do not change whether a client can use the broker, so the gate ignores them.
+_HARMLESS = ("channel_max", "connection_timeout", "heartbeat", "fail_if_no_peer_cert")
 
 
-def read(_scheme: str, _driver: str, url: str) -> Address:
+def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> Address:
     """Return what a URL requires. Raises Wrong."""
     address = split(url)
-    address.default_login = ("guest", "guest")
-    address.hosts = address.hosts or ["localhost"]
     address.group = ""
+    if driver == "kombu":
+        address.default_login = ("guest", "guest")
+        address.hosts = address.hosts or ["localhost"]
+    elif driver:
+        raise Wrong(
+            "the gate does not know this variant of AMQP; write amqp://, or amqps:// for TLS"
+        )
     if address.path == "/":
         address.path = ""
-    address.unknown = [name for name, _ in pairs(url) if name != "heartbeat"]
+    parameters = [(name.lower(), value) for name, value in pairs(url) if value]
+    address.query = urlencode([pair for pair in parameters if pair[0] == "auth_mechanism"])
+    others = [pair for pair in parameters if pair[0] not in ("auth_mechanism", *_HARMLESS)]
+    reject_contradictions(others)
+    address.unknown = dict(others)
+    address.demands = _read_tls(address.unknown) if scheme == "amqps" else Demands()
     return address
+
+
+def _read_tls(given: dict[str, str]) -> Demands:
+    """Remove the parameters for TLS, and return their demands."""
+    if given.get("verify") in ("verify_peer", "verify_none"):
+        # Some clients ignore this parameter, and always verify. So only `#insecure` turns that off.
+        del given["verify"]
+    name = take(given, "server_name_indication")
+    return Demands(
+        Tls.VERIFIED,
+        ca=take(given, "cacertfile", "cafile", "capath"),
+        server_name="" if name == "disable" else name,
+        cert=take(given, "certfile"),
+        key=take(given, "keyfile"),
+    )

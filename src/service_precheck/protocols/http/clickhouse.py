@@ -5,6 +5,7 @@ any setting, which a user with a read-only profile could not change.
 """
 
 import re
+from collections.abc import Mapping
 from urllib.parse import quote
 
 from service_precheck.core.causes import Cause
@@ -15,12 +16,14 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import http1, json, sql
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets import credentials, drivers, security
+from service_precheck.targets.demands import Demands, Tls, reject_contradictions, take
 from service_precheck.targets.fetch import fetch
 from service_precheck.targets.proxies import PROXY
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT
 
 _PORT_HINT = "use the HTTP port (8123, or 8443 with #tls), not the native port (9000 or 9440)"
+_CA_FILES = ("ca_cert", "ca_certs", "sslrootcert")
 # From src/Common/ErrorCodes.cpp. Current versions report most failed logins as 516.
 _CAUSES = {
     60: Cause.MISSING_OBJECT,
@@ -80,26 +83,43 @@ def _explain(response: http1.Response, body: bytes, *, logged_in: bool) -> NotRe
     return NotReady(Verdict(Cause.PROTOCOL, f"{seen} instead of a result", _PORT_HINT, urgent=True))
 
 
-def read(_scheme: str, driver: str, url: str) -> drivers.Address:
+def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> drivers.Address:
     """Return what a driver's URL requires. `url` may start with `https:`. Raises Wrong."""
     protocol, _, rest = url.partition("//")
     address = drivers.split(rest)
+    reject_contradictions(drivers.pairs(rest))
     given = {name.lower(): value for name, value in drivers.pairs(rest)}
     address.user = given.pop("user", given.pop("username", address.user))
     address.password = given.pop("password", address.password)
     address.path = given.pop("database", address.path)
     protocols = (driver, protocol, given.pop("protocol", ""), given.pop("interface", ""))
     flags = {given.pop(name, "false").lower() for name in ("secure", "ssl")}
+    address.demands = Demands()
     if (
         any(re.search(r"(?i)https|tcps|grpcs|r2dbcs|secure|ssl|tls", name) for name in protocols)
         or flags - {"false", "0", "no", "off"}
+        or any(map(given.get, _CA_FILES))
         # clickhouse-connect, too, chooses TLS by the port.
         or any(host.endswith((":443", ":8443", ":9440")) for host in address.hosts)
     ):
-        address.options.append("tls")
+        address.demands = _read_tls(given)
         address.hosts = [drivers.with_port(host, "8443") for host in address.hosts]
-    address.unknown = list(given)
+    address.unknown = given
     return address
+
+
+def _read_tls(given: dict[str, str]) -> Demands:
+    """Remove the parameters for TLS, and return their demands. Only `#insecure` skips the check."""
+    if given.get("sslmode", "").lower() == "strict":
+        del given["sslmode"]
+    return Demands(
+        Tls.VERIFIED,
+        # The names in clickhouse-connect, in clickhouse-driver, and in the driver for Java or Go.
+        ca=take(given, *_CA_FILES),
+        server_name=take(given, "server_host_name", "server_hostname", "tls_server_name"),
+        cert=take(given, "client_cert", "certfile", "sslcert"),
+        key=take(given, "client_cert_key", "keyfile", "sslkey"),
+    )
 
 
 def check(target: Target) -> tuple[str, ...]:

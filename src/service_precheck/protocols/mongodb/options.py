@@ -9,6 +9,10 @@ from collections.abc import Iterator
 
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets import security
+from service_precheck.targets.demands import (
+    Demands,
+    Tls,
+)
 from service_precheck.targets.target import Option, Target, second_query, unknown_notes
 from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, choice
 
@@ -102,7 +106,7 @@ def _parameters(target: Target) -> dict[str, str]:
 
 def notes(target: Target) -> tuple[str, ...]:
     """Return a note about the parameters that the gate ignores."""
-    return unknown_notes(dict(target.unknown_parameters(_KNOWN)), target.query)
+    return unknown_notes(target.unknown_parameters(_KNOWN), target.query)
 
 
 def check(target: Target) -> tuple[str, ...]:
@@ -115,14 +119,17 @@ def check(target: Target) -> tuple[str, ...]:
 
 def _check_query(target: Target, spec: Spec) -> Iterator[str]:
     query = _parameters(target)
-    tls_off = "false" in (query.get("tls"), query.get("ssl"))
-    if spec.tls and tls_off:
+    switches = [value for name, value in target.parameters if name.lower() in ("tls", "ssl")]
+    if "false" in switches and (spec.tls or "true" in switches):
         yield "?tls=false turns TLS off, but another option requires it; remove one of them"
-    if not (spec.tls or tls_off or target.flag("srv")):
-        yield from security.check_unknown_tls(target.scheme, target.unknown_parameters(_KNOWN))
+    demands = Demands(Tls.VERIFIED if spec.tls else Tls.OFF)
+    yield from demands.mistakes(target.scheme, target.unknown_parameters(_KNOWN), target.query)
     for name, option in _REPLACED.items():
-        if query.get(name.lower(), "false") != "false":
+        value = query.get(name.lower())
+        if value not in (None, "false"):
             yield f"?{name}= is not supported; use {option}"
+        elif value and not (spec.tls or switches):
+            yield f"?{name}= turns TLS on in some drivers; add ?tls=true or ?tls=false"
     for name in ("tls", "ssl", "directConnection"):
         if query.get(name.lower(), "true") not in ("true", "false"):
             yield f"the value of ?{name}= is unknown; use true or false"

@@ -1,10 +1,16 @@
 """Read a URL that starts with `mongodb+srv://`. The module `seedlist` finds its hosts in DNS."""
 
+from collections.abc import Mapping
+
+from service_precheck.targets.demands import (
+    Demands,
+    Tls,
+)
 from service_precheck.targets.drivers import Address, pairs, split
 from service_precheck.targets.values import Wrong
 
 
-def read(_scheme: str, _driver: str, url: str) -> Address:
+def read(_scheme: str, _driver: str, url: str, _environment: Mapping[str, str]) -> Address:
     """Return what a URL requires. Raises Wrong."""
     address = split(url)
     if ":" in "".join(address.hosts):
@@ -14,5 +20,5 @@ def read(_scheme: str, _driver: str, url: str) -> Address:
     address.options = ["srv"]
     if not {"tls", "ssl"} & {name.lower() for name, _ in pairs(url)}:
         # Only these URLs use TLS by default.
-        address.options.append("tls")
+        address.demands = Demands(Tls.VERIFIED)
     return address

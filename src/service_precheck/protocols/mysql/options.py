@@ -48,6 +48,12 @@ OPTIONS = (
     Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
     security.STARTTLS,
     security.MIN_TLS,
+    Option(
+        "no-key-retrieval",
+        FLAG,
+        "even with #tls=off, do not encrypt the password with a key that the server sends",
+        False,
+    ),
     *security.TLS_OPTIONS,
 )
 NEED_LOGIN = ("aws-iam", "role", "max-lag", "table", "query", "galera")

@@ -157,7 +157,7 @@ def _log_in(target: Target, spec: Spec, server: Client, password: str) -> None:
         password,
         private=encrypted or local,
         trusted=local or (spec.tls == "require" and not target.flag("insecure")),
-        any_key=spec.tls == "off",
+        any_key=spec.tls == "off" and not target.flag("no-key-retrieval"),
     ).run()
 
 

@@ -5,17 +5,27 @@ MariaDB's, and "DSN (Data Source Name)" in the README of go-sql-driver/mysql. Th
 plain URLs.
 """
 
+import re
+from collections.abc import Mapping
+
 from service_precheck.core.text import percent_decoded
+from service_precheck.targets.demands import (
+    ON,
+    Demands,
+    Tls,
+    may_demand,
+    take,
+)
 from service_precheck.targets.drivers import Address, literal, pairs, split, with_port
 from service_precheck.targets.target import quoted
 from service_precheck.targets.values import Wrong
 
-# The gate's option for each value of `sslMode`, `ssl-mode` and Go's `tls`, without its hyphens.
+# The meaning of each value of `sslMode`, `ssl-mode` and Go's `tls`, without its hyphens.
 _TLS = {
-    **dict.fromkeys(("0", "false", "disable", "disabled"), "tls=off"),
-    "preferred": "tls=prefer",
-    **dict.fromkeys(("require", "required", "skipverify", "trust"), "insecure"),
-    **dict.fromkeys(("1", "true", "verifyca", "verifyfull", "verifyidentity"), "tls=require"),
+    **dict.fromkeys(("0", "false", "disable", "disabled"), Tls.OFF),
+    "preferred": Tls.PREFERRED,
+    **dict.fromkeys(("require", "required", "skipverify", "trust"), Tls.ENCRYPTED),
+    **dict.fromkeys(("1", "true", "verifyca", "verifyfull", "verifyidentity"), Tls.VERIFIED),
 }
 _MODES = "DISABLED, PREFERRED, REQUIRED, VERIFY_CA, VERIFY_IDENTITY"
 # These parameters do not change whether a server is ready, so the gate ignores them.
@@ -25,7 +35,7 @@ HARMLESS = frozenset(
         *("autocommit", "binary_prefix", "charset", "client_flag", "collation", "connect_timeout"),
         *("local_infile", "read_timeout", "sql_mode", "use_unicode", "write_timeout"),
         # Connector/J and MariaDB Connector/J
-        *("allowLoadLocalInfile", "allowMultiQueries", "allowPublicKeyRetrieval", "autoReconnect"),
+        *("allowLoadLocalInfile", "allowMultiQueries", "autoReconnect"),
         *("cachePrepStmts", "cacheServerConfiguration", "characterEncoding", "characterSetResults"),
         *("connectTimeout", "connectionCollation", "connectionTimeZone", "elideSetAutoCommits"),
         *("failOverReadOnly", "forceConnectionTimeZoneToSession", "jdbcCompliantTruncation"),
@@ -57,7 +67,7 @@ def _plain(name: str) -> str:
 _HARMLESS = frozenset(map(_plain, HARMLESS))
 
 
-def read(_scheme: str, driver: str, url: str) -> Address:
+def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> Address:
     """Return what a URL or connection string requires. Raises Wrong."""
     if "ssl" in driver or "tls" in driver:
         raise Wrong("the scheme cannot turn TLS on; write mysql://HOST#tls=require")
@@ -98,10 +108,12 @@ def read(_scheme: str, driver: str, url: str) -> Address:
             address.hosts = ["localhost"]
     if kind == "replication:":
         _need_source(driver, given, address)
-    address.options += _read_tls(driver, given, address)
-    address.unknown += [
-        written[name] for name, value in given.items() if value and name not in _HARMLESS
-    ]
+    address.demands = _read_demands(driver, given, address)
+    address.unknown = {
+        written[name]: value
+        for name, value in given.items()
+        if value and (name not in _HARMLESS or may_demand(name, value))
+    }
     return address
 
 
@@ -156,52 +168,63 @@ def _need_source(driver: str, given: dict[str, str], address: Address) -> None:
     address.group = "first"
 
 
-def _read_tls(driver: str, given: dict[str, str], address: Address) -> list[str]:
-    """Remove the parameters for TLS, and return the options that replace them."""
-    files = {
-        "ca": given.pop("sslca", given.pop("serversslcert", given.pop("xtlsca", ""))),
-        "cert": given.pop("sslcert", given.pop("xtlscert", "")),
-        "key": given.pop("sslkey", given.pop("xtlskey", "")),
-    }
-    stores = {
-        "ca": given.pop("trustcertificatekeystoreurl", given.pop("truststore", "")),
-        "cert": given.pop("clientcertificatekeystoreurl", given.pop("keystore", "")),
-    }
-    name_of_settings = given.pop("tls", "")
-    mode = given.pop("sslmode", name_of_settings) or _older_mode(driver, given)
+def _read_demands(driver: str, given: dict[str, str], address: Address) -> Demands:
+    """Remove the parameters for security, and return their demands."""
+    ca = take(given, "sslca", "serversslcert", "xtlsca", "sslcapath")
     if "sslaccept" in given:
         # In Prisma's URLs, `sslcert` is the file of the server's authority.
-        mode = "verify_identity" if given.pop("sslaccept") == "strict" else "required"
-        files = {"ca": files["cert"]}
-    elif not mode and files["ca"] and driver != "mysqlconnector":
-        mode = "verify_ca"
-    option = _TLS.get(_plain(mode), "")
-    if mode and not option:
-        if mode != name_of_settings:
-            raise Wrong(f"the TLS mode is unknown; use one of {_MODES}")
-        # In Go, this is the name of settings that the program contains.
-        option = "tls=require" if files["ca"] else "insecure"
-        if not files["ca"]:
-            address.notes.append(
-                "?tls= names settings that only the application knows; unless an option such as "
-                "#ca=PATH replaces them, the gate requires TLS but does not verify the certificate"
+        ca = ca or take(given, "sslcert")
+    cert, key = take(given, "sslcert", "xtlscert"), take(given, "sslkey", "xtlskey")
+    tls = _read_mode(driver, given, address, has_ca=bool(ca))
+    if tls is not Tls.OFF and (cert or key):
+        tls = max(tls, Tls.ENCRYPTED)
+    problem = "the URL names a key store of Java, which the gate cannot read"
+    if take(given, "trustcertificatekeystoreurl", "truststore") and tls is Tls.VERIFIED:
+        address.needs["ca"] = f"{problem}; add #ca=PATH with a PEM file"
+    if take(given, "clientcertificatekeystoreurl", "keystore") and tls is not Tls.OFF:
+        address.needs["cert"] = f"{problem}; add #cert=PATH with a PEM file"
+    versions = take(
+        given, "tlsversions", "tlsversion", "enabledtlsprotocols", "enabledsslprotocolsuites"
+    )
+    # Only Java's drivers refuse the server's key by default.
+    default = "false" if driver.startswith("jdbc:") else "true"
+    return Demands(
+        tls,
+        ca,
+        cert=cert,
+        key=key,
+        tls_1_3="1.3" in versions and "1.2" not in versions,
+        key_retrieval=given.pop("allowpublickeyretrieval", default).lower() in ON,
+    )
+
+
+def _read_mode(driver: str, given: dict[str, str], address: Address, *, has_ca: bool) -> Tls:
+    """Remove the parameters that choose a mode of TLS, and return the strictest of these modes."""
+    mode, older = _plain(given.pop("sslmode", "")), _older_mode(driver, given)
+    if mode and mode not in _TLS:
+        raise Wrong(f"the TLS mode is unknown; use one of {_MODES}")
+    modes = [_TLS.get(mode, Tls.UNSPECIFIED)]
+    # In Connector/J and R2DBC, `sslMode` replaces the older parameters.
+    if not (mode and driver.startswith(("jdbc:mysql", "r2dbc"))):
+        modes.append(older)
+    if of_go := _plain(given.pop("tls", "")):
+        modes.append(_TLS.get(of_go, Tls.VERIFIED))
+        if of_go not in _TLS and not has_ca:
+            address.needs["ca"] = (
+                "?tls= names settings that only the application knows; "
+                "add #ca=PATH, or #insecure if they accept any certificate"
             )
-    if option == "tls=off":
-        return [option]
-    if option != "tls=require":
-        files["ca"] = stores["ca"] = ""
-    for name, store in stores.items():
-        if store:
-            problem = "the URL names a key store of Java, which the gate cannot read"
-            address.needs[name] = f"{problem}; add #{name}=PATH with a PEM file"
-    options = [f"{name}={quoted(path)}" for name, path in files.items() if path]
-    if options and option != "tls=require":
-        option = "insecure"
-    return [option, *options] if option else []
+    if of_prisma := given.pop("sslaccept", ""):
+        modes.append(Tls.ENCRYPTED if of_prisma == "accept_invalid_certs" else Tls.VERIFIED)
+    # With a CA file, some clients check the certificate even in the mode REQUIRED.
+    uses_ca = mode == "required" or max(modes) in (Tls.UNSPECIFIED, Tls.PREFERRED)
+    if has_ca and uses_ca and driver != "mysqlconnector":
+        return Tls.VERIFIED
+    return max(modes)
 
 
-def _older_mode(driver: str, given: dict[str, str]) -> str:
-    """Remove the older alternatives to `sslMode`, and return the equivalent mode, or ""."""
+def _older_mode(driver: str, given: dict[str, str]) -> Tls:
+    """Remove the older alternatives to `sslMode`, and return the equivalent mode."""
     on = {
         name
         for name in (
@@ -211,13 +234,15 @@ def _older_mode(driver: str, given: dict[str, str]) -> str:
         if given.pop(name, "").lower() in ("true", "1", "yes", "on", "y", "t")
     }
     use = given.pop("usessl", "").lower()
-    # In Node, the value can be an object in JSON.
-    ssl = given.pop("ssl", "").lower().replace(" ", "")
+    ssl = given.get("ssl", "").lower().replace(" ", "")
+    # In Node, the value can be an object in JSON. With other fields, it stays an unknown parameter.
+    if not ssl.startswith("{") or re.fullmatch(r'{("rejectunauthorized":\w+)?}', ssl):
+        given.pop("ssl", "")
     if "ssldisabled" in on or use == "false" or ssl in ("false", "0"):
-        return "disabled"
+        return Tls.OFF
     if "trustservercertificate" in on or '"rejectunauthorized":false' in ssl:
-        return "required"
+        return Tls.ENCRYPTED
     by_driver = driver.startswith("r2dbcs:") or (use and driver == "jdbc:mariadb")
     if ssl or on - {"requiressl"} or by_driver:
-        return "verify_identity"
-    return "required" if "requiressl" in on else ""
+        return Tls.VERIFIED
+    return Tls.ENCRYPTED if "requiressl" in on else Tls.UNSPECIFIED

@@ -1,12 +1,13 @@
 """Read a list of servers as NATS clients write it: `nats://a:4222,nats://b:4222`."""
 
 import re
+from collections.abc import Mapping
 
 from service_precheck.targets.drivers import Address, split
 from service_precheck.targets.values import Wrong
 
 
-def read(_scheme: str, driver: str, url: str) -> Address:
+def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> Address:
     """Return one address with the hosts of all URLs. Raises Wrong."""
     if driver:
         raise Wrong("the gate does not know this variant of NATS; write nats://, with #tls for TLS")

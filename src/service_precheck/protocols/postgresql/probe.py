@@ -207,6 +207,7 @@ SCHEMES = (
             *("target_session_attrs", "targetServerType", "currentSchema", "schema", "search_path"),
             *("ssl", "sslmode", "sslMode", "sslaccept", "sslfactory"),
             *("sslrootcert", "sslcert", "sslkey", "channel_binding", "channelBinding"),
+            *("require_auth", "gssencmode", "ssl_min_protocol_version"),
         ),
         port=5432,
         databases=True,

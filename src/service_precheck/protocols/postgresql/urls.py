@@ -4,9 +4,14 @@ See "Connection Strings" in libpq's documentation, and "Initializing the Driver"
 other drivers follow one of the two, except where this module says so.
 """
 
+import os
 import re
+from collections.abc import Mapping
+from dataclasses import replace
 
 from service_precheck.core.text import percent_decoded
+from service_precheck.targets import libpq
+from service_precheck.targets.demands import OFF, Demands, Tls, reject_contradictions
 from service_precheck.targets.drivers import Address, literal, pairs, split, with_port
 from service_precheck.targets.security import LOGIN
 from service_precheck.targets.target import password_start, quoted
@@ -21,16 +26,14 @@ _ROLES = {
 }
 # A value in a connection string, with or without quotes. A backslash escapes the next character.
 _VALUE = re.compile(r"'(?P<quoted>(?:\\.|[^\\'])*)'|(?!')(?P<bare>(?:\\.?|[^\\ ])*)", re.DOTALL)
-_MODES = ("disable", "allow", "prefer", "require", "no-verify", "verify-ca", "verify-full")
-# These parameters do not change whether a server is ready, so the gate ignores them. If an entry
-# contains a value, this applies only to that value. The case of the names does not matter.
+# These parameters do not change whether a server is ready, so the gate ignores them. The case of
+# the names does not matter.
 HARMLESS = frozenset(
     (
         # libpq and psycopg
         *("application_name", "client_encoding", "connect_timeout", "fallback_application_name"),
         *("keepalives", "keepalives_count", "keepalives_idle", "keepalives_interval"),
-        *("tcp_user_timeout", "load_balance_hosts", "gssencmode=disable", "gssencmode=prefer"),
-        *("channel_binding=disable", "channel_binding=prefer", "ssl_min_protocol_version"),
+        *("tcp_user_timeout", "load_balance_hosts"),
         # pgJDBC and R2DBC
         *("ApplicationName", "connectTimeout", "loginTimeout", "socketTimeout"),
         *("adaptiveFetch", "assumeMinServerVersion", "autosave", "binaryTransfer"),
@@ -54,7 +57,7 @@ HARMLESS = frozenset(
 _HARMLESS = frozenset(name.lower() for name in HARMLESS)
 
 
-def read(_scheme: str, driver: str, url: str) -> Address:
+def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) -> Address:
     """Return what a URL or connection string requires. Raises Wrong."""
     if "ssl" in driver or "tls" in driver:
         raise Wrong("the scheme cannot turn TLS on; write postgresql://HOST#tls=require")
@@ -70,6 +73,7 @@ def read(_scheme: str, driver: str, url: str) -> Address:
         address, given = split(url), pairs(url)
     if java and address.user:
         raise Wrong("pgJDBC does not read a login before the host; write ?user=NAME&password=...")
+    reject_contradictions(given)
     written = {name.lower(): name for name, _ in given}
     hosts = [value for name, value in given if name == "host" and value]
     settings = {name.lower(): value for name, value in given}
@@ -81,13 +85,9 @@ def read(_scheme: str, driver: str, url: str) -> Address:
     server_name = _read_hosts(address, ",".join(hosts), settings)
     if java and not address.hosts:
         address.hosts = ["localhost"]
-    tls = _read_tls(driver, settings, address)
-    if not _has_socket(address):
-        # PostgreSQL does not offer TLS on Unix sockets, and its drivers ignore these parameters
-        # there.
-        address.options += tls
-        if server_name and "tls=require" in tls:
-            address.options.append(f"server-name={quoted(server_name)}")
+    address.demands = replace(
+        _read_demands(driver, settings, environment, address), server_name=server_name
+    )
     _read_session(address, settings)
     for name in ("target_session_attrs", "targetservertype"):
         value = settings.pop(name, "any")
@@ -97,11 +97,9 @@ def read(_scheme: str, driver: str, url: str) -> Address:
         if role := _ROLES[value.lower()]:
             address.options.append(f"role={role}")
             address.needs["user"] = f"?{written[name]}= needs a login; add {LOGIN}"
-    address.unknown += [
-        written[name]
-        for name, value in settings.items()
-        if value and _HARMLESS.isdisjoint((name, f"{name}={value}"))
-    ]
+    address.unknown = {
+        written[name]: value for name, value in settings.items() if value and name not in _HARMLESS
+    }
     return address
 
 
@@ -197,65 +195,90 @@ def _host_and_port(text: str) -> tuple[str, str]:
     return (host, port) if colon and "]" not in port else (text, "")
 
 
-def _read_tls(driver: str, given: dict[str, str], address: Address) -> list[str]:
-    """Remove the parameters for TLS, and return the options that replace them."""
-    java = driver.startswith("jdbc:")
-    mode = given.pop("sslmode", "").lower()
-    ssl = given.pop("ssl", "false" if java else None)
+def _read_demands(
+    driver: str, given: dict[str, str], environment: Mapping[str, str], address: Address
+) -> Demands:
+    """Remove the parameters for security, and return what they and libpq's variables demand."""
+    own = _as_libpq(driver, given)
+    demands = libpq.demands(environment, own)
+    of_url = libpq.demands({}, own)
+    if demands != of_url:
+        address.inherits_tls = of_url.tls is Tls.UNSPECIFIED
+        names = ", ".join(filter(environment.get, libpq.VARIABLES.values()))
+        address.notes.append(f"where the target is silent, the gate follows {names}")
+    if _has_socket(address):
+        # PostgreSQL does not offer TLS on Unix sockets, and its drivers ignore the mode there.
+        return replace(demands, tls=Tls.UNSPECIFIED)
+    if demands.tls >= Tls.ENCRYPTED:
+        demands = libpq.demands({**_default_files(environment), **environment}, own)
+    if demands.key.endswith((".pk8", ".der", ".p12", ".pfx")):
+        problem = "the gate cannot read the key in ?sslkey=, because it is not a PEM file"
+        address.needs["key"] = f"{problem}; add #cert=PATH#key=PATH with PEM files"
+    return demands
+
+
+def _default_files(environment: Mapping[str, str]) -> dict[str, str]:
+    """Return the variable for the CA file that libpq uses by default, if this file exists."""
+    home = environment.get("HOME")
+    path = f"{home}/.postgresql/root.crt"
+    return {"PGSSLROOTCERT": path} if home and os.path.isfile(path) else {}
+
+
+def _as_libpq(driver: str, given: dict[str, str]) -> dict[str, str]:
+    """Remove any driver's parameters for security, and return those of libpq that mean the same."""
+    own = {
+        name: given.pop(spelling)
+        for name in libpq.VARIABLES
+        for spelling in (name, name.replace("_", ""))
+        if spelling in given
+    }
+    mode = own.pop("sslmode", "").lower().replace("_", "-")
+    ssl = given.pop("ssl", None)
     if driver.startswith("r2dbcs:") and not mode:
         mode = "verify-full"
     if ssl is not None and not mode:
         mode = _mode_for_ssl(driver, ssl.lower())
-    files = {ours: given.pop(name, "") for ours, name in _FILES}
+    if mode and mode not in libpq.MODES:
+        raise Wrong(f"the TLS mode is unknown; use one of {', '.join(libpq.MODES)}")
     if "sslaccept" in given:
         # In Prisma's URLs, `sslcert` is the file of the server's authority.
-        mode = "verify-full" if given.pop("sslaccept") == "strict" else "no-verify"
-        files = {"ca": files["cert"]}
-    factory = given.pop("sslfactory", "").rpartition(".")[2]
+        if "sslcert" in own:
+            own.setdefault("sslrootcert", own.pop("sslcert"))
+        is_lax = given.pop("sslaccept") == "accept_invalid_certs" and not mode.startswith("verify")
+        mode = "no-verify" if is_lax else "verify-full"
+    if mode:
+        own["sslmode"] = mode
+    if driver.startswith("jdbc:") and mode and not mode.startswith("verify"):
+        # Unlike libpq, pgJDBC ignores the file in these modes.
+        own["sslrootcert"] = ""
+    return own | _read_factory(given)
+
+
+def _read_factory(given: dict[str, str]) -> dict[str, str]:
+    """Remove pgJDBC's `sslfactory` if we know its class, and return libpq's equivalent."""
+    factory = given.get("sslfactory", "").removeprefix("org.postgresql.ssl.")
+    argument = given.get("sslfactoryarg", "")
     if factory == "NonValidatingFactory":
-        mode = "no-verify"
-    elif factory == "SingleCertValidatingFactory":
-        files["ca"] = given.pop("sslfactoryarg", "").removeprefix("file:")
+        same = {"sslmode": "no-verify"}
     elif factory == "DefaultJavaSSLFactory":
-        files["ca"] = ""
-    elif factory not in ("", "LibPQFactory"):
-        address.unknown.append("sslfactory")
-    if mode and mode not in _MODES:
-        raise Wrong(f"the TLS mode is unknown; use one of {', '.join(_MODES)}")
-    if "require" in (given.get("channel_binding"), given.get("channelbinding")):
-        given.pop("channel_binding", "")
-        given.pop("channelbinding", "")
-        if mode == "disable" or _has_socket(address):
-            raise Wrong(
-                "channel binding needs TLS; use TLS over TCP, or do not require channel binding"
-            )
-        mode = "require" if mode in ("", "allow", "prefer") else mode
-    if mode == "disable":
-        return ["tls=off"]
-    if files["ca"] == "system":
-        mode, files["ca"] = "verify-full", ""
-    if not mode.startswith("verify") and (java or mode == "no-verify"):
-        files["ca"] = ""
-    if files.get("key", "").endswith((".pk8", ".der", ".p12", ".pfx")):
-        problem = "the gate cannot read the key in ?sslkey=, because it is not a PEM file"
-        address.needs["key"] = f"{problem}; add #cert=PATH#key=PATH with PEM files"
-    options = [f"{name}={quoted(path)}" for name, path in files.items() if path]
-    if mode.startswith("verify") or files["ca"]:
-        return ["tls=require", *options]
-    if options or mode in ("require", "no-verify"):
-        return ["insecure", *options]
-    return ["tls=prefer"] if mode else []
-
-
-_FILES = (("ca", "sslrootcert"), ("cert", "sslcert"), ("key", "sslkey"))
+        same = {"sslrootcert": "system"}
+    elif factory == "SingleCertValidatingFactory" and argument.startswith("file:"):
+        same = {"sslrootcert": given.pop("sslfactoryarg").removeprefix("file:")}
+    elif factory in ("LibPQFactory", "jdbc4.LibPQFactory"):
+        same = {}
+    else:
+        return {}
+    del given["sslfactory"]
+    return same
 
 
 def _mode_for_ssl(driver: str, ssl: str) -> str:
     """Return the `sslmode` that a value of `ssl` means for a driver."""
-    if ssl in _MODES:
+    if ssl in libpq.MODES:
         return ssl
     if driver.startswith(("jdbc:", "r2dbc:")):
-        return "verify-full" if ssl in ("true", "") else ""
+        return "" if ssl in OFF else "verify-full"
     if ssl not in ("true", "1", "false", "0", ""):
         raise Wrong("the value of ?ssl= is unknown; use true or false")
-    return "require" if ssl in ("true", "1") else "disable"
+    # libpq would accept any certificate, but node-postgres and Ecto do not.
+    return "disable" if ssl in OFF else "verify-full"

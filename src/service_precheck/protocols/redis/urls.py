@@ -3,6 +3,16 @@
 See `Redis.from_url` in redis-py's documentation, and "Using Redis" in Celery's.
 """
 
+from collections.abc import Mapping
+
+from service_precheck.targets.demands import (
+    TLS_SCHEMES,
+    Demands,
+    Tls,
+    may_demand,
+    reject_contradictions,
+    take,
+)
 from service_precheck.targets.drivers import Address, pairs, split
 from service_precheck.targets.target import quoted
 from service_precheck.targets.values import Wrong
@@ -15,13 +25,11 @@ HARMLESS = frozenset(
         *("socket_keepalive", "socket_timeout", "timeout"),
     )
 )
-# The gate's options for these parameters.
-_FILES = {"ssl_ca_certs": "ca", "ssl_certfile": "cert", "ssl_keyfile": "cert-key"}
-_ABOUT_TLS = ("ssl_cert_reqs", "ssl_check_hostname", *_FILES)
+_ABOUT_TLS = ("ssl_cert_reqs", "ssl_check_hostname", "ssl_ca_certs", "ssl_certfile", "ssl_keyfile")
 _SENTINEL_LOGIN = {"sentinel_username": "sentinel-user", "sentinel_password": "sentinel-password"}
 
 
-def read(scheme: str, driver: str, url: str) -> Address:
+def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> Address:
     """Return what a URL requires. `scheme` is redis or rediss. Raises Wrong."""
     address, given = split(url), _parameters(url)
     user, password = given.pop("username", ""), given.pop("password", "")
@@ -48,17 +56,27 @@ def read(scheme: str, driver: str, url: str) -> Address:
         if value := given.pop(name, ""):
             address.options.append(f"{option}={quoted(value, b' $')}")
     address.path = given.pop("db", address.path)
+    address.demands = Demands()
+    if given.get("scheme", "").lower() in TLS_SCHEMES:
+        # Predis and Laravel turn TLS on in this way.
+        del given["scheme"]
+        address.scheme = scheme = "rediss"
     if scheme == "rediss":
-        address.options += _tls(given)
+        address.demands = _read_tls(given)
     elif found := [name for name in _ABOUT_TLS if name in given]:
         # With such a URL, redis-py raises an error, and Celery's broker client uses TLS.
         raise Wrong(f"?{found[0]}= needs TLS; start the URL with rediss, or remove the parameter")
-    address.unknown = [name for name in given if name not in HARMLESS]
+    address.unknown = {
+        name: value
+        for name, value in given.items()
+        if name not in HARMLESS or may_demand(name, value)
+    }
     return address
 
 
 def _parameters(url: str) -> dict[str, str]:
     """Return the first value of each parameter that is not empty. A `+` stands for a space."""
+    reject_contradictions(pairs(url))
     given: dict[str, str] = {}
     for name, value in pairs(url.replace("+", "%20")):
         if value:
@@ -66,15 +84,16 @@ def _parameters(url: str) -> dict[str, str]:
     return given
 
 
-def _tls(given: dict[str, str]) -> list[str]:
-    """Remove the parameters for TLS, and return the options that replace them."""
+def _read_tls(given: dict[str, str]) -> Demands:
+    """Remove the parameters for TLS, and return their demands."""
     checks = given.pop("ssl_cert_reqs", "").lower().removeprefix("cert_") != "none"
     if given.pop("ssl_check_hostname", "true").lower() == "false" and checks:
         raise Wrong(
             "the gate always checks the name; replace ?ssl_check_hostname= by #server-name="
         )
-    files = {ours: given.pop(name) for name, ours in _FILES.items() if name in given}
-    if not checks:
-        files.pop("ca", None)
-    options = [f"{name}={quoted(path)}" for name, path in files.items()]
-    return options if checks else ["insecure", *options]
+    return Demands(
+        Tls.VERIFIED if checks else Tls.ENCRYPTED,
+        ca=take(given, "ssl_ca_certs", "ssl_ca_path", "ssl[cafile]"),
+        cert=take(given, "ssl_certfile"),
+        key=take(given, "ssl_keyfile"),
+    )

@@ -7,9 +7,19 @@ Oracle's JDBC Developer's Guide.
 import re
 from urllib.parse import parse_qsl, quote, unquote, urlencode
 
+from service_precheck.core.errors import split_advice
+from service_precheck.targets.demands import (
+    OFF,
+    ON,
+    Demands,
+    Tls,
+    cannot_honour,
+    may_demand,
+    take,
+)
 from service_precheck.targets.drivers import literal, with_port
 from service_precheck.targets.problems import rejected
-from service_precheck.targets.target import unknown_notes
+from service_precheck.targets.target import listed_parameters, quoted, unknown_notes
 
 # `;NAME=VALUE`, or `;NAME={VALUE}` with `}}` for a brace.
 _PROPERTY = re.compile(r";([\w. ]++)= *+(?:\{((?:[^}]|\}\})*+)\} *|(?!\{)([^;]*))(?=;|$)")
@@ -43,16 +53,44 @@ def _sql_server(url: str, *, has_ca: bool) -> tuple[str, tuple[str, ...]]:
         raise rejected("the host is missing", "write jdbc:sqlserver://HOST:PORT;NAME=VALUE")
     where = f"{host}\\{instance}" if instance and not port else with_port(host, port or "1433")
     target = _url("mssql+pymssql", given, where, given.pop("database", ""))
-    trust = given.pop("trustservercertificate", "").lower()
-    encrypt = given.pop("encrypt", "true" if trust or has_ca else "").lower()
-    notes = unknown_notes(given.keys() - {"applicationname", "logintimeout"}, url.lower())
-    if encrypt in ("true", "yes", "mandatory"):
-        target += "?encryption=require" + ("" if trust == "true" or has_ca else "#ca=system")
-    elif not encrypt:
-        notes += ("the gate does not require TLS, unlike newer drivers; add encrypt=true",)
-    elif encrypt not in ("false", "no", "optional", "disable"):
+    demands = _sql_server_demands(given, host, has_ca=has_ca)
+    if demands.tls >= Tls.ENCRYPTED:
+        target += "?encryption=require"
+    if demands.tls is Tls.VERIFIED and not has_ca:
+        target += f"#ca={quoted(demands.ca or 'system')}"
+    for harmless in ("applicationname", "logintimeout"):
+        given.pop(harmless, "")
+    return target, _check_unknown(given, url)
+
+
+def _sql_server_demands(given: dict[str, str], host: str, *, has_ca: bool) -> Demands:
+    """Remove the properties for security that pymssql can honour, and return their demands."""
+    # Microsoft's driver for Java has this default since version 10.2.
+    encrypt = given.pop("encrypt", "true").lower()
+    trusts_any = given.pop("trustservercertificate", "").lower() in ON
+    if encrypt in (*OFF, "optional"):
+        tls = Tls.UNSPECIFIED
+    elif encrypt in (*ON, "mandatory"):
+        tls = Tls.ENCRYPTED if trusts_any else Tls.VERIFIED
+    else:
         raise rejected("pymssql lacks this mode of encryption", "write encrypt=true", "encrypt")
-    return target, notes
+    if take(given, "truststore") and tls is Tls.VERIFIED and not has_ca:
+        problem = "the URL names a key store of Java, which the gate cannot read"
+        raise rejected(problem, "add #ca=PATH with a PEM file")
+    # pymssql checks the host's name. Azure's URLs contain the wildcard for that name.
+    name = given.get("hostnameincertificate")
+    if tls is not Tls.VERIFIED or name in (host, f"*.{host.partition('.')[2]}"):
+        given.pop("hostnameincertificate", "")
+    if tls >= Tls.ENCRYPTED and given.get("authentication", "").lower() == "sqlpassword":
+        del given["authentication"]
+    return Demands(tls, ca=take(given, "certificate", "trustservercertificateca"))
+
+
+def _check_unknown(given: dict[str, str], url: str) -> tuple[str, ...]:
+    """Return a note about unknown properties. Raises Rejected if one may demand security."""
+    if names := [name for name, value in given.items() if may_demand(name, value)]:
+        raise rejected(*split_advice(cannot_honour(listed_parameters(names, url))))
+    return unknown_notes(given, url)
 
 
 def _properties(text: str) -> dict[str, str]:
@@ -94,6 +132,9 @@ def _oracle(url: str) -> tuple[str, tuple[str, ...]]:
     given = {"user": user, "password": in_quotes or password}
     given |= _by_name(parse_qsl(tail.replace("+", "%2B")))
     query = {name: given.pop(name).strip('"') for name in _ORACLE_PARAMETERS if name in given}
+    if given.get("ssl_server_dn_match", "").lower() in ON:
+        # python-oracledb does this by default.
+        del given["ssl_server_dn_match"]
     where = sid = ""
     if easy := _EASY_CONNECT.fullmatch(address):
         host, port, sid, service = easy.groups("")
@@ -105,7 +146,7 @@ def _oracle(url: str) -> tuple[str, tuple[str, ...]]:
         if place := _ONLY_HOST.match(address.replace(" ", "")):
             where = with_port(place[1], place[2])
     target = _url("oracle+oracledb", given, where, sid)
-    return f"{target}?{urlencode(query)}", unknown_notes(given, url.lower())
+    return f"{target}?{urlencode(query)}", _check_unknown(given, url)
 
 
 def _url(scheme: str, given: dict[str, str], where: str, database: str) -> str:

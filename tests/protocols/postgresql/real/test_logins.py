@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import hashlib
 import hmac
+import subprocess
 from base64 import b64encode
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 
 import psycopg
@@ -14,9 +16,10 @@ import pytest
 from service_precheck.targets.security import USER_ALONE
 from service_precheck.targets.target import MAX_UNMASKED_LENGTH
 from tests.bed.asking import Ask
-from tests.bed.process import Gate
+from tests.bed.process import Gate, need
 from tests.bed.sockets import Server, hang, say
-from tests.bed.tls import Authority
+from tests.bed.tls import TLS, Authority
+from tests.protocols.false_servers import relay_to_postgresql
 from tests.protocols.postgresql.server import HBA, PostgreSQL, works
 
 pytestmark = [pytest.mark.xdist_group("postgresql"), pytest.mark.timeout(120)]
@@ -292,3 +295,54 @@ def test_unix_socket(server: PostgreSQL, ask: Ask) -> None:
     verdict = ask(f"postgresql://app@localhost/shop#unix-socket={server.folder}")
     assert verdict.cause == "missing-object"
     assert ".s.PGSQL.5432" in verdict.seen
+
+
+@pytest.mark.parametrize(
+    ("demand", "users"),
+    [
+        ("channel_binding=require", {"app"}),
+        ("require_auth=scram-sha-256", {"app", "open"}),
+        ("require_auth=md5,none", {"old", "trusted"}),
+        ("require_auth=!password,!none", {"app", "open", "old"}),
+    ],
+)
+def test_demands(demand: str, users: set[str], server: PostgreSQL, ask: Ask) -> None:
+    """The gate accepts the same login methods as libpq."""
+    for user in ("app", "open", "old", "clear", "trusted"):
+        url = f"postgresql://{user}:{WORD}@{server.address}/shop?{demand}"
+        assert ask(url).ready == works(url) == (user in users), user
+
+
+def test_channel_binding_detects_a_relay(
+    server: PostgreSQL, authority: Authority, ask: Ask
+) -> None:
+    """Somebody with another certificate cannot pass a bound login on to the real server."""
+    with Server(partial(relay_to_postgresql, TLS(authority.issue()), server.port)) as relay:
+        url = f"postgresql://app:{WORD}@{relay.address}/shop"
+        assert ask(url).ready
+        assert "channel binding check failed" in ask(f"{url}?channel_binding=require").seen
+
+
+@pytest.mark.parametrize(
+    ("key", "cause"),
+    [
+        ("rsa:2048 -sha384", None),
+        ("rsa:2048 -sha1", None),
+        ("rsa:2048 -sha512 -sigopt rsa_padding_mode:pss", None),
+        ("ed25519", "unsupported"),
+    ],
+)
+def test_channel_binding_with_other_signatures(
+    key: str, cause: str | None, authority: Authority, ask: Ask
+) -> None:
+    """The certificate's signature determines the hash function."""
+    with PostgreSQL(authority=authority) as own:
+        own.sql(f"CREATE ROLE app LOGIN PASSWORD '{WORD}'")
+        own.stop()
+        request = f"req -x509 -nodes -subj /CN=db -keyout server.key -out server.crt -newkey {key}"
+        subprocess.run([need("openssl", "openssl"), *request.split()], cwd=own.data, check=True)
+        own.start()
+        own.wait_until(own.answers)
+        url = f"postgresql://app:{WORD}@{own.address}/postgres?channel_binding=require"
+        assert ask(url).cause == cause
+        assert works(url) == (cause is None)

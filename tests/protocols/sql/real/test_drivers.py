@@ -140,11 +140,11 @@ def test_sql_server_certificate(
     is_in_system: bool,
     logs_in: bool,
 ) -> None:
-    """With encrypt=true, only a trusted server gets the login. Its refusal has the right cause."""
+    """By default, only a trusted server gets the login. Its refusal has the right cause."""
     if is_in_system:
         monkeypatch.setenv("SSL_CERT_FILE", str(authority.file))
     with Server(refuse_login(authority.issue(name))) as server:
-        url = f"jdbc:sqlserver://localhost:{server.port};user=app;password=canary;encrypt=true"
+        url = f"jdbc:sqlserver://localhost:{server.port};user=app;password=canary"
         verdict = ask(url + ending.format(authority.file), 30)
     assert verdict.cause == ("auth-refused" if logs_in else "not-ready"), verdict
     assert logs_in or "#ca=" in verdict.hint
@@ -163,7 +163,7 @@ def test_sql_server_certificate(
 def test_sql_server_login(ask: Ask, properties: str, cause: str | None) -> None:
     """A missing database, a wrong login and no login have their own causes. Nothing commits."""
     with Server(sql_server) as server:
-        verdict = ask(f"jdbc:sqlserver://{server.address};{properties}", 30)
+        verdict = ask(f"jdbc:sqlserver://{server.address};encrypt=false;{properties}", 30)
         sent = b"".join(connection.received for connection in server.connections)
     assert verdict.cause == cause, verdict
     assert "DB-Lib" not in verdict.seen

@@ -1,0 +1,119 @@
+"""A setting that demands security becomes an option or a mistake."""
+
+import pytest
+
+from service_precheck.core.errors import OperatorError
+from service_precheck.targets.grammar import parse, parse_all
+
+PG, MY = "postgresql://app@db/shop", "mysql://app@db/shop"
+JDBC = "jdbc:postgresql://db/shop?user=app"
+
+
+@pytest.mark.parametrize(
+    ("url", "same"),
+    [
+        (f"{PG}?ssl=true", f"{PG}#tls=require"),
+        (f"{PG}?requiressl=1", f"{PG}#insecure"),
+        (f"{PG}?channel_binding=require#ca=/ca", f"{PG}#channel-binding#ca=/ca"),
+        (f"{PG}?sslrootcert=/ca#tls=require", f"{PG}#ca=/ca#tls=require"),
+        (f"{PG}?sslcert=/c&sslkey=/k#insecure", f"{PG}#cert=/c#key=/k#insecure"),
+        (f"{PG}?sslaccept=strict&sslrootcert=/ca", f"{PG}#tls=require#ca=/ca"),
+        (f"{JDBC}&channelBinding=require", f"{PG}#insecure#channel-binding"),
+        (
+            (
+                f"{JDBC}&sslmode=require&sslfactoryarg=file:/ca"
+                "&sslfactory=org.postgresql.ssl.SingleCertValidatingFactory"
+            ),
+            f"{PG}#tls=require#ca=/ca",
+        ),
+        (f"{MY}?ssl-mode=REQUIRED&ssl-ca=/ca", f"{MY}#tls=require#ca=/ca"),
+        (f"{MY}?ssl-mode=PREFERRED&tls=true", f"{MY}#tls=require"),
+        (f"{MY}?ssl-mode=REQUIRED&ssl_verify_cert=true", f"{MY}#tls=require"),
+        ("redis://a?scheme=tls&ssl[cafile]=/ca", "rediss://a#ca=/ca"),
+        ("amqps://a?cacertfile=/ca&verify=verify_peer", "amqps://a#ca=/ca"),
+        ("amqps://a?server_name_indication=b&certfile=/c", "amqps://a#server-name=b#cert=/c"),
+        ("clickhouse://a:1?secure=true&ca_cert=/ca", "clickhouse://a:1#tls#ca=/ca"),
+        ("clickhouse://a:1?ca_cert=/ca#tls", "clickhouse://a:1#ca=/ca#tls"),
+        ("clickhouse://a:1?secure=true&referer=http://b", "clickhouse://a:1#tls"),
+        ("jdbc:ch://a:1?ssl=true&sslmode=strict&sslrootcert=/ca", "clickhouse://a:1#tls#ca=/ca"),
+        ("sqlserver://a?certificate=/ca", "sqlserver://a#ca=/ca"),
+        ("jdbc:sqlserver://a.b.c;hostNameInCertificate=*.b.c", "sqlserver://a.b.c?encrypt=true"),
+    ],
+)
+def test_honoured(url: str, same: str) -> None:
+    """Each demand becomes an option. The user's own options replace only what they contradict."""
+    assert parse(url) == parse(same)
+
+
+@pytest.mark.parametrize(
+    ("url", "message"),
+    [
+        (f"{PG}?sslmode=verify-full&sslcrl=/crl", "?sslcrl="),
+        (f"{PG}?channel_binding=required", "?channel_binding="),
+        (f"{PG}?channel_binding=require#tls=off", "needs TLS"),
+        (f"{PG}?require_auth=gss", "?require_auth="),
+        (f"{PG}?require_auth=md5,!none", "?require_auth="),
+        (f"{PG}?service=shop", "?service="),
+        (f"{PG}?SSL%20Mode=VerifyFull", "cannot honour"),
+        (f"{PG}?sslmode=require&TrustServerCertificate=false", "add #tls=require"),
+        (f"{PG}?sslmode=verify-full&sslMode=disable", "twice"),
+        (f"{JDBC}&sslfactory=com.shop.Own", "?sslfactory="),
+        (f"{JDBC}&password=a&hunter22ssl=b", "in a parameter"),
+        (f"{JDBC}&socketFactory=com.shop.Own", "?socketFactory="),
+        (f"{MY}?tls=custom", "add #ca=PATH"),
+        (f"{MY}?tls=false&serverPubKey=own", "?serverPubKey="),
+        (f"{MY}?allowNativePasswords=false", "?allowNativePasswords="),
+        (f"{MY}?read_default_file=/my.cnf", "?read_default_file="),
+        (MY + '?ssl={"ca":"hunter22"}', "?ssl="),
+        ("redis://a?protocol=tls", "use rediss://"),
+        ("rediss://a?ssl_validate_ocsp=true", "?ssl_validate_ocsp="),
+        ("amqp://a?cacertfile=/ca", "?cacertfile="),
+        ("amqp+ssl://a", "amqps://"),
+        ("amqp://app:hunter22@a?auth_mechanism=external", "?auth_mechanism="),
+        ("amqps://a?ssl_options={'ca_certs':'/ca'}", "?ssl_options="),
+        ("mongodb+srv://a.example.net/?tlsCRLFile=/crl", "?tlsCRLFile="),
+        ("mongodb://a/?tlsInsecure=false", "?tls=true"),
+        ("mongodb://a/?tls=true&tls=false", "remove one"),
+        ("jdbc:sqlserver://a;trustStore=/x", "add #ca=PATH"),
+        ("jdbc:sqlserver://a;integratedSecurity=true", "?integratedsecurity="),
+        ("jdbc:oracle:thin:@a/b?oracle.net.encryption_client=REQUIRED", "cannot honour"),
+    ],
+)
+def test_rejected(url: str, message: str) -> None:
+    """The mistake names the setting or the remedy, but no secret."""
+    with pytest.raises(OperatorError) as caught:
+        parse(url)
+    assert message in str(caught.value)
+    assert "hunter22" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("ending", "environment", "options"),
+    [
+        ("", {"PGSSLMODE": "disable", "PGPASSWORD": "hunter22"}, ""),
+        ("", {"PGREQUIRESSL": "1"}, "#insecure"),
+        ("#insecure", {"PGSSLMODE": "verify-full", "PGSSLROOTCERT": "/ca"}, "#insecure"),
+        ("#tls=require", {"PGSSLROOTCERT": "/ca"}, "#ca=/ca#tls=require"),
+        ("#cert=/c", {"PGSSLMODE": "require"}, "#tls=require#cert=/c"),
+        ("?sslrootcert=/ca", {"PGSSLMODE": "disable"}, "#tls=require#ca=/ca"),
+        ("#unix-socket=/run", {"PGSSLMODE": "verify-full"}, "#unix-socket=/run"),
+        ("#require-auth=md5", {"PGREQUIREAUTH": "password"}, "#require-auth=md5"),
+    ],
+)
+def test_variables(ending: str, environment: dict[str, str], options: str) -> None:
+    """A variable applies only where the target is silent, and never weakens it."""
+    assert parse_all([(PG + ending, "")], environment).members == (parse(PG + options),)
+
+
+def test_variables_hide_no_mistake() -> None:
+    """A second URL does not become the name of a database."""
+    with pytest.raises(OperatorError, match="several targets"):
+        parse_all([(f"{PG},postgresql://b", "")], {"PGSSLMODE": "require"})
+
+
+def test_variables_of_the_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Only the variables that the caller passes apply, so `lint` does not apply its own."""
+    monkeypatch.setenv("PGGSSENCMODE", "require")
+    assert parse_all([(f"{PG}?sslmode=require", "")], {}).members == (parse(f"{PG}#insecure"),)
+    with pytest.raises(OperatorError, match="PGGSSENCMODE"):
+        parse_all([(PG, "")], {"PGGSSENCMODE": "require"})
