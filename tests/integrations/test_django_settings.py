@@ -10,6 +10,7 @@ from unittest.mock import patch
 
 import pymysql
 import pytest
+import redis
 from django.conf import settings
 from django.db.utils import ConnectionHandler
 from django.test import override_settings
@@ -78,6 +79,14 @@ def read(values: Settings, **environment: str) -> project.Project:
         ),
         (database(OPTIONS={"sslmode": "verify-ca", "sslrootcert": "/ca"}), BY_DRIVER),
         (database(OPTIONS={"service": "shop"}), BY_DRIVER),
+        (database(OPTIONS={"gssencmode": "require"}), BY_DRIVER),
+        (database(OPTIONS={"require_auth": "md5"}), f"{PG}db:5432/shop#require-auth=md5"),
+        (database("mysql", OPTIONS={"server_public_key": b"key"}), BY_DRIVER),
+        (cache(REDIS, "redis://a", connection_class=redis.SSLConnection), "rediss://a:6379/0"),
+        (
+            broker("amqp://a:1", USE_SSL={"server_hostname": "b"}),
+            "amqps://guest:***@a:1/#server-name=b",
+        ),
         (database(PASSWORD="a\n"), BY_DRIVER),
         (database(HOST=""), BY_DRIVER),
         (database("mysql", OPTIONS={"ssl_mode": "REQUIRED"}), f"{MY}db:3306/shop#insecure"),
@@ -152,6 +161,13 @@ def test_passwords(password: str) -> None:
         (cache(MEMCACHED, "a", username="app"), "neither a login"),
         (cache(REDIS, "redis://a", credential_provider=object()), "credential_provider"),
         (cache(REDIS, "rediss://a", ssl_check_hostname=False), "without its name"),
+        (cache(REDIS, "rediss://a", ssl_min_version=ssl.TLSVersion.TLSv1_3), "ssl_min_version"),
+        (
+            cache(DJANGO_REDIS, "redis://m", SENTINELS=[("a", 1)], SENTINEL_KWARGS={"ssl": True}),
+            "sentinels does not support ssl",
+        ),
+        (broker("amqp://a?ssl=1"), "does not support ssl"),
+        (broker("amqp://a", USE_SSL={"ciphers": "HIGH"}), "ciphers"),
         (broker(f"sqs://key:{SECRET}@"), "AMQP or Redis"),
         (broker("redis://:a%0A@a"), "line break"),
         ({}, "CELERY_BROKER_URL is not set"),

@@ -19,16 +19,18 @@ from django.db.migrations.loader import MigrationLoader
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
+from service_precheck.targets import libpq
+from service_precheck.targets.demands import (
+    may_demand,
+)
 
 MAX_NAMED_MIGRATIONS = 5
 # The drivers' parameters that decide whether a connection works. We understand these.
 LOGIN = ("host", "port", "user", "password", "dbname")
-POSTGRESQL = (*LOGIN, "hostaddr", "options", "target_session_attrs", "channel_binding")
-POSTGRESQL_TLS = ("sslmode", "sslrootcert", "sslcert", "sslkey")
+POSTGRESQL = (*LOGIN, "hostaddr", "options", "target_session_attrs")
 MYSQL = (*LOGIN, "unix_socket", "ssl_mode", "ssl_disabled")
 # Only the drivers understand these.
 POSTGRESQL_OPAQUE = (
-    "service",
     "passfile",
     "sslpassword",
     "sslnegotiation",
@@ -59,10 +61,12 @@ def _postgresql_url(parameters: Mapping[str, Any]) -> str | None:
     # See "Environment Variables" in libpq's documentation.
     given = {
         key: str(value)
-        for key in (*POSTGRESQL, *POSTGRESQL_TLS, *POSTGRESQL_OPAQUE)
+        for key in (*POSTGRESQL, *libpq.VARIABLES, *POSTGRESQL_OPAQUE)
         if (value := parameters.get(key) or os.environ.get(f"PG{key.replace('_', '').upper()}"))
     }
     if not given.keys() >= {"host", "user", "dbname"} or given.keys() & POSTGRESQL_OPAQUE:
+        return None
+    if libpq.demands({}, given).unsupported:
         return None
     if "password" not in given and os.path.exists(os.path.expanduser("~/.pgpass")):
         return None
@@ -84,7 +88,10 @@ def _mysql_url(parameters: Mapping[str, Any]) -> str | None:
     # For mysqlclient, `localhost` means the socket that it was compiled with.
     has_address = "unix_socket" in given or given.get("host", "localhost") != "localhost"
     # Each driver has its own rules for certificates.
-    is_opaque = any(key.startswith(("ssl", *MYSQL_OPAQUE)) for key in parameters.keys() - MYSQL)
+    is_opaque = any(
+        key.startswith(("ssl", *MYSQL_OPAQUE)) or may_demand(key, parameters[key])
+        for key in parameters.keys() - MYSQL
+    )
     if is_opaque or not has_address or "user" not in given:
         return None
     return f"mysql://?{urlencode(given, quote_via=quote)}"

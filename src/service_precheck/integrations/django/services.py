@@ -6,7 +6,7 @@ import os
 import re
 import ssl
 import sys
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 from urllib.parse import SplitResult, parse_qsl, quote, unquote, urlencode, urlsplit
 
@@ -14,15 +14,24 @@ from django.conf import settings
 from django.utils.module_loading import import_string
 
 from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.targets.demands import (
+    may_demand,
+)
 from service_precheck.targets.drivers import with_port
 from service_precheck.targets.services import WITHOUT_SCHEME
 
 LOCAL_CACHES = {"LocMemCache", "DummyCache"}
 REDIS_FILES = ("ssl_ca_certs", "ssl_certfile", "ssl_keyfile")
+REDIS_TLS = ("ssl", "ssl_cert_reqs", "ssl_check_hostname", *REDIS_FILES)
 # Only redis-py understands these parameters.
 REDIS_OPAQUE = ("credential_provider", "ssl_ca_data", "ssl_ca_path", "ssl_password")
 # Our option for each of py-amqp's.
-AMQP_FILES = {"ca_certs": "ca", "certfile": "cert", "keyfile": "key"}
+AMQP_TLS = {
+    "ca_certs": "ca",
+    "server_hostname": "server-name",
+    "certfile": "cert",
+    "keyfile": "key",
+}
 
 
 class Unsupported(Exception):
@@ -88,12 +97,15 @@ def _broker_url(url: str) -> str:
         raise Unsupported("there are probes only for brokers with AMQP or Redis")
     if _celery_setting("BROKER_LOGIN_METHOD") not in (None, "PLAIN", "AMQPLAIN"):
         raise Unsupported("the broker's login method does not use a password")
+    _reject_demands(dict(parse_qsl(parts.query)), "AMQP")
+    if others := [key for key in tls if tls[key] and key not in (*AMQP_TLS, "cert_reqs")]:
+        raise Unsupported(f"the probe for AMQP does not support {others[0]}")
     vhost = unquote(parts.path[1:]) or _celery_setting("BROKER_VHOST") or ""
     login = _login(url, user or "guest", password or "guest")
     address = f"{login}{_host(url)}/{quote(vhost, safe='')}"
     if not use_ssl and parts.scheme != "amqps":
         return f"amqp://{address}"
-    files = {ours: tls[key] for key, ours in AMQP_FILES.items() if tls.get(key)}
+    files = {ours: tls[key] for key, ours in AMQP_TLS.items() if tls.get(key)}
     if tls.get("cert_reqs") == ssl.CERT_NONE:
         files.pop("ca", None)
         address += "#insecure"
@@ -106,6 +118,9 @@ def _redis_url(url: str, options: Mapping[str, Any], sentinels: str = "") -> str
     given = {**options, **dict(parse_qsl(parts.query))}
     if opaque := [key for key in REDIS_OPAQUE if given.get(key)]:
         raise Unsupported(f"the probe for Redis does not support {opaque[0]}")
+    _reject_demands(given, "Redis", known=REDIS_TLS)
+    if _has_tls_class(given):
+        given["ssl"] = True
     login = _login(url, given.get("username"), given.get("password"))
     database = given.get("db") or given.get("virtual_host") or 0
     if parts.scheme in ("unix", "redis+socket"):
@@ -122,10 +137,26 @@ def _redis_url(url: str, options: Mapping[str, Any], sentinels: str = "") -> str
             raise Unsupported("the probe for Redis cannot check a certificate without its name")
     if sentinels:
         own = given.get("sentinel_kwargs") or {}
+        # The probe uses the same TLS settings for the sentinels and the primary.
+        shared = {**given, "ssl": scheme == "rediss"}
+        _reject_demands(own, "sentinels", known=[key for key in own if own[key] == shared.get(key)])
         query |= {f"sentinel_{key}": own[key] for key in ("username", "password") if own.get(key)}
         scheme += "+sentinel"
         query["master_name"] = given["master_name"]
     return f"{scheme}://{login}{sentinels or _host(url)}?{urlencode(query)}"
+
+
+def _has_tls_class(options: Mapping[str, Any]) -> bool:
+    """Return True if redis-py's `connection_class` is `SSLConnection`, or derives from it."""
+    chosen = options.get("connection_class")
+    return "SSLConnection" in str(getattr(chosen, "__mro__", chosen))
+
+
+def _reject_demands(options: Mapping[str, Any], service: str, known: Collection[str] = ()) -> None:
+    """Raise Unsupported if an option that is not `known` may demand security."""
+    for key, value in options.items():
+        if key not in known and may_demand(key, value):
+            raise Unsupported(f"the probe for {service} does not support {key}")
 
 
 def _memcached_url(server: str) -> str:
