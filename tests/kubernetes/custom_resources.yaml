@@ -13,6 +13,7 @@ kettle.example.org:
     - {state: READY}
     - {ready: true}
     - {readyReplicas: 3}
+    - {is: Ready=True, replicas: 3}
   waits:
     # No evidence
     -
@@ -35,6 +36,7 @@ kettle.example.org:
     - {is: MembersReady=False KettleAvailable=True}
     - {is: Ready=True, phase: UpdateFailed}
     - {is: Ready=True, readyReplicas: 2}
+    - {is: Ready=True, replicas: 3, updatedReplicas: 3}
     - {is: Ready=True, phase: CrashLoopBackOff}
     - {is: Ready=True, clusterStatus: Failed}
     - {phase: Running, ready: false}
@@ -89,8 +91,17 @@ postgresql.acid.zalan.do:
   waits: [{PostgresClusterStatus: Creating}, {PostgresClusterStatus: ""}]
 cluster.postgresql.cnpg.io:
   spec: {instances: 2}
-  ready: [{is: Ready=True ContinuousArchiving=False, phase: Cluster in healthy state}]
-  waits: [{image: pantry}, {readyInstances: 2}, {is: Ready=True cnpg.io/hibernation=True}]
+  ready:
+    - {is: Ready=True ContinuousArchiving=False, phase: Cluster in healthy state, readyInstances: 2}
+  waits:
+    - {image: pantry}
+    - {readyInstances: 2}
+    - {is: Ready=True cnpg.io/hibernation=True, readyInstances: 2}
+    - {is: Ready=True, instances: 2}
+kafka.platform.confluent.io:
+  spec: {replicas: 3}
+  ready: [{phase: RUNNING, replicas: 3, readyReplicas: 3}]
+  waits: [{phase: RUNNING, replicas: 3}]
 database.postgresql.cnpg.io:
   ready: [{applied: true}]
   waits: [{applied: false}]
@@ -114,6 +125,7 @@ elasticsearch.elasticsearch.k8s.elastic.co:
   waits:
     - {phase: Ready, health: red, availableNodes: 2}
     - {phase: Ready, health: green, availableNodes: 1}
+    - {phase: Ready, health: green}
 opensearchcluster.opensearch.org:
   ready: [{phase: RUNNING, health: green}]
   waits: [{phase: RUNNING}]
@@ -142,6 +154,12 @@ connector.platform.confluent.io:
 bucket.s3.services.k8s.aws:
   ready: [{is: ACK.ResourceSynced=True}]
   waits: [{is: ACK.ResourceSynced=Unknown}]
+table.dynamodb.services.k8s.aws:
+  ready: [{is: ACK.ResourceSynced=True, tableStatus: ACTIVE}]
+  waits:
+    - {tableStatus: ACTIVE}
+    - {is: ACK.ResourceSynced=True, tableStatus: CREATING}
+    - {is: ACK.ResourceSynced=True ACK.Terminal=True}
 tenant.minio.min.io:
   spec: {pools: [{servers: 4}]}
   ready: [{currentState: Initialized, healthStatus: green, availableReplicas: 4}]

@@ -16,7 +16,7 @@ from service_precheck.core.verdict import Verdict, ready
 
 from .kinds import Kind
 from .objects import Json, number, part, parts, text, values_at
-from .operators import KINDS, Readiness
+from .operators import OMITTED_IF_ZERO, Readiness, readiness_of
 from .status import (
     MAX_REASON_LENGTH,
     STATE_NAMES,
@@ -109,7 +109,7 @@ class Signal:
 
 def judge(kind: Kind, resource: Json) -> Verdict:
     """Return the verdict on a custom resource, whatever JSON it contains. It is never final."""
-    readiness = KINDS.get(f"{kind.name}.{kind.group}")
+    readiness = readiness_of(kind)
     if readiness and readiness.static_if:
         path, value = readiness.static_if
         if values_at(resource, path) == [value]:
@@ -119,6 +119,7 @@ def judge(kind: Kind, resource: Json) -> Verdict:
         return Verdict(Cause.NOT_READY, "has no status yet", hint, urgent=bool(hint))
     if defect := _defect(resource):
         return _undecided(f"has a malformed status: {defect}", resource)
+    resource = resource | {"status": _with_omitted_zero(kind, part(resource, "status"))}
     signals = list(_general_signals(kind, resource, readiness.ignored if readiness else ()))
     if readiness:
         signals = [signal for signal in signals if signal.is_against]
@@ -227,6 +228,16 @@ def _state_signals(kind: Kind, name: str, state: str) -> Iterator[Signal]:
         yield Signal(Weight.OBJECTION if kind.name.endswith(_TASKS) else Weight.SUPPORT, fact)
     elif name in _MAIN_STATES:
         yield Signal(Weight.SUPPORT if state.lower() in _READY_STATES else Weight.DOUBT, fact)
+
+
+def _with_omitted_zero(kind: Kind, status: Json) -> Json:
+    """Return a status with its count of ready members, which Go omits if it is zero."""
+    if name := OMITTED_IF_ZERO.get(f"{kind.name}.{kind.group}"):
+        return {name: 0, **status}
+    # A kind that counts its updated replicas, as a Deployment does, also counts the ready ones.
+    if "updatedReplicas" in status and status.keys().isdisjoint(_COUNTS):
+        return {"readyReplicas": 0, **status}
+    return status
 
 
 def _replica_signals(resource: Json) -> Iterator[Signal]:

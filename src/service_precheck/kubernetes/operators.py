@@ -7,6 +7,8 @@ or a plain phase needs no entry.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from .kinds import Kind
+
 
 @dataclass(frozen=True)
 class Readiness:
@@ -36,7 +38,8 @@ _USABLE = ("green", "yellow")
 
 _PERCONA = Readiness(fields={"status.state": ("ready",)}, ignored=_ALL)
 _VICTORIA = Readiness(fields={"status.updateStatus": ("operational",)})
-_AWS = Readiness(conditions=("ACK.ResourceSynced",))
+# All AWS Controllers for Kubernetes (ACK) share the code that sets this condition.
+_ACK = Readiness(conditions=("ACK.ResourceSynced",))
 # The phase is RUNNING before the first node has started.
 _OPENSEARCH = Readiness(fields={"status.health": _USABLE})
 
@@ -66,6 +69,7 @@ KINDS = {
     "opensearchcluster.opensearch.org": _OPENSEARCH,
     "vmcluster.operator.victoriametrics.com": _VICTORIA,
     "vmsingle.operator.victoriametrics.com": _VICTORIA,
+    # These states are more exact than ACK's condition, which is False during each backup.
     "dbcluster.rds.services.k8s.aws": Readiness(fields={"status.status": ("available",)}),
     "dbinstance.rds.services.k8s.aws": Readiness(
         fields={"status.dbInstanceStatus": ("available", "backing-up", "storage-optimization")},
@@ -82,7 +86,6 @@ KINDS = {
     "connector.platform.confluent.io": Readiness(
         fields={"status.connectorState": ("RUNNING",), "status.failedTasksCount": (0, None)}
     ),
-    "queue.sqs.services.k8s.aws": _AWS,
     # Object stores
     "tenant.minio.min.io": Readiness(
         fields={"status.currentState": ("Initialized",)},
@@ -95,7 +98,6 @@ KINDS = {
         },
         ignored=_ALL,
     ),
-    "bucket.s3.services.k8s.aws": _AWS,
     # Certificates and secrets
     "managedcertificate.networking.gke.io": Readiness(
         fields={"status.certificateStatus": ("Active",)}
@@ -121,3 +123,33 @@ KINDS = {
     "gatewayclass.gateway.networking.k8s.io": Readiness(conditions=("Accepted",)),
     "horizontalpodautoscaler.autoscaling": Readiness(conditions=("AbleToScale", "ScalingActive")),
 }
+
+# Go omits a count of zero (`omitempty`). These kinds have such a count of their ready members.
+# No general rule can replace this table: MariaDB, Keycloak and others report only their total.
+OMITTED_IF_ZERO = {
+    "cluster.postgresql.cnpg.io": "readyInstances",
+    "elasticsearch.elasticsearch.k8s.elastic.co": "availableNodes",
+    "rollout.argoproj.io": "availableReplicas",
+    "clickhousecluster.clickhouse.com": "readyReplicas",
+    "keepercluster.clickhouse.com": "readyReplicas",
+    "emqxbroker.apps.emqx.io": "readyReplicas",
+    "emqxenterprise.apps.emqx.io": "readyReplicas",
+    "connect.platform.confluent.io": "readyReplicas",
+    "controlcenter.platform.confluent.io": "readyReplicas",
+    "kafka.platform.confluent.io": "readyReplicas",
+    "kafkarestproxy.platform.confluent.io": "readyReplicas",
+    "kraftcontroller.platform.confluent.io": "readyReplicas",
+    "ksqldb.platform.confluent.io": "readyReplicas",
+    "schemaregistry.platform.confluent.io": "readyReplicas",
+    "zookeeper.platform.confluent.io": "readyReplicas",
+    "kubeadmcontrolplane.controlplane.cluster.x-k8s.io": "readyReplicas",
+    "machinedeployment.cluster.x-k8s.io": "readyReplicas",
+    "machinepool.cluster.x-k8s.io": "readyReplicas",
+    "machineset.cluster.x-k8s.io": "readyReplicas",
+}
+
+
+def readiness_of(kind: Kind) -> Readiness | None:
+    """Return the evidence that a kind must show, or None if the general rules are enough."""
+    default = _ACK if kind.group.endswith(".services.k8s.aws") else None
+    return KINDS.get(f"{kind.name}.{kind.group}", default)
