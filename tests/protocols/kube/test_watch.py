@@ -51,6 +51,20 @@ def test_next_watch_continues_from_the_bookmark(api: ApiServer, config: Path) ->
     assert next(verdicts).cause == "missing-object"
 
 
+def test_a_watch_has_the_limit_of_a_list(
+    api: ApiServer, config: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A server cannot fill the memory with more and more new objects."""
+    monkeypatch.setattr("service_precheck.protocols.kube.probe.MAX_OBJECTS", 1)
+    events: queue.Queue[Object | None] = queue.Queue()
+    api.lists, api.watches = [listed("10", named("a"))], [events]
+    verdicts = watching(f"kube://cm#all#kubeconfig={config}")
+    assert next(verdicts).ready
+    events.put(event("ADDED", named("b", "11")))
+    with pytest.raises(NotReady, match="more than 1 matching"):
+        next(verdicts)
+
+
 def test_a_watch_does_not_keep_its_last_event(api: ApiServer, config: Path) -> None:
     """Between two events, a watch keeps neither the last object nor its text."""
     events: queue.Queue[Object | None] = queue.Queue()

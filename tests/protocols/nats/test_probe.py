@@ -1,6 +1,7 @@
 """NATS targets, and replies that a real server does not send on demand."""
 
 import json
+import tracemalloc
 from pathlib import Path
 
 import pytest
@@ -8,7 +9,7 @@ import pytest
 from service_precheck.core.errors import OperatorError
 from service_precheck.targets.grammar import parse
 from tests.bed.asking import Ask
-from tests.bed.sockets import Server, flood, say
+from tests.bed.sockets import Connection, Server, flood, say
 
 GREETING = b'INFO {"headers":true,"cluster":"shop"}\r\n'
 
@@ -84,6 +85,24 @@ def test_endless_updates(ask: Ask) -> None:
     """The deadline holds if the server sends only updates."""
     with Server(flood(GREETING * 100)) as server:
         assert ask(f"nats://{server.address}", timeout=0.3).cause == "no-reply"
+
+
+def test_updates_do_not_accumulate(ask: Ask) -> None:
+    """The probe needs little memory for 18 MB of updates with different fields."""
+
+    def behave(connection: Connection) -> None:
+        for number in range(300):
+            connection.write(b'INFO {"field%d":"%b"}\r\n' % (number, b"x" * 60_000))
+        say(b"PONG\r\n")(connection)
+
+    with Server(behave) as server:
+        tracemalloc.start()
+        try:
+            assert ask(f"nats://{server.address}", timeout=30).ready
+            _, peak_bytes = tracemalloc.get_traced_memory()
+        finally:
+            tracemalloc.stop()
+    assert peak_bytes < 9_000_000
 
 
 @pytest.mark.parametrize("text", ["hidden", "SU" + "A" * 56], ids=["text", "checksum"])

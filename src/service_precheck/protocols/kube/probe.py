@@ -21,7 +21,7 @@ from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import rights
 from service_precheck.kubernetes.access import Access
-from service_precheck.kubernetes.client import Client, Gone
+from service_precheck.kubernetes.client import MAX_OBJECTS, Client, Gone
 from service_precheck.kubernetes.discovery import forget, kind_of, missing_kind
 from service_precheck.kubernetes.kinds import is_always_served
 from service_precheck.kubernetes.locate import locate
@@ -153,6 +153,9 @@ class _Objects:
             if kind != "BOOKMARK":
                 view.take(resource, gone=kind == "DELETED")
                 view.drop_replaced()
+            if view.size > MAX_OBJECTS:
+                seen = f"the API server has more than {MAX_OBJECTS} matching objects"
+                raise blocked(Cause.PROTOCOL, seen)
             self.version = text(resource, "metadata", "resourceVersion") or self.version
             # An object can take megabytes, and the next event may be hours away.
             del event, resource

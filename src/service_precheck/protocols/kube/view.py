@@ -46,6 +46,11 @@ class View:
         self._history = history
 
     @property
+    def size(self) -> int:
+        """The number of objects in memory."""
+        return len(self._seen) + len(self._slices) + len(self._ending)
+
+    @property
     def what(self) -> str:
         """The objects' name in messages, such as `deployment web in shop`."""
         words = [self._kind.name, self._spec.name]

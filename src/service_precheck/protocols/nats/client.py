@@ -15,6 +15,8 @@ from service_precheck.net.stream import Stream
 _CLIENT = {"name": "service-precheck", "lang": "python", "verbose": False, "protocol": 1}
 # A message without headers, of less than a megabyte.
 _MESSAGE = re.compile(rb"MSG \S+ \d+ +(\d{1,6})\r\n")
+# The fields that the probe reads after the login. `ldm` means "lame duck mode".
+_UPDATED = ("cluster", "ldm")
 # The protocol's errors have fixed texts instead of codes.
 _ERRORS = {
     "authorization violation": (Cause.AUTH_REFUSED, ""),
@@ -65,7 +67,9 @@ class Client:
                 case [b"PING"]:
                     self._connection.write(b"PONG\r\n")
                 case [b"INFO", info]:
-                    self.info |= self._parse(info)
+                    # Keep no other fields, because a server can invent any number of them.
+                    update = self._parse(info)
+                    self.info |= {name: update[name] for name in _UPDATED if name in update}
                 case [b"-ERR", text]:
                     raise self._explain(text.decode("utf-8", "replace").strip("'\r\n"))
                 case words if words != [b"+OK"]:
