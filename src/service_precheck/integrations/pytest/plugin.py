@@ -40,6 +40,15 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
     """Wait for the targets of a test that is not skipped, before its fixtures start."""
     if item.config.getoption("setupplan", False):
         return
+    try:
+        _wait_for_all(item)
+    except BaseException as error:
+        # pytest-timeout and Ctrl-C interrupt any frame, and pytest prints its variables, which
+        # contain passwords. Drop the frames, because --full-trace ignores `__tracebackhide__`.
+        raise error.with_traceback(None) from None
+
+
+def _wait_for_all(item: pytest.Item) -> None:
     targets, timeout = _settings(item)
     if targets and (failure := _wait(item, TARGETS, targets, timeout)):
         raise _stop(item, failure)
