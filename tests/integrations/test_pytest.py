@@ -98,7 +98,7 @@ pytestmark = pytest.mark.precheck("{pages.url}/a")
 @pytest.mark.precheck("{pages.url}/b", "{closed}", timeout=2)
 def test_both(): pass
 
-@pytest.mark.precheck("{pages.url}/b", "{closed}#optional")
+@pytest.mark.precheck("{pages.url}/b", "{closed}#optional", timeout="2s")
 def test_one(): pass
 
 @pytest.mark.skip
@@ -177,6 +177,48 @@ def test_a_frozen_clock(run: Run, enter: Enter) -> None:
     closed = enter(Server(hang, opened=False)).address
     freeze = "import freezegun; freezegun.freeze_time('2020-01-01').start()"
     assert "6 errors" in run(MANY.format(marker=f"'{closed}', timeout=0.2") + freeze).stdout
+
+
+def test_another_timeout_has_its_own_result(run: Run, tmp_path: Path) -> None:
+    """A short wait that has failed does not decide a longer one."""
+    tests = f"""
+import pathlib, pytest
+
+@pytest.mark.precheck("file://{tmp_path}/done", timeout=0.1)
+def test_short(): pass
+
+def test_create(): pathlib.Path("done").write_text("yes")
+
+@pytest.mark.precheck("file://{tmp_path}/done", timeout=30)
+def test_long(): pass
+"""
+    assert "2 passed, 1 error" in run(tests).stdout
+
+
+def test_another_value_has_its_own_result(run: Run, pages: ScriptedHTTP) -> None:
+    """After a variable has changed, the same text means another target."""
+    pages.on("*", page(200))
+    tests = f"""
+import os, pytest
+os.environ["PAGE"] = "a"
+pytestmark = pytest.mark.precheck("{pages.url}/$(PAGE)#user=app#password-env=PASSWORD")
+
+def test_first(): os.environ["PAGE"] = "b"
+def test_other_page(): os.environ["PASSWORD"] = "another"
+def test_other_password(): os.environ["UNRELATED"] = "1"
+def test_same(): pass
+"""
+    assert "4 passed" in run(tests).stdout
+    assert [request.target for request in pages.requests] == ["/a", "/b", "/b"]
+
+
+def test_an_interrupted_wait(run: Run, enter: Enter) -> None:
+    """The traceback of pytest-timeout shows no password."""
+    closed = enter(Server(hang, opened=False)).address
+    tests = f'import pytest\n@pytest.mark.precheck("redis://:hunter2@{closed}")\ndef test(): pass'
+    done = run(tests, "-p", "timeout", "--timeout=1", "--showlocals", "--full-trace")
+    assert "Failed: Timeout" in done.stdout
+    assert "hunter2" not in done.stdout
 
 
 def test_mistakes(run: Run) -> None:

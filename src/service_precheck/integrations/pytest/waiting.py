@@ -1,7 +1,8 @@
 """Wait for each target only once in a pytest run, even if several processes need it.
 
 Each target has a file, whose lock chooses the process that waits. The file then contains the result
-as JSON: the failure's text, or "" if the target is ready.
+as JSON: the failure's text, or "" if the target is ready. With another time limit, or another value
+of a variable, the target has another file.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from service_precheck.engine.state import Outcome, Settings, blocking
 from service_precheck.library import DependencyError, wait_for
 from service_precheck.report import words
 from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.values import DURATION, Wrong
 
 
@@ -35,48 +37,60 @@ def wait_once(targets: Sequence[object], timeout: str, source: str, folder: Path
     if len(texts) != len(targets):
         return f"each target of {source} must be a str; to pass a list, write *targets"
     places = {text: f"target {number} of {source}" for number, text in enumerate(texts, 1)}
+    try:
+        seconds = cast("float", DURATION.read(timeout))
+        nodes = parse_all(places.items(), os.environ).members
+    except OperatorError as error:
+        return str(error)
+    except Wrong as error:
+        return f"the timeout of {source}: {error}"
+    by_key = {_key(node, seconds): node for node in nodes}
     with ExitStack() as stack:
         # All processes take the locks in the same order, so they cannot deadlock.
-        files = {text: stack.enter_context(_locked(folder, text)) for text in sorted(places)}
-        failures = {text: json.loads(files[text].read() or "null") for text in places}
-        new = {text: places[text] for text, failure in failures.items() if failure is None}
+        files = {key: stack.enter_context(_locked(folder / key)) for key in sorted(by_key)}
+        failures = {key: json.loads(files[key].read() or "null") for key in by_key}
+        new = {key: by_key[key] for key, failure in failures.items() if failure is None}
         if new and not any(failures.values()):
-            try:
-                results = _wait(new, timeout)
-            except OperatorError as error:
-                return str(error)
-            except Wrong as error:
-                return f"the timeout of {source}: {error}"
-            for text, failure in results.items():
-                json.dump(failure, files[text])
+            results = _wait(new, seconds)
+            for key, failure in results.items():
+                json.dump(failure, files[key])
             failures |= results
         return "\n\n".join(filter(None, failures.values()))
 
 
+def _key(node: Node, seconds: float) -> str:
+    """Return the name of a wait's file. It must not reveal a password."""
+    inputs: list[object] = [node.spelled(), seconds]
+    for target in leaves(node):
+        for name, value in target.given:
+            if name.endswith("-env"):
+                inputs.append(os.environ.get(str(value)))
+    return hashlib.sha256(json.dumps(inputs).encode()).hexdigest()
+
+
 @contextmanager
-def _locked(folder: Path, target: str) -> Iterator[TextIO]:
-    """Open and lock the file of a target. Its name must not reveal a password."""
-    with (folder / hashlib.sha256(os.fsencode(target)).hexdigest()).open("a+") as file:
+def _locked(path: Path) -> Iterator[TextIO]:
+    """Open and lock the file of a wait."""
+    with path.open("a+") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         file.seek(0)
         yield file
 
 
-def _wait(places: dict[str, str], timeout: str) -> dict[str, str]:
-    """Wait for the keys of `places`, and return their results. Raises OperatorError and Wrong."""
-    settings = Settings(cast("float", DURATION.read(timeout)))
+def _wait(nodes: dict[str, Node], seconds: float) -> dict[str, str]:
+    """Wait for the nodes, and return their results under the same keys."""
     try:
-        wait_for(parse_all(places.items(), os.environ), settings)
+        wait_for(Group(GroupKind.ALL, len(nodes), tuple(nodes.values())), Settings(seconds))
     except DependencyError as error:
         outcome = error.outcome
     else:
-        return dict.fromkeys(places, "")
+        return dict.fromkeys(nodes, "")
     # If one target has failed, the others did not get their time, and have no result yet.
     blocked = blocking(outcome.states)
     failed = [state for state in blocked if state.failed] or blocked or outcome.states
     return {
-        text: _explain(replace(outcome, states=(state,))) if state in failed else ""
-        for text, state in zip(places, outcome.states, strict=True)
+        key: _explain(replace(outcome, states=(state,))) if state in failed else ""
+        for key, state in zip(nodes, outcome.states, strict=True)
         if state in failed or state not in blocked
     }
 
