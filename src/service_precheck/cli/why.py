@@ -28,6 +28,7 @@ def _namespace(text: str) -> str:
 
 
 FORMATS = {"text": show.text, "json": show.as_json, "mermaid": show.mermaid}
+EXIT_STATUSES = {Status.UP: 0, Status.STARTING: 1, Status.BROKEN: 1, Status.UNKNOWN: 2}
 OPTIONS = (
     Option(
         "namespace", Kind("NAME", _namespace), "the namespace (default: that of kubectl's context)"
@@ -45,7 +46,7 @@ only reads, with the kubectl on your PATH.
   kubectl precheck why shop -n production
 
 The exit status is 0 if everything is up, and 1 if not. It is 2 for wrong usage,
-without workloads, or if kubectl fails.
+without workloads, or if kubectl cannot read enough to tell.
 """
 SYNTAX = Syntax("precheck why", "[OPTIONS] [KIND/NAME | NAME]", DESCRIPTION, OPTIONS)
 
@@ -62,7 +63,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     cluster = Cluster(Kubectl(tuple(flags)), namespace, time.time(), logs=not options["no-logs"])
     answer = why(cluster, question)
     print(*FORMATS[options["output"]](answer), sep="\n")
-    return int(answer.verdict != Status.UP)
+    return EXIT_STATUSES[answer.verdict]
 
 
 def _question(operands: list[tuple[str, str]]) -> str:

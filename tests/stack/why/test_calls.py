@@ -52,6 +52,7 @@ def test_an_address_in_a_config_map(use: Json) -> None:
     assert "hunter2" not in str(snapshot.document("shop"))
     snapshot.forbidden = {"configmaps"}
     assert "You may not read configmaps," in snapshot.text("shop")
+    assert snapshot.answer("shop").verdict == "unknown"
 
 
 def test_no_needless_request_for_config_maps() -> None:

@@ -21,6 +21,7 @@ class Status(StrEnum):
     UP = "up"
     STARTING = "starting"
     BROKEN = "broken"
+    UNKNOWN = "unknown"
 
 
 class Kind(StrEnum):
@@ -227,6 +228,24 @@ class Finding:
 
 
 @dataclass(frozen=True)
+class BlindSpot:
+    """A list of objects that kubectl could not get.
+
+    kinds: the argument of `kubectl get`.
+    namespace: "" for a kind without namespaces.
+    command: the command that has failed.
+    """
+
+    kinds: str
+    namespace: str
+    command: str
+
+    def __str__(self) -> str:
+        name = "workloads" if "," in self.kinds else self.kinds.partition(".")[0]
+        return f"{name} in {self.namespace}" if self.namespace else name
+
+
+@dataclass(frozen=True)
 class Answer:
     """Why something is not up.
 
@@ -239,6 +258,7 @@ class Answer:
     notes: sentences about what the search could not see, and about other causes that may matter.
     checked: what the search has examined, such as "the selectors of 2 services".
     exists: False if the question is about an object that Flux may have failed to create.
+    blind_spots: without findings, the unreadable objects that may hide one.
     """
 
     namespace: str
@@ -250,12 +270,13 @@ class Answer:
     notes: tuple[str, ...]
     checked: tuple[str, ...]
     exists: bool = True
+    blind_spots: tuple[BlindSpot, ...] = ()
 
     @property
     def verdict(self) -> Status:
         """The state of all that the question is about."""
         if not self.findings:
-            return Status.UP
+            return Status.UNKNOWN if self.blind_spots else Status.UP
         return Status.STARTING if self.findings[0].cause.kind == Kind.STARTING else Status.BROKEN
 
 

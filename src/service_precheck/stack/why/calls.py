@@ -1,8 +1,10 @@
 """Follow an application's own addresses to Services that are broken. These are not waits."""
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 from service_precheck.stack.model.edges import address_edges
+from service_precheck.stack.model.objects import Workload
 from service_precheck.stack.model.servers import Category, server_of
 
 from . import programs, services
@@ -42,6 +44,14 @@ def steps(cluster: Cluster, subject: Subject, *, is_asked: bool) -> list[Step]:
         return found
     logged = _in_log(cluster, subject)
     return [step for step in logged if step.target.partition(":")[0] not in telemetry]
+
+
+def unread_hosts(cluster: Cluster, workload: Workload) -> Iterator[str]:
+    """Yield the hosts that a workload calls in namespaces that the user may not read."""
+    for edge in address_edges(workload, cluster.with_config_maps(workload)):
+        place = cluster.place(edge.address, workload.namespace)
+        if place and cluster.requests.is_forbidden(place.namespace):
+            yield edge.address
 
 
 def _in_log(cluster: Cluster, subject: Subject) -> list[Step]:

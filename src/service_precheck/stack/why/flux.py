@@ -10,7 +10,6 @@ from functools import cache
 
 from service_precheck.kubernetes.masking import masked_message
 from service_precheck.kubernetes.objects import part, parts, text
-from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.objects import RELEASES, Object, Reference, Release, Workload
 
 from . import calls, releases
@@ -84,7 +83,7 @@ class Flux:
         Flux checks health only on request and at intervals, so a ready release proves little.
         """
         cluster, found = self._cluster, list[Step]()
-        for release in dict.fromkeys((root, *sorted(reachable(root, self._children), key=str))):
+        for release in self._releases.tree(root):
             found += self.steps(release) or self._member_steps(release, releases.inventory(release))
             for namespace in sorted(releases.destinations(release)):
                 found += self._deleted(release, namespace)
@@ -92,10 +91,6 @@ class Flux:
                 if cluster.is_up(workload) and cluster.current_pods(workload):
                     found += calls.steps(cluster, Subject(workload), is_asked=False)
         return found
-
-    def _children(self, release: Release) -> list[Release | None]:
-        members = releases.inventory(release) if releases.destinations(release) else []
-        return [self._releases.get(item) for item in members if item.group in RELEASES.values()]
 
     def _deleted(self, release: Release, namespace: str, name: str = "") -> list[Step]:
         """Return a step if workloads of a ready release are gone, or the one with this name."""
@@ -137,7 +132,7 @@ class Flux:
         if not (namespaces := releases.destinations(release)):
             return []
         for namespace in sorted(namespaces | {member.namespace for member in members}):
-            cluster.requests.can_read(namespace)
+            cluster.requests.include(namespace)
         if release.kind == "HelmRelease":
             members = [item.reference for item in self._workloads.get(release.reference, ())]
         for member in members:

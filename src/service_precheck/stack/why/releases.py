@@ -34,7 +34,7 @@ class Releases:
             self.namespaces.setdefault((known.kind, known.name), []).append(known.namespace)
 
     def _list(self, reference: Reference) -> dict[str, Release] | None:
-        key = f"{re.sub('y$', 'ie', reference.kind)}s.{reference.group}", reference.namespace
+        key = plural(reference), reference.namespace
         if key not in self._lists:
             items = self._requests.find(*key)
             found = {release.name: release for release in map(Release, items or ())}
@@ -62,6 +62,11 @@ class Releases:
         """Return a release, and all that it depends on directly or indirectly."""
         return {release, *reachable(release, lambda other: map(self.get, other.depends_on))}
 
+    def tree(self, root: Release) -> list[Release]:
+        """Return a release, and all that it applies directly or indirectly."""
+        below = reachable(root, lambda parent: map(self.get, children(parent)))
+        return list(dict.fromkeys((root, *sorted(below, key=str))))
+
     def sources(self, release: Release) -> list[Reference]:
         """Return the source of a release. A HelmChart is followed by its own source."""
         spec = part(release.manifest, "spec")
@@ -86,6 +91,11 @@ class Releases:
 
 def _source(kind: str, namespace: str, name: str) -> Reference:
     return Reference("source.toolkit.fluxcd.io", kind.lower(), namespace, name)
+
+
+def plural(reference: Reference) -> str:
+    """Return the kind of a release or a source for `kubectl get`, with its group."""
+    return f"{re.sub('y$', 'ie', reference.kind)}s.{reference.group}"
 
 
 def is_observed(resource: Object) -> bool:
@@ -126,6 +136,12 @@ def inventory(release: Release) -> list[Reference]:
     # An ID has the form NAMESPACE_NAME_GROUP_KIND.
     ids = (re.fullmatch(r"([^_]*)_(.+)_(.*)_(.+)", text(entry, "id")) for entry in entries)
     return [Reference(found[3], found[4].lower(), found[1], found[2]) for found in ids if found]
+
+
+def children(release: Release) -> list[Reference]:
+    """Return the releases that a release has applied to this cluster."""
+    members = inventory(release) if destinations(release) else []
+    return [member for member in members if member.group in RELEASES.values()]
 
 
 def health_checks(release: Release) -> list[Reference]:

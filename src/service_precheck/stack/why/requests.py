@@ -90,6 +90,17 @@ class Requests:
         replies = [self._ask(request) for request in self._namespaces[namespace]]
         return not any(reply.error for reply in replies)
 
+    def include(self, namespace: str) -> None:
+        """Request the objects of a namespace that Flux names, even beyond MAX_NAMESPACES."""
+        if is_namespace(namespace):
+            self._namespaces.setdefault(namespace, [_get(kinds, namespace) for kinds in KINDS])
+            self.can_read(namespace)
+
+    def is_unreadable(self, kind: str, namespace: str) -> bool:
+        """Return True if kubectl has failed to list a kind, although the cluster may have it."""
+        reply = self._replies.get(_get(kind, namespace), Reply())
+        return bool(reply.error) and not reply.lacks_kind
+
     def is_forbidden(self, namespace: str) -> bool:
         """Return True if the user may not read a namespace."""
         return any(self._ask(item).is_forbidden for item in self._namespaces.get(namespace, ()))

@@ -8,6 +8,7 @@ from service_precheck.stack.model.objects import Ingress, Object, Release, Servi
 
 from . import calls, operators, releases, routes
 from .answer import Answer, Diagnosis, Finding, Kind, Step, Subject, named, times
+from .blind_spots import blind_spots
 from .cluster import Cluster
 from .findings import findings_in
 from .flux import Flux
@@ -57,10 +58,12 @@ def why(cluster: Cluster, question: str) -> Answer:
     examined += [release for item in workloads for release in cluster.releases.appliers(item)]
     if not question or any(finding.cause.missing_in for finding in findings):
         notes = _unplaced_causes(cluster, findings) + notes
+    unread = []
     if not findings:
         ingresses = [resource for resource in examined if isinstance(resource, Ingress)]
         doubts = [*_recent_restarts(cluster, workloads), *routes.notes(cluster, ingresses)]
-        notes = doubts + _suspended(cluster, examined) + notes
+        notes = doubts + _suspended(cluster, examined) + _unread_callees(cluster, examined) + notes
+        unread = cluster.settled(lambda: blind_spots(cluster, found, examined))
     return Answer(
         namespace=cluster.home,
         name=name,
@@ -71,6 +74,7 @@ def why(cluster: Cluster, question: str) -> Answer:
         notes=tuple(notes),
         checked=_checked(examined),
         exists=not isinstance(found, Absent),
+        blind_spots=tuple(unread),
     )
 
 
@@ -95,6 +99,13 @@ def _recent_restarts(cluster: Cluster, workloads: list[Workload]) -> list[str]:
         and (started := container.running_since) > cluster.now - STABLE_SECONDS
     ]
     return _note("Restarted recently", sentences)
+
+
+def _unread_callees(cluster: Cluster, examined: list[Object]) -> list[str]:
+    """Return a sentence about the Services in unreadable namespaces that the workloads call."""
+    workloads = [resource for resource in examined if isinstance(resource, Workload)]
+    hosts = {host for workload in workloads for host in calls.unread_hosts(cluster, workload)}
+    return _note("Not checked, because kubectl cannot read their namespaces", sorted(hosts))
 
 
 def _is_unexplained(cause: Diagnosis) -> bool:

@@ -41,6 +41,10 @@ def headline(answer: Answer) -> str:
     """Return the whole answer in one sentence."""
     if answer.verdict == Status.UP:
         return _up(answer)
+    if answer.verdict == Status.UNKNOWN:
+        topic = answer.name or f"everything in {answer.namespace}"
+        unread = first_few([str(spot) for spot in answer.blind_spots])
+        return f"Cannot tell whether {topic} is up: kubectl cannot list {unread}."
     causes = [finding.cause for finding in answer.findings]
     sentences = "; ".join(cause.sentence for cause in causes[:MAX_CAUSES])
     if answer.verdict == Status.STARTING:
@@ -126,6 +130,11 @@ def text(answer: Answer) -> Iterator[str]:
     yield escaped(headline(answer), 2000)
     if answer.verdict == Status.UP:
         yield f"Checked {listed(answer.checked)}."
+    elif answer.verdict == Status.UNKNOWN:
+        yield "The other objects show no fault."
+        yield ""
+        advice = "if this is forbidden, ask for the permission"
+        yield escaped(f"Next: {answer.blind_spots[0].command}    # {advice}", 2000)
     for count, finding in enumerate(answer.findings):
         cause = finding.cause
         yield ""
