@@ -403,3 +403,14 @@ def test_passwords_are_masked(text: str, shown: str) -> None:
     Wherever the gate shows the target, it masks the password.
     """
     assert str(grammar.parse(text)).replace("app:", "***:") == shown
+
+
+def test_a_proxy_that_knows_only_ping(ask: Ask) -> None:
+    """twemproxy closes the connection when the probe asks about a cluster."""
+
+    def behave(connection: Connection) -> None:
+        while b"PING" in connection.read():
+            connection.write(b"+PONG\r\n")
+
+    with Server(behave) as server:
+        assert ask(f"redis://{server.address}").ready

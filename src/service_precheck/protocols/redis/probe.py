@@ -1,9 +1,8 @@
 """Redis and Valkey: does the server answer commands, and meet the target's options?
 
 The probe speaks RESP2 (see "Redis serialization protocol specification"). It always sends PING. If
-the target needs them, it also sends AUTH, SELECT, INFO (for `role`, `link` and a missing key),
-CLUSTER INFO (for `cluster`) and EXISTS (for `key`). A sentinel receives SENTINEL MASTER and
-SENTINEL CKQUORUM. None of these commands can write anything.
+the target needs them, it also sends AUTH, SELECT, INFO, CLUSTER INFO and EXISTS (for `key`). A
+sentinel receives SENTINEL MASTER and SENTINEL CKQUORUM. None of these commands can write anything.
 
 A server refuses PING in four cases: while it loads its data, while a script blocks it, after a
 failed save (MISCONF), and if it is a replica that must not serve old data. A failed save prevents
@@ -116,6 +115,8 @@ def _prove(target: Target, client: Client, host: str) -> list[str]:
         owner = _find_key(target, client, host)
         found = f"has the key {printable(key, 100)}"
         proofs.append(found if owner is client else f"redirects to {owner.peer}, which {found}")
+    elif role != "primary" and not target.flag("cluster"):
+        state.check_not_down(client)
     return proofs
 
 

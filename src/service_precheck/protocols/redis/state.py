@@ -113,15 +113,49 @@ def check_cluster(client: Client, *, every_slot: bool) -> str:
         seen = f"{client.peer} is not part of a cluster: {printable(error.message, 100)}"
         hint = "set 'cluster-enabled yes' on the server, or remove #cluster"
         raise NotReady(Verdict(Cause.FAILED, seen, hint, final=True)) from error
+    _check_cluster_state(client, info, every_slot=every_slot)
+    return f"is in a cluster that serves all {SLOTS} slots"
+
+
+def check_not_down(client: Client) -> None:
+    """Raise NotReady if the server reports that its cluster is down. It still answers PING then.
+
+    The connection may be closed afterwards.
+    """
+    try:
+        if not _may_be_in_cluster(client):
+            return
+        info = Info(client.text("CLUSTER", "INFO"))
+    except ServerError:
+        # The server is not in a cluster, lacks the command, or does not let this user run it.
+        return
+    except NotReady as error:
+        # twemproxy closes the connection after a command that it does not know.
+        if error.verdict.cause == Cause.CLOSED_EARLY:
+            return
+        raise
+    _check_cluster_state(client, info, every_slot=False)
+
+
+def _may_be_in_cluster(client: Client) -> bool:
+    """Ask INFO first, because outside a cluster, CLUSTER INFO raises the server's error count."""
+    try:
+        return Info(client.text("INFO", "cluster")).text("cluster_enabled") == "1"
+    except ServerError:
+        # The common rule -@dangerous forbids INFO, but not CLUSTER INFO.
+        return True
+
+
+def _check_cluster_state(client: Client, info: Info, *, every_slot: bool) -> None:
     state, served = info.text("cluster_state"), max(0, info.number("cluster_slots_ok"))
     seen = f"{client.peer} reports cluster_state:{state}"
     if served < SLOTS and (every_slot or state != "ok"):
         assigned = max(0, info.number("cluster_slots_assigned"))
         slots = f"{served} of {SLOTS} slots served, {assigned} assigned"
-        raise blocked(Cause.TOO_FEW, f"{seen} ({slots})")
+        hint = "a Job that forms the cluster must wait only for the port: write HOST:PORT"
+        raise NotReady(Verdict(Cause.TOO_FEW, f"{seen} ({slots})", hint, urgent=not assigned))
     if state != "ok":
         raise blocked(Cause.NOT_READY, seen)
-    return f"is in a cluster that serves all {SLOTS} slots"
 
 
 def _check_own_slots(client: Client) -> None:

@@ -408,6 +408,19 @@ def cluster_works(nodes: list[Redis]) -> Callable[[], bool]:
     return works
 
 
+def test_plain_target_in_a_cluster_that_is_down(enter: Enter, ask: Ask) -> None:
+    """The node answers PING, but not GET. Only a user who may not see this gets through."""
+    (node,) = enter(cluster(1))
+    with pytest.raises(redis.exceptions.ClusterDownError):
+        node.tell("GET", "a")
+    verdict = ask(f"redis://{node.place}")
+    assert verdict.cause == "too-few"
+    assert "HOST:PORT" in verdict.urgent_hint
+    for rules, cause in (("+@all -@dangerous", "too-few"), ("+ping +info", None), ("+ping", None)):
+        node.tell("ACL", "SETUSER", "app", "reset", "on", ">s3cret", *rules.split())
+        assert ask(f"redis://app:s3cret@{node.place}").cause == cause
+
+
 def test_cluster(enter: Enter, gate: Callable[..., Gate], ask: Ask) -> None:
     """While no node serves some of a cluster's slots, the cause is `too-few`.
 
@@ -419,7 +432,6 @@ def test_cluster(enter: Enter, gate: Callable[..., Gate], ask: Ask) -> None:
     verdict = ask(target)
     assert verdict.cause == "too-few"
     assert "0 of 16384 slots served, 0 assigned" in verdict.seen
-    assert ask(f"redis://{first.place}").ready
     assert ask(f"redis://{first.place}#role=primary").cause == "too-few"
     for node, (low, high) in zip(nodes, ((0, 5000), (5001, 10_000), (10_001, 16_382)), strict=True):
         node.tell("CLUSTER", "ADDSLOTSRANGE", low, high)
@@ -438,6 +450,8 @@ def test_cluster(enter: Enter, gate: Callable[..., Gate], ask: Ask) -> None:
             f"{node.place} takes writes (Redis 7.0.15) and is in a cluster that serves all 16384 "
             "slots"
         )
+
+    assert ask(f"redis://{first.place}").ready
 
     # One node has the key, and the other nodes redirect the probe to it.
     for node in nodes:
