@@ -247,7 +247,9 @@ def test_only_a_named_object_can_be_missing(server: str, option: str) -> None:
     """A missing vhost or primary proves nothing, so `missing-object` is a proof only for an object
     in it."""
     assert fields(told(f"not({server})").stdout)["proof"][0].endswith("refused")
-    assert fields(told(f"not({server}{option})").stdout)["proof"][0].endswith("missing-object")
+    assert fields(told(f"not({server}{option})").stdout)["proof"][0].endswith(
+        "the cause missing-object"
+    )
 
 
 @pytest.mark.system

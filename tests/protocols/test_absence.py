@@ -28,6 +28,49 @@ def is_gone(target: str) -> bool:
     return check(f"not({target})").status == ExitStatus.OPEN
 
 
+@pytest.mark.parametrize(
+    ("server", "inside"),
+    [
+        ("amqp://app:s3cret@{}", "#queue=jobs"),
+        ("amqps://app:s3cret@{}", "#exchange=jobs"),
+        ("cassandra://{}/shop", "#table=locks"),
+        ("clickhouse://{}/shop", "#query=SELECT 1 FROM locks"),
+        ("elasticsearch://{}", "#index=locks"),
+        ("etcd://{}", "#key=lock"),
+        ("http://{}/state", "#contains=locked"),
+        ("https://{}/state", "#json=locked:true"),
+        ("http://app/state#unix-socket=/absent", "#contains=locked"),
+        ("kafka://{}", "#topic=jobs"),
+        ("mysql://app@{}/shop", "#table=locks"),
+        ("mysql://app@db/shop#unix-socket=/absent", "#query=SELECT 1 FROM locks"),
+        ("nats://{}", "#stream=JOBS"),
+        ("postgresql://app@{}/shop", "#query=SELECT 1 FROM locks"),
+        ("postgresql://app@db/shop#unix-socket=/absent", "#table=locks"),
+        ("redis://{}/3", "#key=lock"),
+        ("rediss://{}", "#key=lock"),
+        ("redis://cache#unix-socket=/absent", "#key=lock"),
+        ("s3://{}", "/bucket"),
+        ("s3s://{}", "/bucket/lock"),
+        ("temporal://{}", "/orders"),
+        ("zookeeper://{}", "/lock"),
+        ("zookeeper://{}", "#path=/lock"),
+    ],
+)
+def test_an_object_outlasts_its_server(server: str, inside: str) -> None:
+    """A server that has stopped is gone, but the things inside it are not, in a group either."""
+    server = server.format(f"127.0.0.1:{free_port()}")
+    assert is_gone(server)
+    assert not is_gone(server + inside)
+    assert not is_gone(f"any({server}, all({server}{inside}))")
+
+
+def test_a_wrong_name_in_a_query_of_clickhouse(pages: ScriptedHTTP) -> None:
+    """The error proves that a table is gone, but not that the rows of a query are."""
+    pages.on("*", page(404, b"Code: 60. DB::Exception: Unknown table"))
+    assert is_gone(f"clickhouse://{pages.address}#table=locks")
+    assert not is_gone(f"clickhouse://{pages.address}#query=SELECT 1 FROM lokcs")
+
+
 @pytest.mark.parametrize("status", [200, 401, 403, 429, 500, 502, 503, 504])
 def test_page_with_an_error_is_not_gone(pages: ScriptedHTTP, status: int) -> None:
     """A server that returns an error still runs, or a proxy in front of it does."""

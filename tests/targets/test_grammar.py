@@ -798,6 +798,8 @@ def test_not_that_can_never_be_ready(text: str, advice: str) -> None:
         ("amqps://u:p@h", "#queue=a", "#exchange=a"),
         ("kafka://h", "#topic=a", "#topic=b"),
         ("mysql://u@h/shop", "#table=a", "#table=b"),
+        ("postgresql://u@h/shop", "#table=a", "#query=SELECT 1"),
+        ("postgresql://u@h%2Ci/shop", "#table=a", "#query=SELECT 1"),
         ("elasticsearch://h", "#index=a", "#index=b"),
         ("dns://h", "#expect=10.0.0.1", "#expect=10.0.0.2"),
     ],

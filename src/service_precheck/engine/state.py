@@ -13,6 +13,7 @@ from typing import NamedTuple
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import NO_ANSWER, Verdict
 from service_precheck.targets.groups import Group
+from service_precheck.targets.target import NOBODY
 
 # The sentence about a group names at most this many members, and counts the others.
 MAX_LISTED_MEMBERS = 8
@@ -118,8 +119,8 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
             return Verdict(None, f"{verdict.absence or verdict.seen}, so it is gone")
         if verdict.ready:
             return Verdict(Cause.NOT_READY, f"{verdict.seen}, so it is still there", verdict.hint)
-        # The usual hint is to create the object, but the operator wants it to be gone.
-        is_missing = verdict.cause in (Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
+        # The operator may expect that these causes are enough. Their usual hints do not fit.
+        is_missing = verdict.cause in (*NOBODY, Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
         hint = "this does not prove that it is gone; see not(...) in docs/reference/targets.md"
         seen = f"{verdict.seen}, so it may still be there"
         return verdict.replace(

@@ -110,9 +110,7 @@ class Leaf:
             return None
         if verdict.ready:
             return True if self.successes >= self.needed else None
-        return (
-            False if verdict.cause in self.target.scheme.gone and not verdict.inconclusive else None
-        )
+        return False if verdict.cause in self.target.gone and not verdict.inconclusive else None
 
     @property
     def settled(self) -> bool:

@@ -22,8 +22,6 @@ from service_precheck.targets.groups import GROUP_OPTIONS, Group, Node, leaves
 from service_precheck.targets.target import COMMON, Option, Target, masked_query
 from service_precheck.targets.values import write_duration
 
-# The options that name something inside a database or a vhost.
-IN_DATABASE = frozenset(("exchange", "key", "query", "queue", "table"))
 # Show the delay between two attempts after these waiting times, in seconds.
 SAMPLE_SECONDS = (10.0, 60.0, 600.0, 3600.0)
 FREQUENCIES = {
@@ -74,10 +72,10 @@ def _absence(group: Group) -> Iterator[str]:
 
 def _proofs(target: Target) -> tuple[str, ...]:
     """Return the causes that prove that a target is gone."""
-    if target.scheme.databases and IN_DATABASE.isdisjoint(dict(target.given)):
+    if target.scheme.databases and not target.looks_inside:
         # A missing vhost, primary or replica set has this cause too, but it proves nothing.
-        return tuple(cause for cause in target.scheme.gone if cause != Cause.MISSING_OBJECT)
-    return target.scheme.gone
+        return tuple(cause for cause in target.gone if cause != Cause.MISSING_OBJECT)
+    return target.gone
 
 
 def _line(label: str, text: str) -> str:

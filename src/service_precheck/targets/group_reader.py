@@ -8,7 +8,7 @@ from urllib.parse import unquote
 from service_precheck.core.errors import MistakeKind
 from service_precheck.net.addresses import one_spelling
 
-from .groups import GROUP_START, Group, GroupKind, Node, from_member
+from .groups import GROUP_START, Group, GroupKind, Node, from_member, map_leaves
 from .option_reader import read_options
 from .problems import Problem, Rejected, rejected
 from .target import COMMON, OUTERMOST, Target
@@ -96,10 +96,12 @@ class GroupReader:
             # The member may be invalid only because a comma has cut it.
             self._check_comma(text)
             raise
-        if isinstance(node, Group):
-            return node
-        self._check_comma(text)
-        return _negated(node, text) if negated and can_be_gone(node) else node
+        if isinstance(node, Target):
+            self._check_comma(text)
+        if negated and can_be_gone(node):
+            # A driver's URL with several hosts is a group.
+            return map_leaves(node, lambda target: _negated(target, text))
+        return node
 
     def _check_password(self, member: str) -> None:
         """Reject a `,` or `)` after a member if it seems to belong to its password."""
@@ -195,7 +197,7 @@ def _check_not(members: tuple[Node, ...], text: str) -> None:
         return
     if isinstance(member, Group):
         reason, advice = "some members can never be gone", "write not() for each of the others"
-    elif member.scheme.gone:
+    elif member.gone:
         reason, advice = "#absent already means that the object is gone", "remove not() or #absent"
     else:
         reason = f"{member.scheme.name}:// cannot prove that its target is gone"
@@ -236,7 +238,7 @@ def can_be_gone(node: Node) -> bool:
     """Return True if verdicts can ever prove that a target or a group is gone."""
     if isinstance(node, Target):
         has_absent = node.scheme.option("absent") is not None and node.flag("absent")
-        return bool(node.scheme.gone) and not has_absent
+        return bool(node.gone) and not has_absent
     if node.kind == GroupKind.NOT:
         return True
     return sum(map(can_be_gone, node.members)) > len(node.members) - node.need

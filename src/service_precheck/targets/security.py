@@ -14,6 +14,7 @@ from service_precheck.net.addresses import host_port, is_address, is_name
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect as connect_tcp
 from service_precheck.net.connect import connect_unix
+from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
 
@@ -223,6 +224,13 @@ def tls_settings(target: Target, alpn: str = "") -> Settings:
     )
 
 
+def connect_socket(target: Target, path: str, attempt: Attempt) -> Stream:
+    """Connect to the Unix socket of a target's server. Raises NotReady."""
+    # A server that stops removes its socket, but keeps its keys and rows.
+    with amending(Cause.MISSING_OBJECT, when=target.looks_inside, inconclusive=True):
+        return connect_unix(path, attempt)
+
+
 def connect(
     target: Target,
     attempt: Attempt,
@@ -251,7 +259,7 @@ def connect(
     port = port or target.port or 0
     tls = wants_tls(target) if tls is None else tls
     if not host and target.scheme.option("unix-socket") and target.text("unix-socket"):
-        connection = connect_unix(target.text("unix-socket"), attempt)
+        connection = connect_socket(target, target.text("unix-socket"), attempt)
     elif proxies.PROXY in target.scheme.options:
         scheme = "https" if tls else "h2c" if alpn == "h2" else "http"
         proxy = target.text("proxy")

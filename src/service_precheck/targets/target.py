@@ -165,6 +165,9 @@ class Scheme:
         prove that the target is gone.
     objects: the options that each name an object that must exist. The probe stops at the first
         missing object, so a target in `not(...)` may name only one.
+    looks_inside: returns True if a target is about something inside its server in another way than
+        through `objects`, for example through its path. In both cases, the causes in NOBODY prove
+        nothing.
     """
 
     name: str
@@ -192,6 +195,7 @@ class Scheme:
     databases: bool = False
     not_implies: str = ""
     objects: tuple[str, ...] = ()
+    looks_inside: Callable[[Target], bool] = lambda _: False
 
     def __post_init__(self) -> None:
         if self.form not in tuple(Form):
@@ -276,6 +280,22 @@ class Target:
     def hosts(self) -> tuple[tuple[str, int], ...]:
         """Every host with its port."""
         return () if self.port is None else ((self.host, self.port), *self.more)
+
+    @property
+    def looks_inside(self) -> bool:
+        """True if the target is about something inside a server, such as a key or a row."""
+        if self.scheme.form is Form.NAME:
+            return False
+        names_object = any(name in self.scheme.objects for name, _ in self.given)
+        return names_object or self.scheme.looks_inside(self)
+
+    @property
+    def gone(self) -> tuple[str, ...]:
+        """The causes that prove that this target is gone, which `not(...)` waits for."""
+        if self.looks_inside:
+            # A lock outlasts a restart of its server, so only the server's reply counts.
+            return tuple(cause for cause in self.scheme.gone if cause not in NOBODY)
+        return self.scheme.gone
 
     def values(self, name: str) -> tuple[object, ...]:
         """Return the values of an option that may be repeated, or its default."""

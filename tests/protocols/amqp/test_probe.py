@@ -272,6 +272,8 @@ def test_connection_close(code: int, text: str, cause: str, ask: Ask) -> None:
         (404, "NOT_FOUND - no queue 'q' in vhost '/'", "missing-object"),
         (404, "NOT_FOUND - home node 'r@b' of queue 'q' is down or inaccessible", "not-ready"),
         (404, "NOT_FOUND - queue 'q' in vhost '/' process is stopped by supervisor", "not-ready"),
+        (404, "NOT_FOUND - queue 'q' in vhost '/' has crashed and failed to restart", "not-ready"),
+        (404, "NOT_FOUND - failed to perform operation on queue 'q' due to timeout", "not-ready"),
         (406, "PRECONDITION_FAILED - queue 'q' is not durable", "not-ready"),
         (999, "", "protocol"),
     ],

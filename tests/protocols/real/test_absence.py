@@ -57,6 +57,20 @@ def test_redis_that_loads(gate: Callable[..., Gate], enter: Enter, ask: Ask) -> 
     assert waiting.wait().status == ExitStatus.OPEN
 
 
+def test_a_lock_outlasts_a_restart(gate: Callable[..., Gate], enter: Enter) -> None:
+    """The gate opens only when Redis itself reports that the key is gone."""
+    server = enter(Redis())
+    server.tell("SET", "lock", "held")
+    server.tell("SAVE")
+    server.stop()
+    waiting = gate(f"not(redis://{server.place}#key=lock)")
+    waiting.wait_output("so it may still be there [refused]")
+    server.start()
+    waiting.wait_output("so it is still there")
+    server.tell("DEL", "lock")
+    assert waiting.wait().status == ExitStatus.OPEN
+
+
 def test_a_wrong_name_in_a_query_proves_nothing() -> None:
     """`not(...#query=)` waits until no job runs. A typing error must not open the gate."""
     with PostgreSQL() as postgresql, MariaDB() as mariadb:

@@ -83,3 +83,43 @@ def test_files(tmp_path: Path, ask: Ask) -> None:
     assert not file.exists()
     file.write_text("garbage" * 100)
     assert ask(f"sqlite:///{file}", 30).cause == "not-ready"
+
+
+HIDING_DIALECT = """
+import sqlite3
+from sqlalchemy.dialects.sqlite.pysqlite import dialect
+
+class Hiding(dialect):
+    name = "oracle"
+
+    def create_connect_args(self, url):
+        self.code = url.database
+        return [":memory:"], {}
+
+    def do_execute(self, *arguments):
+        raise sqlite3.ProgrammingError(self.code)
+
+    do_execute_no_params = do_execute
+
+    def has_table(self, *arguments, **options):
+        return False
+"""
+
+
+@pytest.mark.parametrize(
+    ("code", "option", "text"),
+    [
+        ("ORA-00942", "#table=locks", "so it is gone"),
+        ("ORA-00942", "#table=other.locks", "may not read it, so it may still be there"),
+        ("ORA-00942", "#query=SELECT 1 FROM lokcs", "ORA-00942, so it may still be there"),
+        ("229", "#table=locks", "229, so it may still be there"),
+    ],
+)
+def test_a_hidden_table_is_not_gone(tmp_path: Path, code: str, option: str, text: str) -> None:
+    """Neither a missing permission nor a wrong name in a query makes `not(...)` ready."""
+    (tmp_path / "odd.py").write_text(HIDING_DIALECT)
+    (info := tmp_path / "odd-1.dist-info").mkdir()
+    (info / "entry_points.txt").write_text("[sqlalchemy.dialects]\nodd.db = odd:Hiding\n")
+    target = f"not(odd+db://db/{code}{option}#attempt-timeout=50s)"
+    done = run("check", target, command=PRECHECK, env={"PYTHONPATH": str(tmp_path)})
+    assert text in " ".join(done.stdout.split())

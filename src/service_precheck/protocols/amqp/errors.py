@@ -28,7 +28,15 @@ _CHANNEL = {
 }
 # RabbitMQ also returns 404 for a queue that exists, if its node, its replicas or its process are
 # down. The text of the reply then contains one of these phrases.
-_DOWN = ("is down", "inaccessible", "is stopped", "timed out", "no leader")
+_DOWN = (
+    "is down",
+    "inaccessible",
+    "is stopped",
+    "timed out",
+    "no leader",
+    "has crashed",
+    "failed to perform",
+)
 
 
 def explain(error: ServerError, user: str = "") -> NotReady:

@@ -281,6 +281,7 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
+        objects=("table",),
         options=_OPTIONS,
         port=9042,
         databases=True,

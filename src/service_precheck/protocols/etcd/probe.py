@@ -198,6 +198,7 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
+        objects=("key",),
         options=_OPTIONS,
         port=2379,
         floor=0.1,

@@ -92,6 +92,7 @@ SCHEMES = (
         logins=("Bearer token", "metadata", "client certificate"),
         causes=GRPC.causes,
         gone=(*NOBODY, Cause.MISSING_OBJECT),
+        looks_inside=lambda target: bool(target.path[1:]),
         options=(*(row for row in options.OPTIONS if row.name != "service"), TLS, *TLS_OPTIONS),
         port=7233,
         floor=0.05,

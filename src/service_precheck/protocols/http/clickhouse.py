@@ -15,6 +15,7 @@ from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import http1, json, sql
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.failures import amending
 from service_precheck.targets import credentials, drivers, security
 from service_precheck.targets.demands import Demands, Tls, reject_contradictions, take
 from service_precheck.targets.fetch import fetch
@@ -40,7 +41,9 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     for table in target.texts("table"):
         name = table.replace("\\", "\\\\").replace("`", "\\`").replace(".", "`.`", 1)
         _query(target, attempt, f"SELECT 1 FROM `{name}` LIMIT 0")  # noqa: S608 quoted above
-    peer, row = _query(target, attempt, target.text("query") or "SELECT 1")
+    # A query with a wrong name in it does not prove that its rows are gone.
+    with amending(Cause.MISSING_OBJECT, inconclusive=True):
+        peer, row = _query(target, attempt, target.text("query") or "SELECT 1")
     sql.check_row(peer, tuple(None if value is None else str(value) for value in row) or None)
     database = printable(percent_decoded(target.path[1:]))
     return ready(f"{peer} answers queries{database and f' in the database {database}'}")
@@ -154,6 +157,6 @@ SCHEMES = (
         floor=0.1,
         check=check,
         databases=True,
-        objects=("table",),
+        objects=("table", "query"),
     ),
 )

@@ -16,7 +16,6 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.connect import connect_unix
 from service_precheck.net.failures import amending
 from service_precheck.net.http1 import Location, Response
 from service_precheck.net.location import follow
@@ -24,7 +23,12 @@ from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
 from service_precheck.system import clock
 from service_precheck.targets import proxies
-from service_precheck.targets.security import TLS_OPTIONS, tls_settings, try_tls_files
+from service_precheck.targets.security import (
+    TLS_OPTIONS,
+    connect_socket,
+    tls_settings,
+    try_tls_files,
+)
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import page
@@ -87,7 +91,7 @@ def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
 
 def _connect(target: Target, attempt: Attempt, location: Location, trusted: bool) -> Stream:
     if path := target.text("unix-socket"):
-        return connect_unix(path, attempt)
+        return connect_socket(target, path, attempt)
     proxy, host, port = target.text("proxy"), location.host, location.port
     return proxies.connect(proxy, host, port, attempt, scheme=location.scheme, listed=not trusted)
 
@@ -186,6 +190,7 @@ _HTTP = Scheme(
     not_proves="that the services behind the page work, unless the page checks them",
     example="http://api.shop.svc/healthz#json=status:UP",
     gone=(*NOBODY, Cause.MISSING_OBJECT, Cause.UNEXPECTED_BODY),
+    looks_inside=lambda target: bool(target.values("contains") or target.values("json")),
     options=OPTIONS,
     port=80,
     floor=0.05,

@@ -258,7 +258,7 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
-        objects=("table",),
+        objects=("table", "query"),
         options=OPTIONS,
         query=(
             *("host", "port", "dbname", "socket", "unix_socket", "localSocket"),

@@ -21,7 +21,6 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.connect import connect_unix
 from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
@@ -70,7 +69,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdict:
     with (
-        connect_unix(spec.socket, attempt)
+        security.connect_socket(target, spec.socket, attempt)
         if spec.socket
         else security.connect(target, attempt, tls=False)
     ) as connection:
@@ -201,6 +200,7 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
+        objects=("table", "query"),
         options=OPTIONS,
         query=(
             *("host", "hostaddr", "port", "dbname", "database"),

@@ -181,6 +181,7 @@ _REDIS = Scheme(
         Cause.UNSUPPORTED,
     ),
     gone=(*NOBODY, Cause.MISSING_OBJECT),
+    objects=("key",),
     query=(
         *("db", "virtual_host", "master_name", "sentinel_service_name"),
         *("ssl_cert_reqs", "ssl_check_hostname", "ssl_ca_certs", "ssl_certfile", "ssl_keyfile"),

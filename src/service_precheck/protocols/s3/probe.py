@@ -274,6 +274,7 @@ _S3 = Scheme(
         Cause.UNEXPECTED_STATUS,
     ),
     gone=(*NOBODY, Cause.MISSING_OBJECT),
+    looks_inside=lambda target: bool(Spec(target).bucket),
     options=OPTIONS,
     floor=0.1,
     check=check,

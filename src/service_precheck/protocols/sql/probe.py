@@ -104,11 +104,13 @@ def _url(target: Target) -> str:
     ).spelled()
 
 
-def _run_driver(request: Mapping[str, object], attempt: Attempt) -> tuple[Cause | None, str]:
+def _run_driver(request: Mapping[str, object], attempt: Attempt) -> tuple[Cause | None, str, bool]:
     """Return the result of `worker.run`. Raises NotReady."""
     function = f"{__package__}.worker:run"
     try:
-        cause, message = isolated.call(function, request, attempt.deadline, attempt.is_abandoned)
+        cause, message, inconclusive = isolated.call(
+            function, request, attempt.deadline, attempt.is_abandoned
+        )
     except TimeoutError:
         seen = f"the driver did not finish in {attempt.limit()}"
         hint = "check the port; for a slow server or CPU, raise #attempt-timeout"
@@ -116,7 +118,7 @@ def _run_driver(request: Mapping[str, object], attempt: Attempt) -> tuple[Cause 
     except ChildProcessError as error:
         hint = "check the memory limit, and that SQLAlchemy 2 and the driver work"
         raise blocked(Cause.NOT_READY, f"the driver's {error}", hint) from None
-    return Cause(cause) if cause else None, message
+    return Cause(cause) if cause else None, message, inconclusive
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -126,12 +128,12 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if port := _port(target):
         # This finds the exact cause, and needs no driver while the server is down.
         connect(target.host, port, attempt).close()
-    cause, message = _run_driver(request, attempt)
+    cause, message, inconclusive = _run_driver(request, attempt)
     if cause is None:
         proofs = [f"{target.where() or 'the database'} answers the driver's ping"]
         proofs += (f"has the table {table}" for table in tables)
         return ready(", ".join([*proofs, "returns a row for the query"] if query else proofs))
-    return _failure(target, cause, message)
+    return _failure(target, cause, message).replace(inconclusive=inconclusive)
 
 
 def _failure(target: Target, cause: Cause, message: str) -> Verdict:
@@ -169,7 +171,7 @@ SCHEME = Scheme(
         Option("ca", LINE, "for pymssql: require TLS, and trust this CA file, or `system`"),
     ),
     gone=(*NOBODY, Cause.MISSING_OBJECT),
-    objects=("table",),
+    objects=("table", "query"),
     query=("charset", "driver", "encryption", "service_name"),
     port=0,
     databases=True,

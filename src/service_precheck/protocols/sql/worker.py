@@ -6,12 +6,14 @@ import re
 import ssl
 import sys
 from pathlib import Path
+from typing import NamedTuple
 from urllib.parse import unquote
 
 import sqlalchemy as sa
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
+from service_precheck.net.failures import unproven
 from service_precheck.net.sql import check_row
 
 from .errors import explain
@@ -20,20 +22,31 @@ MAX_MESSAGE_CHARACTERS = 4096
 _WRITING_PARAMETER = re.compile("(?i)auto_?commit|isolation_level|(auto_?)?create|conn_properties")
 
 
-def run(url: str, ca: str, tables: list[str], query: str) -> tuple[Cause | None, str]:
-    """Log in and check. Return the cause of a failure, or None, and an unmasked message."""
+class Result(NamedTuple):
+    """The fields of a verdict. The message may contain secrets."""
+
+    cause: Cause | None
+    message: str = ""
+    inconclusive: bool = False
+
+
+def run(url: str, ca: str, tables: list[str], query: str) -> Result:
+    """Log in, and check the tables and the query."""
     # SQLAlchemy 2.0 does not decode this name.
     database = unquote(url.partition("://")[2].partition("?")[0].partition("/")[2])
     parsed = sa.make_url(url).set(database=database or None)
-    cause, message = _attempt(parsed, ca, tables, query)
+    result = _attempt(parsed, ca, tables, query)
     # SQL Server's drivers report a missing database as a refused login: pymssql/pymssql#804.
-    is_unclear = cause == Cause.AUTH_REFUSED and parsed.get_backend_name() == "mssql" and database
-    if is_unclear and _attempt(parsed.set(database="master"), ca, [], "")[0] is None:
-        return Cause.NO_SUCH_DATABASE, f"the login works, but cannot open the database {database}"
-    return cause, message
+    is_unclear = (
+        result.cause == Cause.AUTH_REFUSED and parsed.get_backend_name() == "mssql" and database
+    )
+    if is_unclear and _attempt(parsed.set(database="master"), ca, [], "").cause is None:
+        message = f"the login works, but cannot open the database {database}"
+        return Result(Cause.NO_SUCH_DATABASE, message)
+    return result
 
 
-def _attempt(url: sa.URL, ca: str, tables: list[str], query: str) -> tuple[Cause | None, str]:
+def _attempt(url: sa.URL, ca: str, tables: list[str], query: str) -> Result:
     try:
         engine = _engine(url)
         # Older versions of pymssql ignore this parameter: pymssql/pymssql#924.
@@ -46,13 +59,14 @@ def _attempt(url: sa.URL, ca: str, tables: list[str], query: str) -> tuple[Cause
             with engine.connect() as connection:
                 _check(connection, tables, query)
     except NotReady as error:
-        return error.verdict.cause, error.verdict.seen
+        return Result(error.verdict.cause, error.verdict.seen, error.verdict.inconclusive)
     except (ImportError, sa.exc.NoSuchModuleError) as error:
-        return Cause.LOCAL, f"the driver does not load: {error}"
+        return Result(Cause.LOCAL, f"the driver does not load: {error}")
     except Exception as error:
         cause, message = explain(getattr(error, "orig", None) or error)
-        return cause, message[:MAX_MESSAGE_CHARACTERS]
-    return None, ""
+        # A query with a wrong name in it does not prove that its rows are gone.
+        return Result(cause, message[:MAX_MESSAGE_CHARACTERS], inconclusive=True)
+    return Result(None)
 
 
 def _engine(url: sa.URL) -> sa.Engine:
@@ -111,10 +125,18 @@ def _check_table(connection: sa.Connection, table: str) -> None:
     source = sa.table(name, schema=schema or None)
     try:
         connection.execute(sa.select(sa.text("*")).select_from(source).where(sa.text("1=0"))).all()
-    except sa.exc.DBAPIError:
+    except sa.exc.DBAPIError as error:
         connection.rollback()
-        if sa.inspect(connection).has_table(name, source.schema):
+        catalog = sa.inspect(connection)
+        # A catalog may hide the tables that the user may not read.
+        cause, _ = explain(error.orig or error)
+        if cause == Cause.FORBIDDEN or catalog.has_table(name, source.schema):
             raise
+        is_own = schema.lower() in ("", str(catalog.default_schema_name).lower())
+        if connection.dialect.name == "oracle" and not is_own:
+            # Oracle reports ORA-00942 in both cases.
+            seen = f"the table {table} does not exist, or the user may not read it"
+            raise unproven(Cause.MISSING_OBJECT, seen) from None
         raise blocked(Cause.MISSING_OBJECT, f"the table {table} does not exist") from None
 
 

@@ -223,6 +223,7 @@ SCHEMES = (
             Cause.UNSUPPORTED,
         ),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
+        looks_inside=lambda target: bool(znode(target)),
         options=_OPTIONS,
         port=2181,
         floor=0.1,
