@@ -161,13 +161,6 @@ def test_passwords(password: str) -> None:
         (cache(MEMCACHED, "a", username="app"), "neither a login"),
         (cache(REDIS, "redis://a", credential_provider=object()), "credential_provider"),
         (cache(REDIS, "rediss://a", ssl_check_hostname=False), "without its name"),
-        (cache(REDIS, "rediss://a", ssl_min_version=ssl.TLSVersion.TLSv1_3), "ssl_min_version"),
-        (
-            cache(DJANGO_REDIS, "redis://m", SENTINELS=[("a", 1)], SENTINEL_KWARGS={"ssl": True}),
-            "sentinels does not support ssl",
-        ),
-        (broker("amqp://a?ssl=1"), "does not support ssl"),
-        (broker("amqp://a", USE_SSL={"ciphers": "HIGH"}), "ciphers"),
         (broker(f"sqs://key:{SECRET}@"), "AMQP or Redis"),
         (broker("redis://:a%0A@a"), "line break"),
         ({}, "CELERY_BROKER_URL is not set"),
@@ -239,3 +232,22 @@ def test_login_of_sentinels(password: str) -> None:
     first, _ = leaves(parse(cache_urls(config)[0]))
     assert (first.password, first.text("sentinel-password")) == (SECRET, password)
     assert str(first).endswith("#sentinel-user=watcher#sentinel-password=***")
+
+
+@pytest.mark.parametrize(
+    ("values", "reason"),
+    [
+        (cache(REDIS, "rediss://a", ssl_ca_path="/certs"), "ssl_ca_path"),
+        (cache(REDIS, "rediss://a", ssl_min_version=ssl.TLSVersion.TLSv1_3), "ssl_min_version"),
+        (
+            cache(DJANGO_REDIS, "redis://m", SENTINELS=[("a", 1)], SENTINEL_KWARGS={"ssl": True}),
+            "sentinels does not support ssl",
+        ),
+        (broker("amqp://a?ssl=1"), "does not support ssl"),
+        (broker("amqp://a", USE_SSL={"ciphers": "HIGH"}), "ciphers"),
+    ],
+)
+def test_unsupported_demands(values: Settings, reason: str) -> None:
+    """A security setting that no probe honours is a mistake, so the command cannot succeed."""
+    with pytest.raises(OperatorError, match=reason):
+        read({**database(), **values})

@@ -21,7 +21,7 @@ from service_precheck.targets.masking import mask
 from service_precheck.targets.target import COMMON, NAME, Given
 
 from .databases import check_connection, database_url
-from .services import Unsupported, broker_urls, cache_urls
+from .services import Unsupported, UnsupportedDemand, broker_urls, cache_urls
 
 ADVICE = 'add a target with #name={} to PRECHECK["targets"], or the name to PRECHECK["skip"]'
 
@@ -137,6 +137,8 @@ def _add(project: Project, backend: Backend) -> None:
         raise _mistake("a backend cannot be renamed", 'remove "name"', 'PRECHECK["options"]')
     try:
         target = read({**options, "name": name})
+    except UnsupportedDemand as error:
+        raise _mistake(str(error), advice, place) from None
     except Unsupported as error:
         project.unwatched[name] = None
         project.notes.append(f"{place} is not checked, because {error}; {advice}")

@@ -14,9 +14,7 @@ from django.conf import settings
 from django.utils.module_loading import import_string
 
 from service_precheck.core.errors import Mistake, OperatorError
-from service_precheck.targets.demands import (
-    may_demand,
-)
+from service_precheck.targets.demands import may_demand
 from service_precheck.targets.drivers import with_port
 from service_precheck.targets.services import WITHOUT_SCHEME
 
@@ -24,7 +22,7 @@ LOCAL_CACHES = {"LocMemCache", "DummyCache"}
 REDIS_FILES = ("ssl_ca_certs", "ssl_certfile", "ssl_keyfile")
 REDIS_TLS = ("ssl", "ssl_cert_reqs", "ssl_check_hostname", *REDIS_FILES)
 # Only redis-py understands these parameters.
-REDIS_OPAQUE = ("credential_provider", "ssl_ca_data", "ssl_ca_path", "ssl_password")
+REDIS_OPAQUE = ("credential_provider", "ssl_password")
 # Our option for each of py-amqp's.
 AMQP_TLS = {
     "ca_certs": "ca",
@@ -36,6 +34,10 @@ AMQP_TLS = {
 
 class Unsupported(Exception):
     """Raised for a backend that we cannot check. The text is the reason, without any secret."""
+
+
+class UnsupportedDemand(Unsupported):
+    """Raised for a security setting that the probe cannot honour. The user must decide."""
 
 
 def cache_urls(config: Mapping[str, Any]) -> list[str]:
@@ -99,7 +101,7 @@ def _broker_url(url: str) -> str:
         raise Unsupported("the broker's login method does not use a password")
     _reject_demands(dict(parse_qsl(parts.query)), "AMQP")
     if others := [key for key in tls if tls[key] and key not in (*AMQP_TLS, "cert_reqs")]:
-        raise Unsupported(f"the probe for AMQP does not support {others[0]}")
+        raise UnsupportedDemand(f"the probe for AMQP does not support {others[0]}")
     vhost = unquote(parts.path[1:]) or _celery_setting("BROKER_VHOST") or ""
     login = _login(url, user or "guest", password or "guest")
     address = f"{login}{_host(url)}/{quote(vhost, safe='')}"
@@ -153,10 +155,10 @@ def _has_tls_class(options: Mapping[str, Any]) -> bool:
 
 
 def _reject_demands(options: Mapping[str, Any], service: str, known: Collection[str] = ()) -> None:
-    """Raise Unsupported if an option that is not `known` may demand security."""
+    """Raise UnsupportedDemand if an option that is not `known` may demand security."""
     for key, value in options.items():
         if key not in known and may_demand(key, value):
-            raise Unsupported(f"the probe for {service} does not support {key}")
+            raise UnsupportedDemand(f"the probe for {service} does not support {key}")
 
 
 def _memcached_url(server: str) -> str:
