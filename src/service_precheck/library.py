@@ -198,10 +198,15 @@ def parsed(targets: tuple[object, ...]) -> Group:
             raise TypeError(f"a target must be a str, not {type(target).__name__}; {advice}")
         texts.append((target, f"target {place}"))
     root = parse_all(texts, os.environ)
+    log_notes(root)
+    return root
+
+
+def log_notes(root: Group) -> None:
+    """Write the notes about targets, such as an unknown parameter, to the application's log."""
     for leaf in leaves(root):
         for note in leaf.notes:
             logging.getLogger("service_precheck").warning("%s: %s", leaf.name, note)
-    return root
 
 
 @atexit.register

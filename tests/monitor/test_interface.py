@@ -446,3 +446,12 @@ def test_an_older_worker_still_serves_the_port(caplog: pytest.LogCaptureFixture)
         assert caplog.text.count(f"another program uses port {port}") == 1
         old.close()
         until(lambda: b"/etc/group" in page(port))
+
+
+def test_notes_about_targets_in_the_environment(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    """The application learns about a parameter that the monitor ignores."""
+    monkeypatch.setenv("PRECHECK_TARGETS", "redis://127.0.0.1:1?magic=1")
+    Monitor()
+    assert "?magic=" in caplog.text

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, TypeVar, overload
 from service_precheck.core.errors import Masked, Mistake, OperatorError, closest
 from service_precheck.engine.state import ExitStatus, Outcome, State
 from service_precheck.engine.state import Settings as WaitSettings
-from service_precheck.library import parsed, require_positive, wait_for
+from service_precheck.library import log_notes, parsed, require_positive, wait_for
 from service_precheck.net.addresses import is_address
 from service_precheck.system import clock
 from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
@@ -404,7 +404,9 @@ def _parse_targets(targets: tuple[str, ...]) -> Group:
     if not text.strip():
         advice = f'write Monitor("db:5432"), or set {TARGETS_VARIABLE}'
         raise _mistake("", "no target was given", advice)
-    return parse_all(lines(text, TARGETS_VARIABLE), os.environ)
+    root = parse_all(lines(text, TARGETS_VARIABLE), os.environ)
+    log_notes(root)
+    return root
 
 
 def _parse_site(port: int, host: str, app: str, taken_names: list[str]) -> Site:

@@ -6,6 +6,7 @@ from django.db import connections
 from django.utils.functional import SimpleLazyObject
 
 from service_precheck.core.errors import OperatorError
+from service_precheck.library import log_notes
 from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.changes import warn
 from service_precheck.monitor.settings import DEFAULT_LIMITS
@@ -64,6 +65,7 @@ class ProjectMonitor(Monitor):
         super()._prepare()
         if self._runner.worker is None:
             self._queries.install()
+            log_notes(self._project.root())
             for note in self._project.notes:
                 warn(note)
 

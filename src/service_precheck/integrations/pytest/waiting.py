@@ -21,7 +21,7 @@ from typing import TextIO, cast
 from service_precheck.core.errors import OperatorError
 from service_precheck.core.remedies import ADVICE
 from service_precheck.engine.state import Outcome, Settings, blocking
-from service_precheck.library import DependencyError, wait_for
+from service_precheck.library import DependencyError, log_notes, wait_for
 from service_precheck.report import words
 from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
@@ -79,8 +79,10 @@ def _locked(path: Path) -> Iterator[TextIO]:
 
 def _wait(nodes: dict[str, Node], seconds: float) -> dict[str, str]:
     """Wait for the nodes, and return their results under the same keys."""
+    root = Group(GroupKind.ALL, len(nodes), tuple(nodes.values()))
+    log_notes(root)
     try:
-        wait_for(Group(GroupKind.ALL, len(nodes), tuple(nodes.values())), Settings(seconds))
+        wait_for(root, Settings(seconds))
     except DependencyError as error:
         outcome = error.outcome
     else:
