@@ -66,6 +66,8 @@ class Services:
 
     def start(self, duration: float) -> None:
         """Make one service ready after each quarter of the duration."""
+        # On a slow machine, the gate would otherwise miss the beginning.
+        _Handshake.has_client.wait()
         time.sleep(duration / 4)
         _Query.has_name = True
         time.sleep(duration / 4)
@@ -96,8 +98,10 @@ class _Query(BaseRequestHandler):
 
 class _Handshake(BaseRequestHandler):
     context: ssl.SSLContext
+    has_client = threading.Event()
 
     def handle(self) -> None:
+        self.has_client.set()
         self.request.settimeout(CONNECTION_TIMEOUT_SECONDS)
         # A client that does not trust the certificate closes the connection.
         with suppress(OSError), self.context.wrap_socket(self.request, server_side=True) as session:
