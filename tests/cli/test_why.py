@@ -91,7 +91,7 @@ def test_without_kubectl(tmp_path: Path) -> None:
     """If kubectl is missing or fails, `why` says so, and exits with status 2."""
     done = why(tmp_path)
     assert (done.status, done.stdout) == (2, "")
-    assert "cannot run kubectl: No such file or directory; install it" in done.stderr
+    assert "cannot find kubectl; install it" in done.stderr
     (tmp_path / "kubectl").write_text(
         "#!/bin/sh\necho E1225 noise >&2; echo The server is away >&2; exit 1"
     )

@@ -6,14 +6,16 @@ import os
 import signal
 import sys
 
-from service_precheck.system import signals
+from service_precheck.system import cleanup, signals
 
 
 def main() -> int:
     """Run the verb on the command line, or else the gate. Return the exit status."""
-    # SIGTERM raises an exception, like Ctrl-C, so that a verb ends the programs that it started.
-    if signal.getsignal(signal.SIGTERM) != signal.SIG_IGN:
-        signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
+    for name in ("SIGTERM", "SIGINT", "SIGHUP"):
+        # Windows lacks SIGHUP.
+        number = getattr(signal, name, None)
+        if number and signal.getsignal(number) != signal.SIG_IGN:
+            signal.signal(number, _unwind)
     signals.keep_exit_statuses()
     try:
         from . import verbs  # noqa: PLC0415 without a handler, PID 1 would lose SIGTERM meanwhile
@@ -22,3 +24,11 @@ def main() -> int:
     except KeyboardInterrupt:
         signals.die_of_interrupt()
         return 128 + signal.SIGINT
+
+
+def _unwind(number: int, _frame: object) -> None:
+    """End the programs that threads wait for, and raise an exception, so that a verb cleans up."""
+    cleanup.before_exit()
+    if number == signal.SIGINT:
+        raise KeyboardInterrupt
+    sys.exit(128 + number)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cached_property
@@ -13,12 +12,13 @@ from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import Json, parts
 from service_precheck.stack.model.objects import RELEASES, TEMPLATES, Stack, classified
+from service_precheck.system import programs
 
 # A login may need a browser, so requests for objects get a long time. A node that is down never
 # returns a log.
 TIMEOUT_SECONDS = {"get": 60, "logs": 5}
-# With fewer garbage collections, kubectl needs a quarter less time for a large namespace.
-_ENVIRONMENT = {"GOGC": "400"}
+MAX_MEMORY_BYTES = 4096 * programs.MIB
+MAX_OUTPUT_BYTES = 512 * programs.MIB
 _REQUIRED = "deployments,statefulsets,daemonsets,cronjobs,jobs,replicationcontrollers,pods,services"
 _OPTIONAL = ("configmaps", *(f"{kind.lower()}s.{group}" for kind, group in RELEASES.items()))
 
@@ -59,29 +59,23 @@ class Kubectl:
 
     def run(self, words: tuple[str, ...]) -> Reply:
         """Run one command. Raises OperatorError if kubectl cannot start."""
-        patience = TIMEOUT_SECONDS[words[0]]
-        try:
-            done = subprocess.run(
-                ["kubectl", *words, *self.options],
-                capture_output=True,
-                check=False,
-                encoding="utf-8",
-                env=_ENVIRONMENT | os.environ,
-                errors="replace",
-                timeout=patience,
-            )
-        except subprocess.TimeoutExpired:
-            return Reply(error=f"no answer within {patience} s")
-        except OSError as error:
-            problem = f"cannot run kubectl: {error.strerror}"
+        program = programs.find("kubectl")
+        if program is None:
             remedy = "install it, and put it on the PATH"
-            raise OperatorError((Mistake("", problem, remedy),)) from None
-        if done.returncode == 0 and words[0] == "get" and not done.stdout.startswith("{"):
+            raise OperatorError((Mistake("", "cannot find kubectl", remedy),))
+        limits = programs.Limits(TIMEOUT_SECONDS[words[0]], MAX_MEMORY_BYTES, MAX_OUTPUT_BYTES)
+        try:
+            done = programs.run([program, *words, *self.options], os.environ, limits, may_ask=True)
+        except programs.LimitExceeded as error:
+            return Reply(error=str(error))
+        except OSError as error:
+            raise OperatorError((Mistake("", f"cannot run kubectl: {error.strerror}"),)) from None
+        if done.status == 0 and words[0] == "get" and not done.output.startswith("{"):
             return Reply(error="its output is not JSON")
-        if done.returncode == 0:
-            return Reply(done.stdout)
+        if done.status == 0:
+            return Reply(done.output)
         # kubectl's own message follows the lines that its libraries log.
-        lines = done.stderr.strip().splitlines() or [f"exit status {done.returncode}"]
+        lines = done.errors.strip().splitlines() or [f"exit status {done.status}"]
         return Reply(error=lines[-1])
 
 
