@@ -7,6 +7,8 @@ import sys
 from contextlib import suppress
 from typing import TextIO
 
+from service_precheck.core.text import safe_for_ci
+
 # 128 plus SIGPIPE, which Windows lacks.
 BROKEN_PIPE_STATUS = 141
 
@@ -32,7 +34,7 @@ def _write(stream: TextIO | None, text: str) -> None:
         return
     encoding = stream.encoding or "utf-8"
     try:
-        stream.write(text.encode(encoding, "backslashreplace").decode(encoding))
+        stream.write(safe_for_ci(text).encode(encoding, "backslashreplace").decode(encoding))
         stream.flush()
     except OSError:
         # Otherwise, the interpreter would flush again when it exits, and report the error.

@@ -1,5 +1,6 @@
 """Make text and durations safe and easy to read."""
 
+import re
 from urllib.parse import unquote
 
 
@@ -37,6 +38,16 @@ def _without_commands(text: str) -> str:
             for word in words
         )
     return text
+
+
+def safe_for_ci(output: str) -> str:
+    """Return a whole output without commands for CI systems. JSON keeps its meaning.
+
+    `escaped` cannot see a command that arises only when texts are joined or wrapped.
+    """
+    output = re.sub(r"##(?=\w*\[)", r"#\\u0023", output)
+    # A line may start with an address, such as ::1 or ::ffff:10.0.0.1.
+    return re.sub(r"(?m)^([^\S\n]*)::(?!\d|ffff:)", r"\1\\x3a:", output)
 
 
 def _escape(code: int) -> str:
