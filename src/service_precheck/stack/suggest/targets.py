@@ -49,18 +49,18 @@ _SQL = ("clickhouse", "mysql", "postgresql")
 # On other ports, these servers may expect TLS, WebSocket, a native protocol or other servers.
 _PLAIN_PORTS = {"clickhouse": 8123, "mqtt": 1883, "nats": 4222}
 _LOGIN_VARIABLE = re.compile(
-    r"(?P<stem>\w*?)_*(?:(?P<user>USER(?:_?NAME)?)|(?P<password>PASS(?:W(?:OR)?D)?|PWD)(?:_FILE)?"
+    r"(?P<stem>\w{0,200}?)_*+(?:(?P<user>USER(?:_?NAME)?)|(?P<password>PASS(?:W(?:OR)?D)?|PWD)(?:_FILE)?"
     r"|(?P<database>DATABASE|DB|DBNAME|NAME|VHOST))",
     re.IGNORECASE,
 )
 _WORD = r"(?:[\w.-]+|\$\(\w+\))"
 _URL = re.compile(
-    rf"://(?:(?P<user>{_WORD}?):\$\((?P<password>\w+)\)@)?[^/@]+"
-    rf"(?:/(?:(?P<database>{_WORD})|/)?)?(?:[?;][^@]*)?$"
+    rf"://(?:(?P<user>{_WORD}?):\$\((?P<password>\w+)\)@)?[^/@?;]++"
+    rf"(?:/(?:(?P<database>{_WORD})|/)?)?(?:[?;][^@]{{0,2000}}+)?$"
 )
 _USER_OPTION = re.compile(r"\s--user(?:name)?[= ](\w[\w.-]*)(?!\S)")
 _CREATE = re.compile(r"""(?i)create (user|role|database) (?:if not exists )?["'`]?([\w-]+)""")
-_IS_ON = r"""[\w.-]*+(?!["' =:]*(?:no|false|off|0|disabled?|prefer(?:red)?)\b)"""
+_IS_ON = r"""[\w.-]{0,200}+(?!["' =:]*(?:no|false|off|0|disabled?|prefer(?:red)?)\b)"""
 # The reasons against a login, and their signs in the settings.
 _OBSTACLES = {
     "only the port: the server may use TLS": re.compile(
