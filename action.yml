@@ -65,12 +65,11 @@ runs:
         export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
         lint=("$RUNNER_TEMP/service-precheck/bin/python" -I -m service_precheck lint)
         [ -z "$NAMESPACE" ] || lint+=("--namespace=$NAMESPACE")
+        [ -z "$SARIF_FILE" ] || lint+=("--sarif-file=$SARIF_FILE")
         while read -r path; do
           # A path must not become an option.
           [ -z "$path" ] || lint+=("${path/#-/./-}")
         done <<<"$PATHS"
-        # The second run reports the same findings and errors.
-        [ -z "$SARIF_FILE" ] || "${lint[@]}" --output=sarif >"$SARIF_FILE" 2>/dev/null || true
         echo "::add-matcher::$GITHUB_ACTION_PATH/.github/lint-matcher.json"
         trap 'echo "::remove-matcher owner=precheck-lint::"' EXIT
         "${lint[@]}"

@@ -101,6 +101,15 @@ def test_hostile_inputs(runner: Runner, tmp_path: Path) -> None:
 
 
 @pytest.mark.system
+def test_a_link_as_sarif_file(runner: Runner, tmp_path: Path) -> None:
+    """A pull request cannot make the action overwrite another file."""
+    job = shutil.copytree(STACKS / "48-all-is-up", tmp_path / "job")
+    (job / "a.sarif").symlink_to("../outside")
+    status, log = runner.run({"lint": ".", "sarif-file": "a.sarif"}, job)
+    assert (status, (tmp_path / "outside").exists()) == (2, False), log
+
+
+@pytest.mark.system
 def test_the_modules_of_the_job(runner: Runner, enter: Enter, tmp_path: Path) -> None:
     """A job's `PYTHONPATH` does not replace the modules that the action needs."""
     (tmp_path / "argparse.py").write_text("raise SystemExit('hacked')")

@@ -6,11 +6,12 @@ from collections.abc import Mapping
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.core.text import escaped
+from service_precheck.stack.inputs.boundary import write_named
 from service_precheck.stack.lint import show
 from service_precheck.stack.lint.findings import Level
 from service_precheck.stack.lint.rules import MAX_LINE_LENGTH, Report
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import choice
+from service_precheck.targets.values import PATH, choice
 
 from .gate import VERSION
 from .printing import print_error
@@ -20,6 +21,7 @@ from .syntax import Syntax
 FORMATS = {"text": show.text, "json": show.as_json, "sarif": show.sarif}
 OPTIONS = (
     Option("output", choice(*FORMATS), "the format of the results", "text"),
+    Option("sarif-file", PATH, "also write the results to this file, as SARIF"),
     *INPUT_OPTIONS,
 )
 DESCRIPTION = """\
@@ -29,7 +31,8 @@ and wrong ports. Each PATH is a file or a folder. - means standard input:
   helm template . | precheck lint -
 
 The exit status is 0 without errors (there may be warnings), 1 with errors, and
-2 for wrong usage or a broken manifest. For a diagram, use precheck graph.
+2 for wrong usage, a broken manifest or a folder that does not build. For a
+diagram, use precheck graph.
 """
 SYNTAX = Syntax("precheck lint", "[OPTIONS] PATH...", DESCRIPTION, OPTIONS)
 
@@ -37,8 +40,14 @@ SYNTAX = Syntax("precheck lint", "[OPTIONS] PATH...", DESCRIPTION, OPTIONS)
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print the mistakes in the manifests, and return the exit status."""
     parsed = SYNTAX.read(arguments)
+    sarif_file = parsed.options["sarif-file"]
+    if sarif_file:
+        # If this run fails, CI must not upload a report that the repository has supplied.
+        write_named(sarif_file, b"")
     inputs = read_inputs(SYNTAX.program, parsed)
     report = Report.of(inputs, VERSION)
+    if sarif_file:
+        write_named(sarif_file, "".join(show.sarif(report)).encode())
     for note in show.notes(inputs.stacks):
         print_error(f"precheck lint: {escaped(note, MAX_LINE_LENGTH)}\n")
     print(*FORMATS[parsed.options["output"]](report), sep="\n")

@@ -32,9 +32,10 @@ _NOTES = {
     Unseen.SOURCE: "skipped {n} Flux path{s} outside this repository or cluster:",
     Unseen.PLUGIN: "skipped {n} kustomize plugin{s}",
     Unseen.ENCRYPTED: "skipped the values of {n} encrypted Secret{s}",
-    Unseen.ABSENT: "skipped {n} file{s} that the repository lacks, named in:",
+    Unseen.ABSENT: "skipped {n} absent file{s} for Secrets, named in:",
+    Unseen.OUTSIDE: "skipped {n} path{s} outside the repository or in .git, from:",
     Unseen.UNLISTED: "skipped {n} manifest{s} that no kustomization lists:",
-    Unseen.UNBUILT: "cannot fully render {n} folder{s}; kustomize build shows why:",
+    Unseen.UNBUILT: "cannot fully render {n} folder{s} without the skipped parts:",
 }
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 import threading
 from collections.abc import Iterator
@@ -11,12 +12,12 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck.cli import lint
+from service_precheck.cli import graph, lint, suggest
 from service_precheck.kubernetes.objects import values_at
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import read_stacks
 from tests.bed.process import need_cached
-from tests.stack.builders import service, workload
+from tests.stack.builders import service, shell, with_pod, workload
 from tests.stack.inputs.trees import flux, manifest, read, services
 
 pytestmark = pytest.mark.system
@@ -153,10 +154,10 @@ def test_missing_parts() -> None:
 
 
 def test_errors_of_kustomize(capsys: pytest.CaptureFixture[str]) -> None:
-    """The note names the folder, but not kustomize's error, which quotes the secret."""
+    """The error names the folder, but not kustomize's error, which quotes the secret."""
     generator = {"name": "x", "literals": ["secret99"]}
     read({"a/": {"secretGenerator": [generator]}, "b.yaml": workload("b")})
-    assert lint.run(["."], {}) == 0
+    assert lint.run(["."], {}) == 2
     output = "".join(capsys.readouterr())
     assert "a/kustomization.yaml" in output
     assert "secret99" not in output
@@ -183,3 +184,115 @@ def test_our_component_in_two_folders() -> None:
 def test_the_example_is_clean() -> None:
     """`lint` accepts the gate that the component adds."""
     assert lint.run(["--namespace=namespace", str(EXAMPLE.parent)], {}) == 0
+
+
+REMOTE = "https://example.com/a.yaml"
+STRAY_PATCH = {"patches": [{"patch": json.dumps(service("other"))}]}
+WRONG_PATCH = {"patches": [{"patch": "- {op: remove, path: /x/y}", "target": {"name": "a"}}]}
+BOMB = "a0: &a0 x\n" + "".join(f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}]\n" for n in range(40))
+SOURCE = "internal.config.kubernetes.io/precheck-source"
+
+
+@pytest.mark.parametrize(
+    ("fields", "problem"),
+    [
+        (STRAY_PATCH, "an object that it lacks"),
+        (STRAY_PATCH | {"secretGenerator": [{"name": "x", "envs": [".env"]}]}, "that it lacks"),
+        (WRONG_PATCH | {"bases": [REMOTE]}, "does not build"),
+        ({"bases": ["a.yaml"]}, "an object twice"),
+        ({"resource": ["a.yaml"]}, "unknown field"),
+        ({"kind": "Kustomisation"}, "does not build"),
+        ({"patches": [{"path": "typo.yaml"}]}, "typo.yaml does not exist"),
+        ({"configMapGenerator": [{"name": "x", "files": ["typo"]}]}, "typo does not exist"),
+        ({"patches": [{"patch": BOMB}]}, "repeat too much text"),
+        ({"patchesStrategicMerge": [BOMB]}, "repeat too much text"),
+        ({"transformers": [BOMB]}, "repeat too much text"),
+        ({"commonAnnotations": {SOURCE: "/etc/passwd:x"}}, "reserved annotation"),
+    ],
+)
+def test_an_overlay_that_does_not_build(fields: dict[str, object], problem: str) -> None:
+    """It is an error, even if we have also left out something unrelated."""
+    (broken,) = read({"./": {"resources": ["a.yaml"], **fields}, "a.yaml": service("a")}).broken
+    assert broken.file == "kustomization.yaml"
+    assert problem in broken.problem
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        STRAY_PATCH,
+        WRONG_PATCH | {"bases": ["a.yaml"], "patchesStrategicMerge": [f"{REMOTE}?patch"]},
+        WRONG_PATCH | {"bases": ["a.yaml"], "components": [REMOTE]},
+        {"configMapGenerator": [{"name": "x", "behavior": "merge"}]},
+        {"transformers": ["plugin.yaml"]},
+    ],
+)
+def test_an_overlay_that_needs_a_remote_part(fields: dict[str, object]) -> None:
+    """It is not an error, because we have left out that part."""
+    patch = json.dumps(service("other"))
+    plugin = manifest("PatchStrategicMergeTransformer", "x", "builtin", patches=patch)
+    files = {"plugin.yaml": plugin, "a.yaml": service("a")}
+    inputs = read({"./": {"resources": [REMOTE], **fields}, **files})
+    assert (inputs.broken, Unseen.REMOTE in inputs.unseen) == ([], True)
+
+
+def test_files_that_flux_may_ignore() -> None:
+    """We do not apply a `.sourceignore`, so an object may be there twice only for us."""
+    release = flux("a", "./a", targetNamespace="x")
+    assert read({"f.yaml": release, "a/a.yaml": service("a"), "a/b.yaml": service("a")}).broken
+    assert not read({".sourceignore": "b.yaml"}).broken
+
+
+def test_folders_that_double() -> None:
+    """The copy would have a billion files."""
+    files = {f"{at}/": {"resources": [f"../{at + 1}"] * 2, "namePrefix": "x"} for at in range(30)}
+    (broken,) = read({**files, "30/": {}}, "0").broken
+    assert "more than 10000 files" in broken.problem
+
+
+@pytest.mark.parametrize("path", [".git/config", "../config", "link"])
+@pytest.mark.parametrize("field", ["files", "envs"])
+def test_generators_stay_inside(field: str, path: str) -> None:
+    """A replacement could copy the file to a target, which lint would print."""
+    Path("link").symlink_to(".git/config")
+    generator = {"configMapGenerator": [{"name": "x", field: [path]}]}
+    inputs = read({".git/config": "a=b", "../config": "a=b", "./": generator})
+    assert (inputs.stacks, list(inputs.unseen)) == ([], [Unseen.OUTSIDE])
+
+
+def copy(**source: object) -> dict[str, object]:
+    paths = ["initContainers.0.args.0", "containers.0.env.0.value"]
+    target = {"select": {"name": "a"}, "fieldPaths": [f"spec.template.spec.{p}" for p in paths]}
+    return {"source": {"name": "x", "fieldPath": "stringData.a", **source}, "targets": [target]}
+
+
+VAR = {"name": "X", "objref": {"apiVersion": "v1", "kind": "Secret", "name": "x"}}
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"replacements": [copy(kind="Secret")]},
+        {"replacements": [copy(options={"delimiter": "/", "index": 2})]},
+        {"replacements": [copy(name="generated", fieldPath="data.a")]},
+        {"replacements": [{"path": "copy.yaml"}]},
+        {"transformers": ["plugin.yaml"]},
+        {"vars": [VAR | {"fieldref": {"fieldPath": "stringData.a"}}]},
+    ],
+)
+def test_copies_of_secrets(fields: dict[str, object], capsys: pytest.CaptureFixture[str]) -> None:
+    """The copy is unknown, which is not a mistake."""
+    generator = {"name": "generated", "literals": ["a=secret99"]}
+    files = {
+        "./": {"resources": ["a.yaml"], "secretGenerator": [generator], **fields},
+        "a.yaml": [
+            with_pod(workload("a", "$(X)"), containers=[shell("serve", DB_URL="$(X)")]),
+            manifest("Secret", "x", stringData={"a": "redis://secret99:80"}),
+        ],
+        "copy.yaml": [[copy()]],
+        "plugin.yaml": manifest("ReplacementTransformer", "x", "builtin", replacements=[copy()]),
+    }
+    (found,) = read(files).stacks[0].workloads
+    assert values_at(found.pod, "containers.*.env.*.value") == ["$(MASKED)"]
+    assert [verb.run(["."], {}) for verb in (lint, graph, suggest)] == [0, 0, 0]
+    assert "secret99" not in "".join(capsys.readouterr())

@@ -5,11 +5,13 @@ from __future__ import annotations
 import json
 
 import pytest
+import yaml
 
-from service_precheck.cli import lint
+from service_precheck.cli import lint, suggest
 from service_precheck.stack.inputs.gaps import Unseen
-from tests.stack.builders import service, with_pod, workload
-from tests.stack.inputs.trees import flux, manifest, read, services
+from service_precheck.stack.model.containers import MAX_VARIABLE_LENGTH, as_started
+from tests.stack.builders import service, shell, with_pod, workload
+from tests.stack.inputs.trees import flux, manifest, read, services, write
 
 HEAD = "apiVersion: v1\nkind: ConfigMap\n"
 
@@ -114,3 +116,44 @@ def test_a_field_of_the_wrong_type(document: object, count: int) -> None:
     broken = read({"a.yaml": document}).broken
     assert [(file.file, file.line) for file in broken] == [("a.yaml", 1)] * count
     assert "secret99" not in str(broken)
+
+
+@pytest.mark.parametrize("text", ['{"a": [1]}', '{"a": {"apiVersion": "v1"}}', "a: b"])
+def test_unrelated_files_are_not_parsed(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The YAML parser needs seconds for a large lock file or dashboard."""
+    monkeypatch.delattr(yaml, "parse")
+    assert read({"a.json": text}).stacks == []
+
+
+def test_a_value_that_linux_rejects() -> None:
+    """The container could never start."""
+    pod = with_pod(workload("a"), containers=[shell("serve", A="a" * 200_000)])
+    (broken,) = read({"a.json": json.dumps(pod)}).broken
+    assert "128 KiB" in broken.problem
+
+
+def test_variables_that_repeat_each_other() -> None:
+    """The result stays small."""
+    assert len(as_started("$(A)" * 1000, {"A": "a" * 10_000})) < 2 * MAX_VARIABLE_LENGTH
+
+
+def test_long_settings() -> None:
+    """With patterns that take quadratic time, this would exceed the test's time limit."""
+    url = "redis://redis:6379"
+    data = {"REDIS_URL": url, "REDIS_X": "tls-" * 50_000 + "=no", "REDIS" + "_" * 100_000: "a"}
+    container = shell("serve") | {"envFrom": [{"configMapRef": {"name": "x"}}]}
+    objects = [
+        with_pod(workload("a"), containers=[container]),
+        manifest("ConfigMap", "x", data=data),
+        workload("redis"),
+        service("redis", ports=[{"port": 6379}]),
+    ]
+    write({"a.yaml": objects})
+    assert suggest.run(["."], {}) == 0
+
+
+def test_a_script_that_is_too_complex(capsys: pytest.CaptureFixture[str]) -> None:
+    """A note names its workload."""
+    write({"a.yaml": with_pod(workload("a"), initContainers=[shell("a | " * 400 + "a")])})
+    lint.run(["."], {})
+    assert "skipped parts of the scripts of deployment/a" in capsys.readouterr().err

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import io
+
 import pytest
 
 from service_precheck.cli import lint
 from service_precheck.core.errors import OperatorError
 from service_precheck.stack.inputs.gaps import Unseen
 from tests.stack.builders import service, workload
-from tests.stack.inputs.trees import flux, manifest, read, services
+from tests.stack.inputs.trees import flux, manifest, read, services, write
 
 OVERLAYS = {
     "apps/base/": {"resources": ["db.yaml"]},
@@ -68,7 +70,7 @@ def test_clusters(more: dict[str, object]) -> None:
 @pytest.mark.parametrize("home", ["flux-system", "ours"])
 @pytest.mark.parametrize(
     "other",
-    [{"source": "theirs"}, {"path": "./absent"}, {"path": "../.."}, {"kubeConfig": {}}],
+    [{"source": "theirs"}, {"path": "./${NAME}"}, {"path": "../.."}, {"kubeConfig": {}}],
 )
 def test_paths_elsewhere(home: str, other: dict[str, str]) -> None:
     """A path in another repository may also exist in this one."""
@@ -90,6 +92,8 @@ def test_a_generated_artifact() -> None:
         "clusters/a/b.yaml": manifest("ArtifactGenerator", "x", spec={"artifacts": [artifact]}),
     }
     assert services(read(OVERLAYS | files)) == {"clusters/a": ["db"], "apps/prod": ["cache", "db"]}
+    typo = flux("a", "./dve", sourceRef={"kind": "ExternalArtifact", "name": "x"})
+    assert "dve is not a folder" in str(read({"clusters/a/a.yaml": typo}).broken)
 
 
 def test_variables() -> None:
@@ -111,13 +115,62 @@ def test_variables() -> None:
 def test_folders_that_include_each_other() -> None:
     """The reader ends, and reports the folder."""
     inputs = read({"a/": {"resources": ["../b"]}, "b/": {"resources": ["../a"]}})
-    assert list(inputs.unseen) == [Unseen.UNBUILT]
+    assert [broken.problem for broken in inputs.broken] == ["it includes itself through a"]
 
 
-def test_files_outside_the_repository() -> None:
-    """A pull request must not make a CI job read other files of its machine."""
-    inputs = read({".git/HEAD": "", "../a.yaml": service("a"), "./": {"resources": ["../a.yaml"]}})
-    assert (inputs.stacks, list(inputs.unseen)) == ([], [Unseen.ABSENT])
+@pytest.mark.parametrize("more", [{".git/HEAD": ""}, {"apps/prod/a.yaml": service("a")}])
+def test_a_mistyped_flux_path(more: dict[str, object]) -> None:
+    """It is an error, unless the source includes other repositories."""
+    (broken,) = read({"f.yaml": flux("a", "./apps/prdo"), **more}).broken
+    assert (broken.source, "apps/prdo" in broken.problem) == ("f.yaml:1", True)
+    version, spec = "source.toolkit.fluxcd.io/v1", {"include": [{"toPath": "apps/prdo"}]}
+    assert not read({"g.yaml": manifest("GitRepository", "flux-system", version, spec=spec)}).broken
+
+
+@pytest.mark.parametrize("is_optional", [False, True])
+def test_a_missing_component(*, is_optional: bool) -> None:
+    """Flux can ignore it."""
+    release = flux("a", "./a", components=["../x"], ignoreMissingComponents=is_optional)
+    assert bool(read({"f.yaml": release, "a/a.yaml": service("a")}).broken) != is_optional
+
+
+@pytest.mark.parametrize(
+    ("entry", "problem"),
+    [
+        ("typo.yaml", "typo.yaml does not exist"),
+        ("v1.2/a.yaml", "v1.2/a.yaml does not exist"),
+        ("my.app/typo.yaml", "my.app/typo.yaml does not exist"),
+        ("my.app", "my.app has no kustomization.yaml"),
+        ("my.app/values.yaml", "this resource has no kind"),
+        ("password=secret99", "a path in it does not exist"),
+    ],
+)
+def test_a_wrong_resource(entry: str, problem: str) -> None:
+    """kustomize would fail, so lint must not pass."""
+    inputs = read({"./": {"resources": [entry]}, "my.app/values.yaml": {"a": "b"}})
+    assert [broken.problem for broken in inputs.broken] == [problem]
+
+
+@pytest.mark.parametrize("step", [1, -1])
+def test_a_long_chain(step: int) -> None:
+    """It is an error, whichever end the reader sees first."""
+    files = {f"{at}/": {"resources": [f"../{at + step}"]} for at in range(100, 500)}
+    assert "chain of over 50" in str(read(files).broken)
+
+
+def test_variables_that_repeat_too_much() -> None:
+    """A small file cannot fill the memory."""
+    release = flux("a", "./a", postBuild={"substitute": {"A": "a" * 10_000}})
+    (broken,) = read({"f.yaml": release, "a/a.yaml": service("a", x="${A}" * 1000)}).broken
+    assert "repeat too much text" in broken.problem
+
+
+def test_an_empty_pipe(monkeypatch: pytest.MonkeyPatch) -> None:
+    """If helm fails before the pipe, another path does not hide that."""
+    write({"a.yaml": service("a")})
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO()))
+    with pytest.raises(OperatorError, match="standard input"):
+        lint.run(["-", "a.yaml"], {})
 
 
 def test_without_kustomize() -> None:

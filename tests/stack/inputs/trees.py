@@ -11,14 +11,18 @@ from service_precheck.stack.inputs.repository import Inputs, read_stacks
 
 
 def read(files: Mapping[str, object], path: str = ".") -> Inputs:
-    """Write texts, documents or lists of documents, and read a path. A key with a final slash
-    means the folder's kustomization."""
+    """Write files, and read a path."""
+    write(files)
+    return read_stacks([path])
+
+
+def write(files: Mapping[str, object]) -> None:
+    """Write texts, documents or lists of documents. A final slash means a kustomization."""
     for name, content in files.items():
         file = Path(name + "kustomization.yaml" * name.endswith("/"))
         file.parent.mkdir(parents=True, exist_ok=True)
         documents = content if isinstance(content, list) else [content]
         file.write_text(content if isinstance(content, str) else yaml.safe_dump_all(documents))
-    return read_stacks([path])
 
 
 def services(inputs: Inputs) -> dict[str, list[str]]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from functools import lru_cache
 
 import yaml
@@ -36,8 +37,20 @@ class InvalidYaml(Exception):
 
 def load(text: str) -> Iterator[tuple[Json, int]]:
     """Yield each mapping in a text, or the items of a List, with its line. Raises InvalidYaml."""
-    try:
+    with _as_invalid_yaml(text):
         yield from _Builder(_with_emojis(text)).documents()
+
+
+def load_values(text: str) -> list[object]:
+    """Return the value of each document, whatever its type. Raises InvalidYaml."""
+    with _as_invalid_yaml(text):
+        return list(_Builder(_with_emojis(text)).values())
+
+
+@contextmanager
+def _as_invalid_yaml(text: str) -> Iterator[None]:
+    try:
+        yield
     except yaml.MarkedYAMLError as error:
         # The scanner notices a missing quote or colon only in a later line.
         is_late = error.context in ("while scanning a quoted scalar", "while scanning a simple key")
@@ -49,7 +62,7 @@ def load(text: str) -> Iterator[tuple[Json, int]]:
         raise InvalidYaml("this is not valid YAML: it has a control character", line) from None
 
 
-def dump(documents: Iterable[Json]) -> bytes:
+def dump(documents: Iterable[object]) -> bytes:
     """Return documents as YAML, in the subset that is the quickest to write."""
     return _with_emojis("".join(f"---\n{json.dumps(item)}\n" for item in documents)).encode()
 
@@ -64,10 +77,14 @@ class _Builder:
         self._anchors: dict[str | None, tuple[object, int, int]] = {}
         self._lines: dict[int, int] = {}
 
-    def documents(self) -> Iterator[tuple[Json, int]]:
+    def values(self) -> Iterator[object]:
         for event in self._events:
             if isinstance(event, yaml.NodeEvent):
-                yield from self._items(self._value(event, 0))
+                yield self._value(event, 0)
+
+    def documents(self) -> Iterator[tuple[Json, int]]:
+        for value in self.values():
+            yield from self._items(value)
 
     def _items(self, value: object) -> Iterator[tuple[Json, int]]:
         if not isinstance(value, dict):
@@ -128,6 +145,11 @@ class _Builder:
 def listed(value: object) -> list[object]:
     """Return a list as it is, nothing for null, and any other value as the only item."""
     return value if isinstance(value, list) else [] if value is None else [value]
+
+
+def lowered(fields: Json) -> Json:
+    """Return the fields that are set, with names in lower case. kustomize ignores their case."""
+    return {name.lower(): value for name, value in fields.items() if value and name.isascii()}
 
 
 @lru_cache(maxsize=4096)

@@ -10,7 +10,8 @@ from pathlib import Path
 
 from service_precheck.stack.model.objects import Object, Release, Service, Workload
 
-from .manifests import STDIN, Content
+from .boundary import STDIN
+from .manifests import Content
 
 # Keeps the cost linear in a collection of unrelated examples, where the rest is a stack of its own.
 MAX_COPIES = 10

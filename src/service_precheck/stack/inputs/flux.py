@@ -5,19 +5,20 @@ See https://fluxcd.io/flux/components/kustomize/kustomizations/.
 
 from __future__ import annotations
 
-import os
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path, PurePosixPath
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.stack.model.objects import RELEASES, Object, Reference, Release, classified
 
-from .gaps import Gap, Unseen
+from .boundary import STDIN, Boundary, git_root
+from .documents import listed
+from .gaps import BrokenFile, Gap, Unseen
 from .kustomize import Kustomize, with_metadata
-from .layers import Layer, Layers
-from .manifests import STDIN, Content, git_root, real, without_ciphertext
+from .layers import Layer, Layers, has_placeholder, shown_path
+from .manifests import Content, without_ciphertext
 
 # `flux bootstrap` gives this name to its folder, and to the source for the repository itself.
 BOOTSTRAP = "flux-system"
@@ -27,6 +28,8 @@ _SETTINGS = {"targetNamespace": "namespace"} | {
 }
 _VARIABLE = re.compile(r"\$(\$)|\$\{(\w+)(?::?[-=]([^${}]*))?\}")
 _SWITCH = "kustomize.toolkit.fluxcd.io/substitute"
+# The variables of one Kustomization may insert this many characters.
+MAX_INSERTED = 5_000_000
 _NUMBERS = ("containerPort", "number", "port", "replicas", "targetPort")
 
 
@@ -40,31 +43,34 @@ def is_source(resource: Object) -> bool:
     return resource.kind in ("ArtifactGenerator", "GitRepository")
 
 
-def cluster_folder(path: Path) -> Path | None:
+def cluster_folder(path: Path, boundary: Boundary) -> Path | None:
     """Return the folder of the cluster that a path belongs to, by Flux's conventions."""
     root = git_root(path)
     for folder in (path, *path.parents):
-        if os.path.exists(folder / BOOTSTRAP / "gotk-sync.yaml"):
+        if boundary.is_file(folder / BOOTSTRAP / "gotk-sync.yaml"):
             return folder
         if folder == root:
             break
-        if folder.parent.name == "clusters" and folder.is_dir():
+        if folder.parent.name == "clusters" and boundary.is_folder(folder):
             return folder
     return None
 
 
-def find_folder(path: PurePosixPath, entry: Path) -> Path | None:
+def find_folder(path: PurePosixPath, entry: Path, boundary: Boundary) -> Path | None:
     """Return the folder that a path means for the Kustomizations that start at `entry`.
 
     Paths start at the top of the repository. But an artifact may contain only a subfolder, and a
     copy may lack `.git`, so we also try the other folders above the entry.
     """
-    root, cluster = git_root(entry), cluster_folder(entry)
+    if entry == STDIN:
+        return None
+    root, cluster = git_root(entry), cluster_folder(entry, boundary)
     likely = [root, cluster and cluster.parent.parent] if root or path.parts else [cluster]
     for top in filter(None, (*likely, *entry.parents[:-1])):
-        folder = real(top / path)
-        if entry != STDIN and folder.is_relative_to(root or top) and os.path.isdir(folder):
-            return folder
+        if boundary.is_folder(top / path):
+            folder = boundary.resolve(top / path)
+            if folder.is_relative_to(root or top):
+                return folder
     return None
 
 
@@ -78,6 +84,7 @@ class Cluster:
 
     def __init__(self, entry: Path, layers: Layers, kustomize: Kustomize) -> None:
         self._entry, self._layers, self._kustomize = entry, layers, kustomize
+        self._boundary = layers.files.boundary
         self._content = Content()
         self._objects: dict[Reference, Object] = {}
         self._artifacts: dict[str, Json] = {}
@@ -126,20 +133,68 @@ class Cluster:
             source, path = _source(release), path_of(release)
             if source.name == BOOTSTRAP:
                 return source
-            if path.parts and find_folder(path, self._entry):
+            if path.parts and find_folder(path, self._entry, self._boundary):
                 counts[source] += 1
         return max(counts, key=counts.__getitem__, default=None)
 
     def _layer(self, release: Release) -> Layer | None:
         spec = part(release.manifest, "spec")
         path = self._own_path(release)
-        folder = path and find_folder(path, self._entry)
+        folder = path and find_folder(path, self._entry, self._boundary)
+        if not folder and self._is_mistyped(release):
+            problem = (
+                f"{release}: {shown_path(str(path_of(release)))} is not a folder of its source"
+            )
+            self._content.gaps.add(BrokenFile.at(release.source, problem, "correct spec.path"))
+            return None
         if not folder or "kubeConfig" in spec:
             self._content.gaps.add(Gap(Unseen.SOURCE, release.source))
             return None
-        return self._layers.load(
-            folder, {ours: spec[name] for name, ours in _SETTINGS.items() if spec.get(name)}
-        )
+        settings = {ours: spec[name] for name, ours in _SETTINGS.items() if spec.get(name)}
+        if spec.get("ignoreMissingComponents"):
+            names = map(str, listed(spec.get("components")))
+            settings["components"] = [n for n in names if self._boundary.is_folder(folder / n)]
+        return self._layers.load(folder, settings)
+
+    def _is_mistyped(self, release: Release) -> bool:
+        """Return True if we see all of the source in which we have not found a release's path."""
+        source, path = _source(release), path_of(release)
+        if self._entry == STDIN or not path.parts or has_placeholder(str(path)):
+            return False
+        top = git_root(self._entry) or self._top_without_git()
+        if top is None or not self._boundary.contains(top / path):
+            return False
+        if source.kind == "externalartifact":
+            return self._artifact_lacks(path, self._artifacts.get(source.name, {}), top)
+        # A build can give an OCI artifact any layout, and `include` adds other repositories.
+        if not self._home or {source.kind, self._home.kind} != {"gitrepository"}:
+            return False
+        if source in self._objects and parts(self._objects[source].manifest, "spec", "include"):
+            return False
+        return self._own_path(release) is not None
+
+    def _artifact_lacks(self, path: PurePosixPath, artifact: Json, top: Path) -> bool:
+        """Return True if an artifact copies only whole folders from `top`, and none has a path."""
+        copies = list(_copies(artifact))
+        for origin, target in copies:
+            if not self._boundary.is_folder(top / origin) or target.is_relative_to(path):
+                return False
+            if path.is_relative_to(target):
+                inner = top / origin / path.relative_to(target)
+                if not origin.parts or self._boundary.is_folder(inner):
+                    return False
+        origins = (text(copy, "from") for copy in parts(artifact, "copy"))
+        return bool(copies) and all(origin.endswith("/**") for origin in origins)
+
+    def _top_without_git(self) -> Path | None:
+        """Return the folder in which the paths start, by a path that exists or by convention."""
+        paths = map(self._own_path, kustomizations(self._objects.values()))
+        starts = {path.parts[0] for path in paths if path and path.parts} - {".."}
+        for top in self._entry.parents:
+            if any(self._boundary.is_folder(top / start) for start in starts):
+                return top
+        cluster = cluster_folder(self._entry, self._boundary)
+        return cluster.parent.parent if cluster else None
 
     def _own_path(self, release: Release) -> PurePosixPath | None:
         """Return the path of a Kustomization, unless its source seems to be another repository."""
@@ -172,6 +227,10 @@ class Cluster:
             manifest = with_metadata(manifest, "labels", part(common, "labels") | labels)
             manifest = with_metadata(manifest, "annotations", part(common, "annotations"))
             objects.append(classified(manifest, resource.namespace, resource.source))
+        if variables.inserted > MAX_INSERTED:
+            problem = f"the variables of {release} repeat too much text"
+            broken = BrokenFile.at(release.source, problem, "shorten their values")
+            return Content([], content.paths, content.gaps | {broken})
         return Content(objects, content.paths, content.gaps)
 
 
@@ -179,13 +238,14 @@ class Variables:
     """The variables of a Kustomization. `is_complete` is False if one of their objects is absent.
 
     An unknown variable stays as it is. Values from Secrets count as unknown, because a message may
-    quote the field that gets them.
+    quote the field that gets them. `inserted` counts the characters that `substitute` has added.
     """
 
     def __init__(self, release: Object, objects: Mapping[Reference, Object]) -> None:
         self._settings = part(release.manifest, "spec", "postBuild")
         self._values: Json = {}
         self.is_complete = True
+        self.inserted = 0
         for item in parts(self._settings, "substituteFrom"):
             found = objects.get(Reference.of(item, release.namespace, text(item, "name")))
             if found is None:
@@ -215,7 +275,10 @@ class Variables:
     def _value(self, match: re.Match[str]) -> str:
         dollar, name, default = match.groups()
         value = dollar or self._values.get(name, default if self.is_complete else None)
-        return match[0] if value is None else str(value) or default or ""
+        if value is None or self.inserted > MAX_INSERTED:
+            return match[0]
+        self.inserted += len(str(value))
+        return str(value) or default or ""
 
 
 def _source(release: Release) -> Reference:
@@ -227,8 +290,14 @@ def _source(release: Release) -> Reference:
 
 def _before_copy(path: PurePosixPath, artifact: Json) -> PurePosixPath | None:
     """Return the folder that an ArtifactGenerator copies to a path, as in `@repo/apps/**`."""
-    for copy in reversed(parts(artifact, "copy")):
-        origin, target = (text(copy, end).partition("/")[2].rstrip("*") for end in ("from", "to"))
+    for origin, target in _copies(artifact):
         if path.is_relative_to(target):
             return origin / path.relative_to(target)
     return None
+
+
+def _copies(artifact: Json) -> Iterator[tuple[PurePosixPath, PurePosixPath]]:
+    """Yield the origin and the target of each copy, the last one first."""
+    for copy in reversed(parts(artifact, "copy")):
+        origin, target = (text(copy, end).partition("/")[2].rstrip("*") for end in ("from", "to"))
+        yield PurePosixPath(origin), PurePosixPath(target)

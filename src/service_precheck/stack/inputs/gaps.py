@@ -8,12 +8,18 @@ from enum import Enum, auto
 
 @dataclass(frozen=True, order=True)
 class BrokenFile:
-    """A manifest that the user must correct. `problem` never quotes a value."""
+    """A file or folder that the user must correct. `problem` never quotes a value."""
 
     file: str
     line: int
     problem: str
     remedy: str = "correct it"
+
+    @classmethod
+    def at(cls, source: str, problem: str, remedy: str) -> BrokenFile:
+        """Return a problem of the object with this `Object.source`."""
+        file, _, line = source.rpartition(":")
+        return cls(file, int(line), problem, remedy)
 
     @property
     def source(self) -> str:
@@ -31,6 +37,7 @@ class Unseen(Enum):
     PLUGIN = auto()
     ENCRYPTED = auto()
     ABSENT = auto()
+    OUTSIDE = auto()
     UNLISTED = auto()
     UNBUILT = auto()
 
@@ -42,3 +49,6 @@ class Gap:
     kind: Unseen
     place: str
     key: str = field(default="", repr=False)
+
+
+Gaps = set[Gap | BrokenFile]

@@ -3,23 +3,24 @@
 from __future__ import annotations
 
 import codecs
+import json
 import os
 import re
-import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from service_precheck.kubernetes.objects import part, parts, text
+from service_precheck.stack.model.containers import MAX_VARIABLE_LENGTH, command, containers
 from service_precheck.stack.model.objects import Object, Release, Service, Workload, classified
 
+from .boundary import STDIN, Boundary, Outside
 from .documents import InvalidYaml, load
-from .gaps import BrokenFile, Gap, Unseen
+from .gaps import BrokenFile, Gap, Gaps, Unseen
 
-STDIN = Path("-")
 SUFFIXES = (".yaml", ".yml", ".json")
 KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
-_SKIPPED_FOLDERS = {".git", ".terraform", ".venv", "node_modules"}
+_SKIPPED_FOLDERS = {".terraform", ".venv", "node_modules"}
 _MANIFEST = re.compile(r'^(apiVersion|kind):|^ {0,4}(\{ *"?|\t?")apiVersion"? *:', re.MULTILINE)
 # The markup of Go templates, Jinja, ERB and envsubst.
 _MARKUP = re.compile(r"\{[{%#]|<%|%\{|^ *\$", re.MULTILINE)
@@ -36,7 +37,7 @@ class Content:
 
     objects: list[Object] = field(default_factory=list)
     paths: set[Path] = field(default_factory=set)
-    gaps: set[Gap | BrokenFile] = field(default_factory=set)
+    gaps: Gaps = field(default_factory=set)
 
     def add(self, *others: Content) -> Content:
         """Add other contents to this one, and return it."""
@@ -50,10 +51,13 @@ class Content:
 class Files:
     """Reads each file once. `namespace` is for objects that do not name one."""
 
-    def __init__(self, namespace: str, *, has_relative_names: bool) -> None:
+    def __init__(self, boundary: Boundary, namespace: str, *, has_relative_names: bool) -> None:
+        self.boundary = boundary
         self.namespace = namespace
         self._has_relative_names = has_relative_names
         self._parsed: dict[Path, tuple[Content, bool]] = {}
+        # For each file that `read` has parsed, the line of its first document without a kind.
+        self.kindless: dict[Path, int] = {}
 
     def name(self, path: Path) -> str:
         """Return a path as messages show it."""
@@ -66,7 +70,9 @@ class Files:
         if path not in self._parsed:
             content = Content(paths={path})
             try:
-                source = read_text(path)
+                source = decoded(self.boundary.read(path))
+                if not is_manifest and _is_unrelated(path, source):
+                    return Content()
                 self._parse(source, path, content)
                 is_likely = content.objects or _is_chart(path, source) or _MANIFEST.search(source)
                 self._parsed[path] = content, bool(is_likely)
@@ -76,11 +82,44 @@ class Files:
         content, seems_manifest = self._parsed[path]
         return content if is_manifest or seems_manifest else Content()
 
+    def kustomization_in(self, folder: Path) -> Path | None:
+        """Return the kustomization file of a folder."""
+        names = (name for name in KUSTOMIZATIONS if self.boundary.has_entry(folder, name))
+        files = (folder / name for name in names)
+        return next((file for file in files if not self.boundary.is_folder(file)), None)
+
+    def walk(self, top: Path, gaps: Gaps, *, enters_kustomizations: bool) -> Iterator[Path]:
+        """Yield the kustomize folders in a folder, and the files that may be manifests.
+
+        Add unreadable folders and links to outside to `gaps`. Like Flux and kubectl, this enters
+        no link to a folder.
+        """
+        pending = [top]
+        while pending:
+            folder = pending.pop()
+            if self.kustomization_in(folder):
+                yield folder
+                if not enters_kustomizations:
+                    continue
+            try:
+                folders, names = self.boundary.entries(folder)
+            except OSError as error:
+                gaps.add(self.broken(folder, error))
+                continue
+            pending += (folder / name for name in reversed(folders) if name not in _SKIPPED_FOLDERS)
+            for file in (folder / name for name in names if name not in KUSTOMIZATIONS):
+                if file.suffix in SUFFIXES and self.boundary.is_file(file):
+                    yield self.boundary.resolve(file)
+                elif file.suffix in (*SUFFIXES, "") and not self.boundary.contains(file):
+                    gaps.add(Gap(Unseen.OUTSIDE, self.name(file)))
+
     def broken(
         self, path: Path, error: OSError | InvalidYaml, source: str = ""
     ) -> Gap | BrokenFile:
         """Return the gap for an error. With markup next to the error, the file is a template."""
         name = self.name(path)
+        if isinstance(error, Outside):
+            return Gap(Unseen.OUTSIDE, name)
         if isinstance(error, OSError):
             return BrokenFile(name, 1, f"cannot read the file: {error.strerror}", "check its mode")
         nearby = source.split("\n")[max(error.line - 2, 0) : error.line]
@@ -109,6 +148,8 @@ class Files:
                 elif manifest.keys() >= {"apiVersion", "metadata", "spec"}:
                     problem = "the object lacks its kind or apiVersion"
                     content.gaps.add(BrokenFile(name, line, problem, "add it"))
+                elif manifest and not resource.kind:
+                    self.kindless.setdefault(path, line)
         except InvalidYaml as error:
             content.gaps.add(self.broken(path, error, source))
 
@@ -132,41 +173,22 @@ def _is_chart(path: Path, source: str) -> bool:
     return "templates" in path.parts and "{{" in source and not source.startswith("---\n# Source:")
 
 
-def read_text(path: Path) -> str:
-    """Return the text of a file. Windows PowerShell writes UTF-16. Raises OSError."""
-    data = sys.stdin.buffer.read() if path == STDIN else path.read_bytes()
+def _is_unrelated(path: Path, source: str) -> bool:
+    """Return True if a file has no objects. This is much faster than parsing it as YAML."""
+    if _is_chart(path, source):
+        return False
+    if "apiVersion" not in source and "\nkind:" not in f"\n{source}":
+        return True
+    try:
+        return part(json.loads(source)).keys().isdisjoint(("apiVersion", "kind"))
+    except (ValueError, RecursionError):
+        return False
+
+
+def decoded(data: bytes) -> str:
+    """Return the text of a file. Windows PowerShell writes UTF-16."""
     encoding = "utf-16" if data.startswith(codecs.BOM_UTF16) else "utf-8-sig"
     return data.decode(encoding, "replace").replace("\r\n", "\n")
-
-
-def real(path: Path) -> Path:
-    """Return a path without links. Unlike `Path.resolve`, this accepts a loop of links."""
-    return Path(os.path.realpath(str(path).replace("\0", "?")))
-
-
-def git_root(path: Path) -> Path | None:
-    """Return the top folder of the Git repository that contains a path."""
-    return next((top for top in (path, *path.parents) if os.path.exists(top / ".git")), None)
-
-
-def kustomization_in(folder: Path) -> Path | None:
-    """Return the kustomization file of a folder."""
-    return next(filter(os.path.isfile, (folder / name for name in KUSTOMIZATIONS)), None)
-
-
-def walk(top: Path, *, enters_kustomizations: bool) -> Iterator[Path]:
-    """Yield the kustomize folders in a folder, and the files that may be manifests."""
-    for folder, folders, names in os.walk(top):
-        folders[:] = sorted(set(folders) - _SKIPPED_FOLDERS)
-        if not set(names).isdisjoint(KUSTOMIZATIONS) and kustomization_in(Path(folder)):
-            yield Path(folder)
-            if not enters_kustomizations:
-                folders.clear()
-                continue
-        files = (Path(folder, name) for name in sorted(names) if name not in KUSTOMIZATIONS)
-        for file in files:
-            if file.suffix in SUFFIXES and os.path.isfile(file):
-                yield real(file) if file.is_symlink() else file
 
 
 def without_ciphertext(resource: Object) -> Object:
@@ -188,3 +210,15 @@ def opaque(objects: Iterable[Object]) -> Iterator[Gap]:
             yield Gap(Unseen.CHART, resource.source)
         elif resource.kind == "SealedSecret" or without_ciphertext(resource) is not resource:
             yield Gap(Unseen.ENCRYPTED, resource.source, resource.name)
+
+
+def oversized(resource: Object) -> BrokenFile | None:
+    """Return an error for a workload with an argument or a variable that Linux rejects."""
+    if not isinstance(resource, Workload):
+        return None
+    for container, _ in containers(resource):
+        variables = (text(item, "name") + text(item, "value") for item in parts(container, "env"))
+        if any(len(word) > MAX_VARIABLE_LENGTH for word in (*command(container), *variables)):
+            problem = f"an argument or a variable exceeds Linux's {MAX_VARIABLE_LENGTH >> 10} KiB"
+            return BrokenFile.at(resource.source, problem, "move the value to a file")
+    return None

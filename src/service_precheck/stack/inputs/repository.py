@@ -10,8 +10,8 @@ from pathlib import Path
 
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.stack.model.objects import Object, Service, Stack, Workload
-from service_precheck.targets.masking import mask
 
+from .boundary import STDIN, Boundary
 from .environments import Environment, environments
 from .flux import (
     Cluster,
@@ -21,10 +21,10 @@ from .flux import (
     kustomizations,
     path_of,
 )
-from .gaps import BrokenFile, Gap, Unseen
+from .gaps import BrokenFile, Gap, Gaps, Unseen
 from .kustomize import Kustomize
 from .layers import Layers
-from .manifests import KUSTOMIZATIONS, STDIN, Content, Files, opaque, real, walk, without_ciphertext
+from .manifests import KUSTOMIZATIONS, Content, Files, opaque, oversized, without_ciphertext
 
 
 @dataclass(frozen=True)
@@ -40,8 +40,9 @@ def read_stacks(
     paths: list[str], namespace: str = "default", *, may_download: bool = False
 ) -> Inputs:
     """Read files and folders. `-` is standard input. Raises OperatorError."""
-    files = Files(namespace, has_relative_names=not any(map(os.path.isabs, paths)))
-    repository = _Repository(list(map(_operand, paths)), files, may_download=may_download)
+    boundary = Boundary(list(map(_operand, paths)))
+    files = Files(boundary, namespace, has_relative_names=not any(map(os.path.isabs, paths)))
+    repository = _Repository(files, may_download=may_download)
     stacks = sorted(repository.stacks(), key=lambda stack: stack.name)
     unseen = defaultdict(list)
     for gap in repository.gaps:
@@ -55,18 +56,13 @@ def read_stacks(
     )
 
 
-def _operand(given: str) -> Path:
-    path = Path(given)
-    if path == STDIN:
-        return path
-    try:
-        os.stat(given)
-    except OSError as error:
-        problem = f"cannot read the file: {error.strerror}"
-        raise OperatorError((Mistake(mask(given), problem),)) from error
-    if path.is_fifo():
-        return path.absolute()
-    return real(path.parent if path.name in KUSTOMIZATIONS else path)
+def _operand(given: str) -> str:
+    """Return the folder for a kustomization file, and any other path as it is."""
+    folder, name = os.path.split(given)
+    if name not in KUSTOMIZATIONS:
+        return given
+    Boundary([given])  # The file itself must exist, too.
+    return folder or os.curdir
 
 
 def _neighbourhood(folder: Path, content: Content) -> Hashable:
@@ -80,20 +76,27 @@ def _neighbourhood(folder: Path, content: Content) -> Hashable:
 class _Repository:
     """The input. An entry is a file or a kustomize folder that nothing else includes."""
 
-    def __init__(self, operands: list[Path], files: Files, *, may_download: bool) -> None:
+    def __init__(self, files: Files, *, may_download: bool) -> None:
         self._files = files
+        self._boundary = boundary = files.boundary
         self._layers = Layers(files, may_download=may_download)
-        self._kustomize = Kustomize(files.namespace)
-        self._named = {path for path in operands if not path.is_dir()}
+        self._kustomize = Kustomize(files.namespace, may_download=may_download)
+        self._named = {path for path in boundary.operands if not boundary.is_folder(path)}
         self._raw = {path: files.read(path, is_manifest=True) for path in sorted(self._named)}
+        piped = self._raw.get(STDIN)
+        if piped and len(boundary.operands) > 1 and not piped.objects and not piped.gaps:
+            problem = "there are no Kubernetes objects in standard input"
+            raise OperatorError((Mistake("", problem, "check the command that renders them"),))
         self._overlays = {}
-        for path in (p for top in operands for p in walk(top, enters_kustomizations=True)):
-            if path.is_dir():
-                self._overlays[path] = self._layers.load(path)
-                self._raw[path] = self._overlays[path].raw
-            else:
-                self._raw.setdefault(path, files.read(path))
-        self.gaps = {gap for content in self._raw.values() for gap in content.gaps}
+        self.gaps: Gaps = set()
+        for top in filter(boundary.is_folder, boundary.operands):
+            for path in files.walk(top, self.gaps, enters_kustomizations=True):
+                if boundary.is_folder(path):
+                    self._overlays[path] = self._layers.load(path)
+                    self._raw[path] = self._overlays[path].raw
+                else:
+                    self._raw.setdefault(path, files.read(path))
+        self.gaps.update(*(content.gaps for content in self._raw.values()))
         # The kustomize folders, and the subfolders from which they take files.
         self._managed = self._overlays.keys() | {
             path.parent
@@ -107,7 +110,7 @@ class _Repository:
         entries = self._entries()
         flux = self._flux_entries(entries)
         applied = {path for content in flux.values() for path in content.paths}
-        clusters = set(filter(None, map(cluster_folder, flux)))
+        clusters = {cluster_folder(path, self._boundary) for path in flux}
         flux_folders = {path.parent for path in flux}
         groups = defaultdict[Hashable, dict[Path, Content]](dict)
         entries = [path for path in entries if path in flux or path not in applied]
@@ -141,7 +144,7 @@ class _Repository:
             if path in included:
                 continue
             if path in self._overlays:
-                if self._overlays[path].fields.get("kind") != "Component":
+                if not self._overlays[path].is_component:
                     entries.append(path)
             elif content.objects or any(isinstance(gap, BrokenFile) for gap in content.gaps):
                 entries.append(path)
@@ -150,7 +153,11 @@ class _Repository:
     def _flux_entries(self, entries: list[Path]) -> dict[Path, Content]:
         """Return the entries with Kustomizations that no other applies, and all that they apply."""
         releases = {path: kustomizations(self._raw[path].objects) for path in entries}
-        targets = {find_folder(path_of(r), path) for path in entries for r in releases[path]}
+        targets = {
+            find_folder(path_of(r), path, self._boundary)
+            for path in entries
+            for r in releases[path]
+        }
         # These files may define the sources of an entry.
         neighbours = defaultdict[Path, list[Object]](list)
         for path in entries:
@@ -178,9 +185,15 @@ class _Repository:
         content = Content().add(*self._render(environment.paths))
         if kustomizations(content.objects):
             content = Cluster(environment.paths[-1], self._layers, self._kustomize).follow(content)
-        self.gaps.update(content.gaps, opaque(content.objects))
+        objects = []
+        for resource in content.objects:
+            if broken := oversized(resource):
+                content.gaps.add(broken)
+            else:
+                objects.append(resource)
+        self.gaps.update(content.gaps, opaque(objects))
         return Stack(
-            map(without_ciphertext, content.objects),
+            map(without_ciphertext, objects),
             name,
             has_unseen_parts=environment.is_partial or bool(content.gaps),
         )

@@ -11,9 +11,10 @@ from urllib.parse import quote
 
 from service_precheck.core.text import escaped
 from service_precheck.kubernetes.objects import Json
-from service_precheck.stack.model.containers import containers
+from service_precheck.stack.model.containers import commands_run, containers
 from service_precheck.stack.model.gates import gate, is_gate
 from service_precheck.stack.model.objects import Stack
+from service_precheck.stack.shell.script import UNREAD
 
 from .findings import DESCRIPTIONS, Level, Rule
 from .rules import Report, Result, skipped
@@ -43,6 +44,15 @@ def notes(stacks: list[Stack]) -> Iterator[str]:
     if unknown:
         names_text = ", ".join(sorted(unknown))
         yield f"skipped parts of the targets with {names_text}: the values are unknown"
+    if unread := {name for stack in stacks for name in _with_unread_scripts(stack)}:
+        yield f"skipped parts of the scripts of {', '.join(sorted(unread))}: they are too complex"
+
+
+def _with_unread_scripts(stack: Stack) -> Iterator[str]:
+    for workload in stack.workloads:
+        for container, _ in containers(workload):
+            if any(command is UNREAD for command in commands_run(container, workload, stack)):
+                yield str(workload)
 
 
 def text(report: Report) -> Iterator[str]:
@@ -59,11 +69,11 @@ def text(report: Report) -> Iterator[str]:
     checked = " and ".join(_counted(size, noun) for noun, size in sizes.items() if size)
     where = f" in {len(stacks)} stacks" if len(stacks) > 1 else ""
     gaps = {
-        "broken file": len({broken.file for broken in report.inputs.broken}),
         "unseen part": sum(report.unseen.values()),
         "skipped target": len(_skipped(stacks)),
     }
-    counts = [_counted(report.count(level), level) for level in Level]
+    errors = report.count(Level.ERROR) + len(report.inputs.broken)
+    counts = [_counted(errors, Level.ERROR), _counted(report.count(Level.WARNING), Level.WARNING)]
     counts += (_counted(count, noun) for noun, count in gaps.items() if count)
     yield f"checked {checked or '0 workloads'}{where}: {', '.join(counts)}"
 
@@ -141,7 +151,7 @@ def _result(rule: Rule, level: Level, message: str, source: str) -> Json:
 
 def _uri(file: str) -> str:
     """Return a URI that is relative to the working directory, if the file is below it."""
-    path = Path(file).resolve()
+    path = Path(os.path.abspath(file))
     if path.is_relative_to(Path.cwd()):
         return quote(os.fsencode(path.relative_to(Path.cwd()).as_posix()))
     return path.as_uri()

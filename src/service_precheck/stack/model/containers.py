@@ -22,6 +22,8 @@ from .settings import Meaning, key_named
 
 # Linux starts no program with a longer variable.
 MAX_VARIABLE_LENGTH = 128 * 1024
+# This variable takes the place of a value that kustomize would copy from a Secret.
+MASKED = "MASKED"
 VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
 # The images whose entrypoint is a known tool.
 _TOOL_IMAGE = re.compile(r"dockerize|wait4x|(?:k8s-)?wait-for|(?:curl|kubectl)(?=[:@][^/]*$|$)")
@@ -31,7 +33,7 @@ _AUTOMATIC = ("HOME", "HOSTNAME", "PATH")
 # Kubernetes sets these variables, the service links, for each Service. Those that match `url`
 # contain `tcp://IP:PORT`.
 _LINK = re.compile(
-    r"(?P<service>[A-Z\d_]+?)_(?:SERVICE_(?:HOST|PORT(?:_\w+)?)"
+    r"(?P<service>[A-Z\d_]{1,63}?)_(?:SERVICE_(?:HOST|PORT(?:_\w+)?)"
     r"|PORT_\d+_(?:TCP|UDP|SCTP)_(?:ADDR|PORT|PROTO)|(?P<url>PORT(?:_\d+_(?:TCP|UDP|SCTP))?))"
 )
 _LINK_USE = re.compile(r"\b(?P<service>[A-Z\d_]+)_SERVICE_(?:HOST|PORT)\b")
@@ -105,10 +107,16 @@ def as_started(word: str, values: Mapping[str, str]) -> str:
     """Return a text as Kubernetes passes it on: it replaces `$(NAME)`, but not `$$(NAME)`."""
     if "$(" not in word:
         return word
-    pieces = word.split("$$(")
-    return "$(".join(
-        VARIABLE.sub(lambda use: values.get(use[1], use[0]), piece) for piece in pieces
-    )
+    inserted = 0
+
+    def value_of(use: re.Match[str]) -> str:
+        nonlocal inserted
+        value = values.get(use[1], use[0])
+        inserted += len(value)
+        # Variables that repeat each other would fill the memory.
+        return value if inserted <= MAX_VARIABLE_LENGTH else use[0]
+
+    return "$(".join(VARIABLE.sub(value_of, piece) for piece in word.split("$$("))
 
 
 @once_per_stack
@@ -192,7 +200,7 @@ def may_have(
 
     With `as_port`, a service link that contains a URL does not count.
     """
-    if name in _AUTOMATIC or may_set(name, container, workload, stack):
+    if name in (*_AUTOMATIC, MASKED) or may_set(name, container, workload, stack):
         return True
     link = _LINK.fullmatch(name)
     if not link or (as_port and link["url"]):

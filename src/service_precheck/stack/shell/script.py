@@ -83,6 +83,9 @@ class _Jump(Enum):
     RETRY = auto()
 
 
+UNREAD = Command(UNKNOWN)
+
+
 def commands_of(
     words: Sequence[str],
     variables: Mapping[str, str] | None = None,
@@ -92,13 +95,13 @@ def commands_of(
     """Return the commands that a command line runs, such as `["sh", "-c", SCRIPT]`.
 
     `files` contains the known files by their paths. See `Scope` for `may_be_set`. If the script is
-    too complex, one unknown command takes the place of its rest.
+    too complex, the object UNREAD takes the place of its rest.
     """
     walk = _Walk(dict(variables or {}), dict(files or {}), may_be_set)
     try:
         walk.run(list(words), Context())
     except (TooComplex, RecursionError):
-        walk.commands.append(Command(UNKNOWN))
+        walk.commands.append(UNREAD)
     return walk.commands
 
 

@@ -1,0 +1,203 @@
+"""All file access of `lint`, `graph` and `suggest`. A repository is untrusted input.
+
+The boundary contains the Git repository of each path that the user names. Without git, it contains
+the working directory and the path itself. It never contains `.git`, and a link counts as the place
+that it leads to. Other programs get only a copy, in a `scratch` folder.
+
+We assume that nobody changes the files during a run.
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+import sys
+import tempfile
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from pathlib import Path, PurePath
+
+from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.targets.masking import mask
+
+STDIN = Path("-")
+# Folders that include each other twice double the size of a copy at each level.
+MAX_SCRATCH_FILES = 10_000
+MAX_SCRATCH_BYTES = 128 << 20
+
+
+class Outside(OSError):
+    """Raised for a path beyond the boundary, whether or not it exists."""
+
+    def __init__(self) -> None:
+        super().__init__(errno.EACCES, "it leads out of the repository, or into .git")
+
+
+class Boundary:
+    """The files that a run may use, given the paths that the user has `named`.
+
+    `operands` contains these paths, absolute and without links, and STDIN for `-`. The constructor
+    raises OperatorError for a path that is missing, or that leaves a repository through a link.
+    """
+
+    def __init__(self, named: list[str]) -> None:
+        self._roots: set[Path] = set()
+        self._streams: set[Path] = set()
+        self._resolved: dict[Path, Path] = {}
+        self.operands: list[Path] = []
+        for given in named:
+            with _as_mistake(given, "read"):
+                self.operands.append(self._admit(given))
+
+    def _admit(self, given: str) -> Path:
+        if given == "-":
+            return STDIN
+        path = _named(given)
+        os.stat(given)
+        if not path.is_file() and not path.is_dir():
+            # A shell passes `<(helm template .)` as a link to a pipe, which has no real path.
+            path = Path(given).absolute()
+            self._streams.add(path)
+        elif root := git_root(path):
+            self._roots.add(root)
+        else:
+            self._roots.update(filter(None, (path, _working_directory())))
+        return path
+
+    def resolve(self, path: Path) -> Path:
+        """Return a path without links. It need not exist. Raises Outside."""
+        if path not in self._resolved:
+            found = _real(path)
+            if _is_in_git(found) or not any(map(found.is_relative_to, self._roots)):
+                raise Outside
+            self._resolved[path] = found
+        return self._resolved[path]
+
+    def contains(self, path: Path) -> bool:
+        """Return True if a path is inside. It need not exist."""
+        try:
+            self.resolve(path)
+        except Outside:
+            return False
+        return True
+
+    def is_file(self, path: Path) -> bool:
+        """Return True if a path leads to a regular file inside."""
+        return os.path.isfile(path) and self.contains(path)
+
+    def is_folder(self, path: Path) -> bool:
+        """Return True if a path leads to a folder inside."""
+        return path != STDIN and os.path.isdir(path) and self.contains(path)
+
+    def has_entry(self, folder: Path, name: str) -> bool:
+        """Return True if a folder inside has this entry, which may be a link to anywhere."""
+        return os.path.lexists(folder / name) and self.contains(folder)
+
+    def entries(self, folder: Path) -> tuple[list[str], list[str]]:
+        """Return the sorted names of the subfolders, and of the files and links. Raises OSError."""
+        folders, others = [], []
+        with os.scandir(self.resolve(folder)) as entries:
+            for entry in entries:
+                if _is_in_git(PurePath(entry.name)):
+                    continue
+                if entry.is_dir(follow_symlinks=False):
+                    folders.append(entry.name)
+                else:
+                    others.append(entry.name)
+        return sorted(folders), sorted(others)
+
+    def read(self, path: Path) -> bytes:
+        """Return the content of a regular file or an operand. Raises OSError, such as Outside."""
+        if path == STDIN:
+            return sys.stdin.buffer.read()
+        if path in self._streams:
+            return path.read_bytes()
+        found = self.resolve(path)
+        if not found.is_file():
+            raise OSError(errno.EINVAL, "it is not a regular file")
+        return found.read_bytes()
+
+
+def write_named(given: str, data: bytes) -> None:
+    """Write a file that the user has named, unless it is a link. Raises OperatorError."""
+    with _as_mistake(given, "write"):
+        path = _named(given)
+        if os.path.islink(given):
+            raise OSError(errno.ELOOP, "it is a link; remove it, or choose another name")
+        path.write_bytes(data)
+
+
+def git_root(path: Path) -> Path | None:
+    """Return the top folder of the Git repository that contains a path."""
+    return next((top for top in (path, *path.parents) if os.path.exists(top / ".git")), None)
+
+
+@contextmanager
+def scratch(files: Iterable[tuple[PurePath, bytes]]) -> Iterator[Path]:
+    """Yield a temporary folder that only this user can read, as the input of another program.
+
+    `files` contains relative paths and contents. Raises OSError, also if they exceed the limits.
+    """
+    accepted, size = [], 0
+    for name, data in files:
+        if name.anchor or ".." in name.parts:
+            raise Outside
+        accepted.append((name, data))
+        size += len(data)
+        if len(accepted) > MAX_SCRATCH_FILES or size > MAX_SCRATCH_BYTES:
+            limits = f"{MAX_SCRATCH_FILES} files or {MAX_SCRATCH_BYTES >> 20} MiB"
+            raise OSError(errno.EFBIG, f"it includes more than {limits}")
+    with tempfile.TemporaryDirectory(prefix="precheck-") as folder:
+        for name, data in accepted:
+            file = Path(folder, name)
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_bytes(data)
+        yield Path(folder)
+
+
+def _named(given: str) -> Path:
+    """Resolve a path from the user. A pull request may have made any part of it a link."""
+    path = Path()
+    for name in Path(given).absolute().parts:
+        step = path / name
+        target = _real(step)
+        owner = git_root(path) or _working_directory()
+        leaves_owner = owner and path.is_relative_to(owner) and not target.is_relative_to(owner)
+        if leaves_owner and os.path.islink(step):
+            raise Outside
+        path = target
+    if _is_in_git(path):
+        raise Outside
+    return path
+
+
+def _real(path: Path) -> Path:
+    try:
+        found = os.path.realpath(path)
+        # After a loop of links, `realpath` leaves the remaining links in the path.
+        if found != str(path) and found != os.path.realpath(found):
+            raise Outside
+    except (RecursionError, ValueError):
+        raise Outside from None
+    return Path(found)
+
+
+def _is_in_git(path: PurePath) -> bool:
+    # The file systems of macOS and Windows ignore case.
+    return ".git" in map(str.lower, path.parts)
+
+
+def _working_directory() -> Path | None:
+    """Return the working directory, unless it is the whole file system, as in many containers."""
+    folder = _real(Path.cwd())
+    return folder if folder.parents else None
+
+
+@contextmanager
+def _as_mistake(given: str, verb: str) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        problem = f"cannot {verb} the file: {error.strerror}"
+        remedy = "name a path without links" if isinstance(error, Outside) else ""
+        raise OperatorError((Mistake(mask(given), problem, remedy),)) from error

@@ -1,0 +1,81 @@
+"""kustomize and kubectl have limits, and end when we do."""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from service_precheck.system import programs
+from tests.bed.process import TOOLBOX, Gate
+from tests.stack.inputs.trees import read, write
+
+LIMITS = programs.Limits(50, 256 * programs.MIB, programs.MIB)
+OVERLAY = {"./": {"namePrefix": "x"}}
+
+
+def install(path: Path, code: str) -> None:
+    path.write_text(f"#!{sys.executable}\nimport os, time\n{code}")
+    path.chmod(0o755)
+
+
+@pytest.mark.parametrize(
+    ("code", "seconds", "message"),
+    [
+        ("import time; time.sleep(100)", 0.1, "no answer within"),
+        ("while True: print('a' * 1000)", 50, "exceeds 1 MiB"),
+    ],
+)
+def test_time_and_output(code: str, seconds: float, message: str) -> None:
+    """The error names the limit."""
+    with pytest.raises(programs.LimitExceeded, match=message):
+        programs.run([sys.executable, "-c", code], {}, replace(LIMITS, seconds=seconds))
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits memory")
+def test_memory() -> None:
+    """The program cannot allocate more."""
+    done = programs.run([sys.executable, "-c", "bytes(300 << 20)"], {}, LIMITS)
+    assert "MemoryError" in done.errors
+
+
+@pytest.mark.parametrize(
+    ("words", "name"),
+    [*(("lint .", name) for name in ("TERM", "INT", "HUP", "KILL")), ("why", "TERM")],
+)
+def test_signals(words: str, name: str, tmp_path: Path) -> None:
+    """The program and its child end. Only SIGKILL leaves the temporary files behind."""
+    write(OVERLAY)
+    pipe, temporary = tmp_path / "pipe", tmp_path / "temporary"
+    os.mkfifo(pipe)
+    temporary.mkdir()
+    code = f"pipe = open({str(pipe)!r}, 'wb', 0); os.fork(); pipe.write(b'.'); time.sleep(100)"
+    install(tmp_path / "kubectl", code)
+    env = {"PATH": str(tmp_path), "TMPDIR": str(temporary)}
+    number = signal.Signals[f"SIG{name}"]
+    with Gate(*words.split(), command=TOOLBOX, env=env) as command, pipe.open("rb") as reader:
+        reader.read(1)
+        command.signal(number)
+        assert command.wait().status == 128 + number
+        # This returns when all processes with the pipe have ended.
+        reader.read()
+    assert name == "KILL" or not list(temporary.iterdir())
+
+
+def test_the_variables_of_kustomize(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Old versions copy them into a ConfigMap, if a line in an env file has no value."""
+    monkeypatch.setenv("GITHUB_TOKEN", "secret99")
+    install(tmp_path / "kustomize", "print({'kind': 'ConfigMap', 'data': dict(os.environ)})")
+    (found,) = read(OVERLAY).stacks[0].objects
+    assert "secret99" not in str(found.manifest)
+
+
+def test_a_program_in_the_repository(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It does not count, even if the PATH contains the working directory."""
+    install(Path("kustomize"), "")
+    monkeypatch.setenv("PATH", ":.")
+    assert programs.find("kustomize") is None
