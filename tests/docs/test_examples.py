@@ -70,8 +70,7 @@ def as_in_the_pod(
         if resource["kind"] == "ConfigMap":
             for name, text in resource["data"].items():
                 (folder / name).write_text(text)
-    # Kubernetes turns `$$` into `$`.
-    words = [a.replace("/needs/", f"{folder}/").replace("$$", "$") for a in arguments]
+    words = [a.replace("/needs/", f"{folder}/") for a in arguments]
     return read(words, secrets(path.parent))
 
 

@@ -144,6 +144,7 @@ def test_environment() -> None:
 
 @given(st.text(st.sampled_from("aX29C$(){}%#@:/?&=+,;'\"\\ é"), min_size=1))
 @example("$(HOME)")
+@example("env(HOME)")
 @example("a%2C@tcp(b)")
 def test_passwords(password: str) -> None:
     """No character of a password counts as syntax, even in a group."""
@@ -223,7 +224,7 @@ def test_mistakes(values: Settings, message: str) -> None:
 
 
 @given(st.text(st.characters(codec="utf-8", exclude_characters="\0"), min_size=1))
-@example("a b:1 #$(X)%2F+&,)@?c=://(")
+@example("a b:1 #$(X)env(X)%2F+&,)@?c=://(")
 def test_login_of_sentinels(password: str) -> None:
     """The login in SENTINEL_KWARGS reaches the target unchanged, and apart from the primary's."""
     own = {"username": "watcher", "password": password}

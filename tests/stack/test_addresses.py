@@ -258,6 +258,6 @@ def test_output_has_no_secret(verb: str) -> None:
     )
     output = result.stdout + result.stderr
     assert "shop" in output
-    assert verb != "suggest" or "$$(A0_URL)" in output
+    assert verb != "suggest" or "env(A0_URL)" in output
     assert "hush" not in output
     assert "4242" not in output

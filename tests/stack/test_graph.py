@@ -65,7 +65,7 @@ def test_an_edge_has_all_its_evidence() -> None:
 @pytest.mark.parametrize("more", ["", "#optional"])
 def test_a_gate_with_a_url_from_a_secret(more: str) -> None:
     """We drop the URL's login, but still see the wait if an option requires one."""
-    web = workload("web", f"$$(DB_URL)#role=primary{more}")
+    web = workload("web", f"env(DB_URL)#role=primary{more}")
     web["spec"]["template"]["spec"]["initContainers"][0]["envFrom"] = [{"secretRef": {"name": "s"}}]
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}}
     (edge,) = edges(web, secret | {"stringData": {"DB_URL": "postgresql://u:p@db/shop"}})
@@ -153,3 +153,10 @@ def test_mistakes(words: tuple[str, ...], message: str) -> None:
     done = run("graph", *words, command=TOOLBOX)
     assert (done.status, done.stdout) == (2, "")
     assert message in done.stderr
+
+
+def test_a_variable_of_a_gate_in_a_script() -> None:
+    """The shell leaves `env(NAME)` to the gate, which waits for its value."""
+    setup = shell("/bin/service-precheck 'env(PEER):80' 'env(UNKNOWN):80'", PEER="api")
+    (edge,) = edges(with_pod(workload("web"), initContainers=[setup]), *app("api"))
+    assert (edge["to"], edge["waits"]) == (["default/deployment/api"], True)

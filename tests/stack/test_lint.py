@@ -486,7 +486,9 @@ def test_values_that_only_the_cluster_knows() -> None:
     assert list(findings(graph_of(workload("a", *words)))) == []
 
 
-@pytest.mark.parametrize(("args", "listed"), [(["$$(HOST):81"], ""), ([], "$$(HOST):81")])
+@pytest.mark.parametrize(
+    ("args", "listed"), [(["$$(HOST):81"], ""), ([], "$$(HOST):81"), (["env(HOST):81"], "")]
+)
 def test_a_variable_for_the_gate(args: list[str], listed: str) -> None:
     """With `$$`, the gate replaces a variable instead of Kubernetes. The target is the same."""
     env = [{"name": "HOST", "value": "b"}, {"name": "PRECHECK_TARGETS", "value": listed}]
@@ -746,7 +748,7 @@ def test_a_misspelled_variable_of_a_service() -> None:
     [
         ("127.0.0.1:$(DB_PORT)", True, "error target"),
         ("b:$(B_PORT)", True, "error target"),
-        ("any(b:80#name=x, http://b:$$(B_PORT)/x)", True, "error target"),
+        ("any(b:80#name=x, http://b:env(B_PORT)/x)", True, "error target"),
         ("b:$(B_PORT_80_TCP)", True, "error target"),
         ("b:$(B_PORT_80_TCP_PORT)", True, ""),
         ("b:$(B_SERVICE_PORT)", True, ""),
@@ -824,7 +826,7 @@ def test_lint_names_the_variables_that_it_cannot_know(tmp_path: Path) -> None:
     """A host from a Secret can be wrong without a finding."""
     (tmp_path / "a.yaml").write_text(yaml.safe_dump(with_secrets("$(USER):80")))
     assert lint(str(tmp_path)).stderr.splitlines() == [
-        "precheck lint: skipped parts of the targets with $(USER): the values are unknown"
+        "precheck lint: skipped parts of the targets with env(USER): the values are unknown"
     ]
 
 

@@ -136,10 +136,10 @@ def test_strongest_target(tmp_path: Path, env: Object, target: str) -> None:
 @pytest.mark.parametrize(
     ("value", "target"),
     [
-        ("postgresql+psycopg2://app:hunter2%23%40%2F%20$x@db/shop", "$$(DB_URL)"),
+        ("postgresql+psycopg2://app:hunter2%23%40%2F%20$x@db/shop", "env(DB_URL)"),
         ("postgresql://app:hunter2/x@db/shop", ANONYMOUS),
-        ("postgres://app:hunter2@hunter2.example.org/shop?sslmode=require", "$$(DB_URL)"),
-        ("db.default.svc:5432", "postgresql://$$(DB_URL)"),
+        ("postgres://app:hunter2@hunter2.example.org/shop?sslmode=require", "env(DB_URL)"),
+        ("db.default.svc:5432", "postgresql://env(DB_URL)"),
     ],
 )
 def test_address_in_a_secret(tmp_path: Path, value: str, target: str) -> None:
@@ -150,7 +150,7 @@ def test_address_in_a_secret(tmp_path: Path, value: str, target: str) -> None:
     gate = gates(suggested(tmp_path, objects, "--image=example.org/gate:1"))["shop"]
     assert (gate["image"], gate["args"]) == ("example.org/gate:1", [target])
     variable = {"name": "DB_URL", "valueFrom": {"secretKeyRef": {"name": "all", "key": "URL"}}}
-    assert gate.get("env", []) == [variable] * ("$" in target)
+    assert gate.get("env", []) == [variable] * ("env(" in target)
     shop["spec"]["initContainers"] = [gate]
     assert gates(suggested(tmp_path, objects)) == {}
 

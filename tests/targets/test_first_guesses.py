@@ -24,7 +24,7 @@ postgis://app:secret@db/shop            postgresql://app:secret@db/shop
 jdbc:postgresql://db:5432/app           postgresql://db:5432
 http://dex/health#status=200|302|404    http://dex/health#status=200#status=302#status=404
 http://api/health#json=status=UP        http://api/health#json=status:UP
-$(DB_HOST):$(DB_PORT)                   db:5432
+env(DB_HOST):env(DB_PORT)               db:5432
 mysql:///?unix_socket=/run/my.sock      mysql://localhost#unix-socket=/run/my.sock
 mysql://app:pw@tcp(localhost:3306)/db   mysql://app:pw@localhost:3306/db
 http://s/status#json=$.value.ready:true  http://s/status#json=value.ready:true
@@ -44,8 +44,8 @@ http//api/health                        http://api/health
 htp://api                               http://api
 tcp:db:5432                             tcp://HOST:PORT
 etcd://http://a:2379                    etcd://HOST:PORT
-${DB_HOST}:${DB_PORT}                   $(DB_HOST):$(DB_PORT)
-http://$DB_HOST/x                       http://$(DB_HOST)/x
+${DB_HOST}:${DB_PORT}                   env(DB_HOST):env(DB_PORT)
+http://$DB_HOST/x                       http://env(DB_HOST)/x
 deploy/web                              kube://deploy/web
 job://migrate                           kube://job/migrate
 k8s://job/migrate                       kube://job/migrate

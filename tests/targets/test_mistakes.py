@@ -104,7 +104,7 @@ def test_a_variable_that_is_not_set() -> None:
     with pytest.raises(OperatorError) as caught:
         parse_all([("mysql://start@h#password-env=EMPTY", "")], {"EMPTY": ""})
     assert str(caught.value).endswith(
-        "to allow an empty password, write USER:$(EMPTY)@HOST instead"
+        "to allow an empty password, write USER:env(EMPTY)@HOST instead"
     )
 
 
@@ -222,7 +222,7 @@ def test_passwords_for_a_shell(url: str, password: str) -> None:
     """A password that only a shell replaces is a mistake, also in the URL of a driver."""
     (message,) = messages_about(url.format(password))
     assert "shell" in message
-    assert "$(PW)" in message or "$(NAME)" in message
+    assert "env(PW)" in message or "env(NAME)" in message
 
 
 @pytest.mark.parametrize(

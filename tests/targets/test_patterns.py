@@ -25,6 +25,7 @@ def query_of(text: str) -> str:
     [
         *("like '%20240101'", "ILIKE'm%2024%25'", 'LIKE BINARY "%404"', "like '%12'"),
         *("like 'it''s%3d'", "like 'm' || '%2024'", "similar to '%42'", "like '%$(DAY)'"),
+        "like '%env(DAY)'",
     ],
 )
 def test_a_bare_wildcard_is_a_mistake(form: str, end: str) -> None:

@@ -1,4 +1,4 @@
-"""`$(NAME)` in targets: the gate itself replaces it with the value of an environment variable."""
+"""`env(NAME)` in targets: the gate itself replaces it with the value of an environment variable."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from hypothesis import strategies as st
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.core.secrets import Secrets, printable
-from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.grammar import lines, parse_all
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.target import Target
 from service_precheck.targets.variables import _SECRET_ENDS
 
-ODD = "a#b@c,d%e)f:g/h?i&j$(HOST) ${PORT}"
+ODD = "a#b@c,d%e)f:g/h?i&j$(HOST) env(HOST) ${PORT}"
 VALUES = {
     "HOST": "db",
     "PORT": "5432",
@@ -33,36 +33,51 @@ def read(text: str) -> Target | Group:
 @pytest.mark.parametrize(
     ("text", "same"),
     [
-        ("$(HOST)", "db"),
-        ("$(HOST):$(PORT)", "db:5432"),
-        ("$(API)/healthz#status=204", "http://api:8080/healthz#status=204"),
-        ("http://$(HOST).shop:$(PORT)", "http://db.shop:5432"),
-        ("$(URL)#role=primary", "postgres://app:o%23d$%28d)@db/shop#role=primary"),
-        ("kafka://$(BROKERS)", "kafka://a:9092,b:9092"),
-        ("$(IPV6):$(PORT)", "[fd00::1]:5432"),
-        ("[$(IPV6)]:80", "[fd00::1]:80"),
-        ("mysql://app:$(EMPTY)@db", "mysql://app@db"),
-        ("kube://$(HOST)/job/migrate", "kube://db/job/migrate"),
-        ("any($(HOST):$(PORT), quorum($(HOST)))", "any(db:5432, quorum(db))"),
-        ("any(kafka://$(BROKERS), x)", "any(kafka://a:9092%2Cb:9092, x)"),
+        ("env(HOST)", "db"),
+        ("env(HOST):env(PORT)", "db:5432"),
+        ("env(API)/healthz#status=204", "http://api:8080/healthz#status=204"),
+        ("http://env(HOST).shop:env(PORT)", "http://db.shop:5432"),
+        ("env(URL)#role=primary", "postgres://app:o%23d$%28d)@db/shop#role=primary"),
+        ("kafka://env(BROKERS)", "kafka://a:9092,b:9092"),
+        ("env(IPV6):env(PORT)", "[fd00::1]:5432"),
+        ("[env(IPV6)]:80", "[fd00::1]:80"),
+        ("mysql://app:env(EMPTY)@db", "mysql://app@db"),
+        ("kube://env(HOST)/job/migrate", "kube://db/job/migrate"),
+        ("any(env(HOST):env(PORT), quorum(env(HOST)))", "any(db:5432, quorum(db))"),
+        ("any(kafka://env(BROKERS), x)", "any(kafka://a:9092%2Cb:9092, x)"),
     ],
 )
 def test_the_value_takes_the_place_of_the_name(text: str, same: str) -> None:
     """A value can be a part of an address, several hosts, or a whole URL."""
     assert read(text) == read(same)
+    assert read(text.replace("env(", "$(")) == read(same)
+
+
+def test_literal_text_that_looks_like_a_variable() -> None:
+    """`env%28` escapes it, also in the target's own text. A call with quotes needs no escape."""
+    target = read("exec:///bin/echo#arg=env%28HOST) getenv('HOST') $env(HOST)")
+    assert isinstance(target, Target)
+    assert target.texts("arg") == ("env(HOST) getenv('HOST') $db",)
+    assert read(str(target)) == target
+
+
+def test_a_comment_after_a_port_in_a_variable() -> None:
+    """The @ in the comment does not make the port a password."""
+    found = lines("redis://a:env(PORT)  # ask ops@example.org", "list")
+    assert list(found) == [("redis://a:env(PORT)", "list:1")]
 
 
 def test_a_value_stays_in_its_place() -> None:
     """A value cannot end a password, add an option or a member, or contain another variable."""
     for text in (
-        "mysql://$(ODD):$(ODD)@$(HOST)/shop#name=$(ODD)",
-        "any(mysql://$(ODD):$(ODD)@$(HOST)/shop#name=$(ODD), b)",
+        "mysql://env(ODD):env(ODD)@env(HOST)/shop#name=env(ODD)",
+        "any(mysql://env(ODD):env(ODD)@env(HOST)/shop#name=env(ODD), b)",
     ):
         target = next(leaves(read(text)))
         assert (target.user, target.password, target.text("name")) == (ODD, ODD, ODD)
         assert (target.host, target.path) == ("db", "/shop")
-    assert read("file:///x/$(ODD)").path == f"/x/{ODD}"  # type: ignore[union-attr]
-    page = read("http://h/?token=$(ODD)")
+    assert read("file:///x/env(ODD)").path == f"/x/{ODD}"  # type: ignore[union-attr]
+    page = read("http://h/?token=env(ODD)")
     assert isinstance(page, Target)
     assert page.parameters == (("token", ODD),)
     assert ODD not in str(page)
@@ -71,12 +86,12 @@ def test_a_value_stays_in_its_place() -> None:
 @pytest.mark.parametrize(
     "text",
     [
-        "app:$(SECRET)@tcp(db:3306)/shop",
-        "mysql://app:$(SECRET)@tcp(db:3306)/shop",
-        "jdbc:mariadb://db/shop?user=app&password=$(SECRET)",
-        "jdbc:mysql://db/shop?user=app&password=$(SECRET)",
-        "jdbc:mysql://app:$(SECRET)@db/shop",
-        "mysql:host=db;dbname=shop;user=app;password=$(SECRET)",
+        "app:env(SECRET)@tcp(db:3306)/shop",
+        "mysql://app:env(SECRET)@tcp(db:3306)/shop",
+        "jdbc:mariadb://db/shop?user=app&password=env(SECRET)",
+        "jdbc:mysql://db/shop?user=app&password=env(SECRET)",
+        "jdbc:mysql://app:env(SECRET)@db/shop",
+        "mysql:host=db;dbname=shop;user=app;password=env(SECRET)",
     ],
 )
 def test_passwords_in_the_urls_of_drivers(text: str) -> None:
@@ -87,7 +102,7 @@ def test_passwords_in_the_urls_of_drivers(text: str) -> None:
     secret = "p%2Fw/x?y@z:1+2#3"
     (target,) = leaves(parse_all([(text, "")], {"SECRET": secret}))
     assert (target.host, target.user, target.password) == ("db", "app", secret)
-    (target,) = leaves(parse_all([("mysql:host=db;user=a;password=$(P)", "")], {"P": "a&b=c"}))
+    (target,) = leaves(parse_all([("mysql:host=db;user=a;password=env(P)", "")], {"P": "a&b=c"}))
     assert target.password == "a&b=c"
 
 
@@ -97,13 +112,13 @@ SYNTAX = (*" '\"\\;%=&?@#$(),:/+éa", "%23", "%2C", "%$%41", "//", "password=", 
 @pytest.mark.parametrize(
     "text",
     [
-        "host=db password=$(SECRET) user=a@b dbname=shop",
-        "host=db user=a@b password='$(SECRET)' dbname=shop",
-        "any(host=db user=a@b password = $(SECRET) dbname=shop, b)",
-        "pgsql:host=db;user=a@b;password=$(SECRET);dbname=shop",
-        "mysql:host=db;user=a@b;password=$(SECRET);dbname=shop",
-        "a@b:$(SECRET)@tcp($(HOST))/shop",
-        "jdbc:mariadb://db/shop?password=$(SECRET)&user=$(LOGIN)",
+        "host=db password=env(SECRET) user=a@b dbname=shop",
+        "host=db user=a@b password='env(SECRET)' dbname=shop",
+        "any(host=db user=a@b password = env(SECRET) dbname=shop, b)",
+        "pgsql:host=db;user=a@b;password=env(SECRET);dbname=shop",
+        "mysql:host=db;user=a@b;password=env(SECRET);dbname=shop",
+        "a@b:env(SECRET)@tcp(env(HOST))/shop",
+        "jdbc:mariadb://db/shop?password=env(SECRET)&user=env(LOGIN)",
     ],
 )
 @given(secret=st.lists(st.sampled_from(SYNTAX), min_size=1, max_size=5).map("".join))
@@ -123,23 +138,23 @@ def test_a_variable_in_place_of_a_setting() -> None:
     After `NAME=`, it cannot, and the output would show their password.
     """
     variables = {"MORE": "user=app password=hunter22"}
-    (target,) = leaves(parse_all([("host=db $(MORE)", "")], variables))
+    (target,) = leaves(parse_all([("host=db env(MORE)", "")], variables))
     assert (target.user, target.password) == ("app", "hunter22")
     with pytest.raises(OperatorError, match="MORE looks like a secret"):
-        parse_all([("host=db user=app dbname=$(MORE)", "")], variables)
+        parse_all([("host=db user=app dbname=env(MORE)", "")], variables)
 
 
 @pytest.mark.parametrize(
     "text",
     [
-        "postgresql://app@db/shop?host=$(VALUE)",
-        "postgresql://app@db/shop?port=$(VALUE)",
-        "postgresql://app@a,b/?host=$(VALUE)",
-        "host=$(VALUE) user=app",
-        "mysql:host=$(VALUE);user=app",
-        "mysql://app@db/?host=$(VALUE)",
-        "app@tcp(db)/$(VALUE)",
-        "$(URL)",
+        "postgresql://app@db/shop?host=env(VALUE)",
+        "postgresql://app@db/shop?port=env(VALUE)",
+        "postgresql://app@a,b/?host=env(VALUE)",
+        "host=env(VALUE) user=app",
+        "mysql:host=env(VALUE);user=app",
+        "mysql://app@db/?host=env(VALUE)",
+        "app@tcp(db)/env(VALUE)",
+        "env(URL)",
     ],
 )
 def test_a_host_in_a_parameter_has_no_options(text: str) -> None:
@@ -174,7 +189,7 @@ def test_an_empty_variable_as_a_whole_argument() -> None:
 
 def test_an_unset_variable_in_an_argument_is_a_mistake() -> None:
     """Otherwise, `test ! -e` would get the name of the variable, and the gate would open."""
-    with pytest.raises(OperatorError, match=r"variable LOCK_1 is not set.*write %24\(LOCK_1\)"):
+    with pytest.raises(OperatorError, match=r"variable LOCK_1 is not set.*write \$%28LOCK_1\)"):
         read("exec:///usr/bin/test#arg=!#arg=-e#arg=$(LOCK_1)")
     target = read("exec:///usr/bin/awk#arg=%24(NF) $$(NF) $(Get-Date)")
     assert isinstance(target, Target)
@@ -184,12 +199,15 @@ def test_an_unset_variable_in_an_argument_is_a_mistake() -> None:
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("$(DB):80", "the environment variable DB is not set ('$(DB):80'); set it in the"),
+        ("env(DB):80", "the environment variable DB is not set ('env(DB):80'); set it in the"),
         (
-            "$(HOTS):80",
-            "the environment variable HOTS is not set ('$(HOTS):80'); did you mean $(HOST)?",
+            "env(HOTS):80",
+            "the environment variable HOTS is not set ('env(HOTS):80'); did you mean env(HOST)?",
         ),
-        ("$(EMPTY):80", "the environment variable EMPTY is not set, or empty ('$(EMPTY):80'); set"),
+        (
+            "env(EMPTY):80",
+            "the environment variable EMPTY is not set, or empty ('env(EMPTY):80'); set",
+        ),
         (
             "$$(HOST):80",
             "for Kubernetes manifests, which turn it into $(HOST)",
@@ -198,12 +216,19 @@ def test_an_unset_variable_in_an_argument_is_a_mistake() -> None:
             "$HOST:$PORT",
             (
                 "no shell has replaced the variable after the $ ('$HOST:$PORT'); "
-                "write '$(HOST):$(PORT)'"
+                "write 'env(HOST):env(PORT)'"
             ),
         ),
-        ("${HOST:-x}", "write $(NAME)"),
-        ("mysql://app:$WORD@db", "write $(NAME)"),
-        ("http://api/${TENANT}/x", "write 'http://api/$(TENANT)/x'"),
+        ("db:env(NUMBER)", "'db:env(NUMBER)'"),
+        ("exec:///bin/test#arg=env(lock)", "is not set"),
+        ('mysql://app:env("WORD")@db', "write env(NAME), without quotes"),
+        ("any(a, env(HOST:-db))", "write env(NAME)"),
+        ("redis://:{env:WORD}@db", "write env(NAME)"),
+        ("ENV(URL)", "write env(NAME)"),
+        ("env:URL#role=primary", "write env(NAME)"),
+        ("${HOST:-x}", "write env(NAME)"),
+        ("mysql://app:$WORD@db", "write env(NAME)"),
+        ("http://api/${TENANT}/x", "write 'http://api/env(TENANT)/x'"),
     ],
 )
 def test_mistakes(text: str, message: str) -> None:
@@ -216,15 +241,15 @@ def test_mistakes(text: str, message: str) -> None:
 @pytest.mark.parametrize(
     "text",
     [
-        "file:///tmp/$(EMPTY)",
-        "file://$(EMPTY)/",
-        "http://h/$(EMPTY)",
-        "http://h/?tenant=$(EMPTY)",
-        "http://h$(EMPTY)/health",
-        "postgresql://app@db/$(EMPTY)",
-        "postgresql://$(EMPTY)@db",
-        "host=db password=$(EMPTY) user=app",
-        "any(a, kube://ns/pod#selector=a=$(EMPTY)#absent)",
+        "file:///tmp/env(EMPTY)",
+        "file://env(EMPTY)/",
+        "http://h/env(EMPTY)",
+        "http://h/?tenant=env(EMPTY)",
+        "http://henv(EMPTY)/health",
+        "postgresql://app@db/env(EMPTY)",
+        "postgresql://env(EMPTY)@db",
+        "host=db password=env(EMPTY) user=app",
+        "any(a, kube://ns/pod#selector=a=env(EMPTY)#absent)",
     ],
 )
 def test_an_empty_variable_is_a_mistake(text: str) -> None:
@@ -236,7 +261,7 @@ def test_an_empty_variable_is_a_mistake(text: str) -> None:
 def test_passwords_and_arguments_may_be_empty() -> None:
     """An empty password or argument does not change what the target checks."""
     for text in ("redis://:{}@h", "postgresql://a@db/?password={}", "exec:///bin/echo#arg=a{}"):
-        assert read(text.format("$(EMPTY)")) == read(text.format(""))
+        assert read(text.format("env(EMPTY)")) == read(text.format(""))
 
 
 def test_a_dollar_is_not_always_a_variable() -> None:
@@ -248,7 +273,7 @@ def test_a_dollar_is_not_always_a_variable() -> None:
 def test_a_wrong_value_stays_secret() -> None:
     """If the value of a variable is wrong, the message masks the password in it."""
     with pytest.raises(OperatorError) as caught:
-        parse_all([("$(URL)", "")], {"URL": "postgres://app:hunter22@db:x/shop"})
+        parse_all([("env(URL)", "")], {"URL": "postgres://app:hunter22@db:x/shop"})
     assert "the port is not valid" in str(caught.value)
     assert "hunter22" not in str(caught.value)
     with pytest.raises(OperatorError, match="write #password-env=NAME") as caught:
@@ -257,12 +282,12 @@ def test_a_wrong_value_stays_secret() -> None:
 
 
 def test_a_value_in_place_of_a_name() -> None:
-    """`#password-env=$(PW)` is an easy slip.
+    """`#password-env=env(PW)` is an easy slip.
 
     It would show the password as the name of a variable.
     """
-    with pytest.raises(OperatorError, match=r"write PW without \$\( \)") as caught:
-        parse_all([("mysql://app@db#password-env=$(PW)", "")], {"PW": "hunter22"})
+    with pytest.raises(OperatorError, match=r"write PW without env\( \)") as caught:
+        parse_all([("mysql://app@db#password-env=env(PW)", "")], {"PW": "hunter22"})
     assert "hunter22" not in str(caught.value)
 
 
@@ -270,10 +295,10 @@ def test_a_value_in_place_of_a_name() -> None:
 @pytest.mark.parametrize(
     ("text", "plain"),
     [
-        ("$(V)", "postgresql://app:Secret9x@db/shop"),
-        ("$(V):5432", "db"),
-        ("any(a:1, db:$(V))", "5432"),
-        ("app:$(V)@tcp(db:3306)/shop", "Secret9x"),
+        ("env(V)", "postgresql://app:Secret9x@db/shop"),
+        ("env(V):5432", "db"),
+        ("any(a:1, db:env(V))", "5432"),
+        ("app:env(V)@tcp(db:3306)/shop", "Secret9x"),
     ],
 )
 def test_white_space_around_a_value_is_a_mistake(text: str, plain: str, value: str) -> None:
@@ -316,8 +341,8 @@ def test_a_line_break_after_a_replaced_value_is_a_mistake() -> None:
 def test_a_shared_prefix_is_not_a_misspelling(name: str, other: str, is_meant: bool) -> None:
     """The advice must not put the port in the place of the host."""
     with pytest.raises(OperatorError) as caught:
-        parse_all([(f"$({name}):80", "")], {other: "1"})
-    assert (f"did you mean $({other})?" in str(caught.value)) == is_meant
+        parse_all([(f"env({name}):80", "")], {other: "1"})
+    assert (f"did you mean env({other})?" in str(caught.value)) == is_meant
 
 
 HIDDEN = "Zq7xKw9vTr4mLp2s"
@@ -341,23 +366,23 @@ SECRETS = {
 @pytest.mark.parametrize(
     "text",
     [
-        "http://api/bot$(BOT_TOKEN)/getMe",
-        "http://api/$(BOT_TOKEN)#proxy=$(PROXY)",
-        "http://api#contains=$(DB_PASSWORD)",
-        "http://api#token-file=$(BOT_TOKEN)",
-        "http://api#header-file=X-Key=$(BOT_TOKEN)",
-        "http://$(BOT_TOKEN):x@api",
-        "redis://cache#password-file=$(DB_PASSWORD)",
-        "redis://cache#key=$(DBURL)",
-        "db:1#name=$(DBURL)",
-        "db:1#name=$(DSN)",
-        "db:1#timeout=$(DB_PASSWORD)",
-        "$(DB_PASSWORD)",
-        "file:///x/$(DBURL)",
-        "mysql://app:$(DB_PASSWORD)@db/$(DB_PASSWORD)",
-        "any(a:1, http://api/$(BOT_TOKEN))",
-        "any(a:1, b:1)#name=$(BOT_TOKEN)",
-        "any(exec:///bin/true#arg=x, http://api/$(BOT_TOKEN))",
+        "http://api/botenv(BOT_TOKEN)/getMe",
+        "http://api/env(BOT_TOKEN)#proxy=env(PROXY)",
+        "http://api#contains=env(DB_PASSWORD)",
+        "http://api#token-file=env(BOT_TOKEN)",
+        "http://api#header-file=X-Key=env(BOT_TOKEN)",
+        "http://env(BOT_TOKEN):x@api",
+        "redis://cache#password-file=env(DB_PASSWORD)",
+        "redis://cache#key=env(DBURL)",
+        "db:1#name=env(DBURL)",
+        "db:1#name=env(DSN)",
+        "db:1#timeout=env(DB_PASSWORD)",
+        "env(DB_PASSWORD)",
+        "file:///x/env(DBURL)",
+        "mysql://app:env(DB_PASSWORD)@db/env(DB_PASSWORD)",
+        "any(a:1, http://api/env(BOT_TOKEN))",
+        "any(a:1, b:1)#name=env(BOT_TOKEN)",
+        "any(exec:///bin/true#arg=x, http://api/env(BOT_TOKEN))",
     ],
 )
 def test_a_secret_variable_is_rejected_where_it_would_be_shown(text: str) -> None:
@@ -370,20 +395,20 @@ def test_a_secret_variable_is_rejected_where_it_would_be_shown(text: str) -> Non
 @pytest.mark.parametrize(
     "text",
     [
-        "mysql://app:$(DB_PASSWORD)@db",
-        "http://$(BOT_TOKEN)@api",
-        "http://api/?key=$(BOT_TOKEN)",
-        "http://api#header=Authorization: Bearer $(BOT_TOKEN)",
-        "http://api#proxy=$(PROXY)",
-        "$(DBURL)#role=primary",
-        "$(DSN)",
-        "any(a:1#name=a, $(DB_SECRET))",
-        "http://$(KEYCLOAK_HOST)/health",
-        "$(TOKEN_SERVICE_HOST):80",
-        "redis://cache#password-file=$(SECRET_DIR)/password#key=$(CACHE_KEY)",
-        "kube://shop/secret/$(TLS_SECRET)",
-        "http://api#token-file=$(API_TOKEN)",
-        "file://$(PWD)/ready",
+        "mysql://app:env(DB_PASSWORD)@db",
+        "http://env(BOT_TOKEN)@api",
+        "http://api/?key=env(BOT_TOKEN)",
+        "http://api#header=Authorization: Bearer env(BOT_TOKEN)",
+        "http://api#proxy=env(PROXY)",
+        "env(DBURL)#role=primary",
+        "env(DSN)",
+        "any(a:1#name=a, env(DB_SECRET))",
+        "http://env(KEYCLOAK_HOST)/health",
+        "env(TOKEN_SERVICE_HOST):80",
+        "redis://cache#password-file=env(SECRET_DIR)/password#key=env(CACHE_KEY)",
+        "kube://shop/secret/env(TLS_SECRET)",
+        "http://api#token-file=env(API_TOKEN)",
+        "file://env(PWD)/ready",
     ],
 )
 def test_masked_secrets_and_similar_names_are_accepted(text: str) -> None:
@@ -398,7 +423,7 @@ def test_masked_secrets_and_similar_names_are_accepted(text: str) -> None:
 def test_the_advice_for_a_secret_in_a_setting(url: str) -> None:
     """The variable already follows the `?`, so the usual advice would not help."""
     with pytest.raises(OperatorError, match="looks like a secret"):
-        parse_all([(f"{url}$(BOT_TOKEN)", "")], {"BOT_TOKEN": "Zq7Xk9wLm42Tt"})
+        parse_all([(f"{url}env(BOT_TOKEN)", "")], {"BOT_TOKEN": "Zq7Xk9wLm42Tt"})
 
 
 @pytest.mark.parametrize("end", _SECRET_ENDS)
@@ -411,18 +436,18 @@ def test_a_command_masks_every_secret_variable(
     for name in {word, word.lower(), f"DB_{word}", f"db-{word}", f"db.{word}"} - {"PWD", "pwd"}:
         with monkeypatch.context() as patch:
             patch.setenv(name, value)
-            group = parse_all([(f"exec:///bin/echo#arg=$({name})", "")], {name: value})
+            group = parse_all([(f"exec:///bin/echo#arg=env({name})", "")], {name: value})
             assert [str(node) for node in group.members] == ["exec:///bin/echo#arg=***"], name
 
 
 @pytest.mark.parametrize(
     "text",
     [
-        'a:1#send={"token":"$(API_TOKEN)"}',
-        "a:1#send=x|$(API_TOKEN)|y",
-        "http://a#header=X-A: v1.$(API_TOKEN).x",
-        "http://a/?q=x|$(API_TOKEN)|y",
-        "not(a:1#send=x|$(API_TOKEN)|y)",
+        'a:1#send={"token":"env(API_TOKEN)"}',
+        "a:1#send=x|env(API_TOKEN)|y",
+        "http://a#header=X-A: v1.env(API_TOKEN).x",
+        "http://a/?q=x|env(API_TOKEN)|y",
+        "not(a:1#send=x|env(API_TOKEN)|y)",
     ],
 )
 def test_a_secret_variable_is_masked_by_its_own_value(text: str) -> None:
@@ -434,7 +459,7 @@ def test_a_secret_variable_is_masked_by_its_own_value(text: str) -> None:
 
 def test_the_address_in_a_secret_variable_is_not_masked() -> None:
     """Only the password of the target's own URL is a secret."""
-    (target,) = leaves(parse_all([("$(URL)", "")], {"URL": "redis://app:s3cr3t@cache"}))
+    (target,) = leaves(parse_all([("env(URL)", "")], {"URL": "redis://app:s3cr3t@cache"}))
     assert target.secrets == ("s3cr3t",)
 
 

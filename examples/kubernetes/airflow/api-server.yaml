@@ -27,7 +27,7 @@ spec:
           imagePullPolicy: IfNotPresent
           args:
             - "kube://job/migrate-3-3-2#name=migration"
-            - "$$(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#query=SELECT 1 FROM alembic_version WHERE version_num = 'd2f4e1b3c5a7'"
+            - "env(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#query=SELECT 1 FROM alembic_version WHERE version_num = 'd2f4e1b3c5a7'"
           envFrom:
             - secretRef: {name: airflow}
       containers:

@@ -18,7 +18,7 @@ spec:
           image: service-precheck
           imagePullPolicy: IfNotPresent
           args:
-            - "$$(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#role=primary"
+            - "env(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#role=primary"
           envFrom:
             - secretRef: {name: airflow}
       containers:

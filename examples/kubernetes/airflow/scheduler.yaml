@@ -19,8 +19,8 @@ spec:
           imagePullPolicy: IfNotPresent
           args:
             - "kube://job/migrate-3-3-2#name=migration"
-            - "$$(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#query=SELECT 1 FROM alembic_version WHERE version_num = 'd2f4e1b3c5a7'"
-            - "$$(AIRFLOW__CELERY__BROKER_URL)#name=queue"
+            - "env(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#query=SELECT 1 FROM alembic_version WHERE version_num = 'd2f4e1b3c5a7'"
+            - "env(AIRFLOW__CELERY__BROKER_URL)#name=queue"
           envFrom:
             - secretRef: {name: airflow}
       containers:
@@ -64,7 +64,7 @@ spec:
           imagePullPolicy: IfNotPresent
           args:
             - "kube://job/migrate-3-3-2#name=migration"
-            - "$$(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#query=SELECT 1 FROM alembic_version WHERE version_num = 'd2f4e1b3c5a7'"
+            - "env(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#query=SELECT 1 FROM alembic_version WHERE version_num = 'd2f4e1b3c5a7'"
           envFrom:
             - secretRef: {name: airflow}
       containers:

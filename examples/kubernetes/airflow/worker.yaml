@@ -33,8 +33,8 @@ spec:
           imagePullPolicy: IfNotPresent
           args:
             - "kube://job/migrate-3-3-2#name=migration"
-            - "$$(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#query=SELECT 1 FROM alembic_version WHERE version_num = 'd2f4e1b3c5a7'"
-            - "$$(AIRFLOW__CELERY__BROKER_URL)#name=queue"
+            - "env(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#query=SELECT 1 FROM alembic_version WHERE version_num = 'd2f4e1b3c5a7'"
+            - "env(AIRFLOW__CELERY__BROKER_URL)#name=queue"
             - "http://api-server.namespace.svc:8080/api/v2/version#name=api-server"
           envFrom:
             - secretRef: {name: airflow}
@@ -45,8 +45,8 @@ spec:
           restartPolicy: Always
           command: [precheck, monitor]
           args:
-            - "$$(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#role=primary"
-            - "$$(AIRFLOW__CELERY__BROKER_URL)#name=queue"
+            - "env(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#role=primary"
+            - "env(AIRFLOW__CELERY__BROKER_URL)#name=queue"
             - "http://api-server.namespace.svc:8080/api/v2/version#name=api-server"
             # The worker's own server for logs. The pod is Ready only while this port is open.
             - "127.0.0.1:8793#name=worker#interval=2s#on-lost=leave"

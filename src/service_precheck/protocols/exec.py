@@ -49,7 +49,7 @@ def _is_like_connection_string(text: str) -> bool:
 
 
 class _Argument(Option):
-    """An option whose text does not show the secrets that `$(NAME)` has put into it."""
+    """An option whose text does not show the secrets that `env(NAME)` has put into it."""
 
     def shown(self, value: object) -> str:
         """Return an argument without the values of secret variables, which Kubernetes inserts."""

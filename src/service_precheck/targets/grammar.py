@@ -40,8 +40,8 @@ def parse_all(
     """Return `all(...)` of the targets in `texts`. Raises OperatorError for all invalid texts.
 
     Each text comes with its place, such as "argument 2". The values of variables, as in
-    `$(DB_HOST):5432`, come from `environment`. If the targets will be `probed`, the variables with
-    their passwords must be set there, too, and libpq's variables for security apply.
+    `env(DB_HOST):5432`, come from `environment`. If the targets will be `probed`, the variables
+    with their passwords must be set there, too, and libpq's variables for security apply.
     """
     members: list[Node] = []
     mistakes: list[Mistake] = []
@@ -175,5 +175,5 @@ def _without_comment(line: str) -> str:
 def _ends_in_password(text: str) -> bool:
     """Return True if a text ends with `://NAME:TEXT`, and TEXT cannot be a port."""
     _, slashes, rest = text.rpartition("://")
-    login = re.fullmatch(r"[^:/?#\[@,);$]*:(?!\$\(|[0-9]+\s*(?:[/?#,);]|$))[^@]*", rest)
+    login = re.fullmatch(r"[^:/?#\[@,);$]*:(?!\$\(|env\(|[0-9]+\s*(?:[/?#,);]|$))[^@]*", rest)
     return bool(slashes and login)

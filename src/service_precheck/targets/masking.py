@@ -17,6 +17,7 @@ _HARMLESS = re.compile(
     (?: ://
       | :\d{0,5} (?=[/,)]|\Z)               # a port
       | :(?=\$[({]?\w+[)}]?+(?:[/,)]|\Z))   # the colon before a port in a variable
+      | :(?=env\([A-Z_\d]+\)(?:[/,)]|\Z))
       | \$[({]?[A-Z_][A-Z_\d]*\b[)}]?       # a variable
       | \[[\da-f:.]+\]                      # an IPv6 address
       | ,[ ]?

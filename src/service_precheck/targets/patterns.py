@@ -9,7 +9,7 @@ from .problems import rejected
 _OPERATORS = frozenset(("like", "ilike", "similar"))
 # An escape of an ASCII character, or a % before a variable. The parser already rejects a single
 # byte above 7F. `quoted` encodes @, as in `'%25%40example.com'`.
-_ESCAPE = re.compile(r"%((?!40[^\W\d_])[0-7][0-9A-Fa-f]|\$\()")
+_ESCAPE = re.compile(r"%((?!40[^\W\d_])[0-7][0-9A-Fa-f]|\$\(|env\()")
 
 
 def reject_bare_percent(text: str) -> None:
@@ -19,8 +19,8 @@ def reject_bare_percent(text: str) -> None:
         # A tool that encodes a whole query also encodes its spaces.
         if not option.startswith("query=") or " " not in option:
             continue
-        # `quoted` writes `$(` in this way.
-        patterns = _patterns(option.replace("$%28", ""))
+        # `quoted` writes `$(` and `env(` in this way.
+        patterns = _patterns(option.replace("$%28", "").replace("env%28", ""))
         if any(code.upper() not in needed for code in _ESCAPE.findall(" ".join(patterns))):
             message = "a % in a LIKE pattern would be decoded together with the next two characters"
             advice = "write %25 for the wildcard %; write a space or another character as it is"

@@ -23,6 +23,8 @@ from service_precheck.net.attempt import Attempt
 from .extras import Requirement
 from .values import DURATION, FLAG, LINE, LINK, NUMBER, TEXT, VARIABLE, Kind, choice
 
+# Kubernetes allows these names for environment variables.
+VARIABLE_NAME = "[A-Za-z_.-][A-Za-z0-9_.-]*"
 MAX_TARGET_LENGTH = 65_536
 # The names and values of options, in the order in which they were written.
 Given = tuple[tuple[str, object], ...]
@@ -544,10 +546,11 @@ def listed_parameters(names: Collection[str], url: str) -> str:
 def quoted(text: str, also: bytes = b"") -> str:
     """Return `text` as users write it in a target: percent-encoded where necessary.
 
-    This encodes `#`, `%`, `$(`, spaces at both ends, everything but printable ASCII, and the bytes
-    in `also`.
+    This encodes `#`, `%`, `$(`, `env(NAME)`, spaces at both ends, everything but printable ASCII,
+    and the bytes in `also`.
     """
     spelled = quote(text, bytes(_PLAIN.difference(also)), errors="surrogateescape")
+    spelled = re.sub(rf"env\((?={VARIABLE_NAME}\))", "env%28", spelled)
     return re.sub("^ | $", "%20", spelled).replace("$(", "$%28")
 
 

@@ -243,5 +243,5 @@ def _missing_secrets(target: Target, environment: Mapping[str, str]) -> Iterator
         elif name == "password-env" and variable not in environment:
             advice += ", or remove the option if the login needs no password"
         elif name == "password-env" and not environment[variable]:
-            advice += f"; to allow an empty password, write USER:$({variable})@HOST instead"
+            advice += f"; to allow an empty password, write USER:env({variable})@HOST instead"
         yield Problem(message, advice, f"#{name}=", is_unset=variable not in environment)

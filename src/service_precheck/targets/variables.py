@@ -1,4 +1,6 @@
-"""Replace `$(NAME)` in targets with the values of environment variables, as Kubernetes does.
+"""Replace `env(NAME)` in targets with the values of environment variables.
+
+`$(NAME)` means the same, but Kubernetes, Flux, Compose or a shell may change it on its way here.
 
 The place of a variable in the target decides what its value can be. Before the first `#`, a value
 can contain a host, a list of hosts, or the start of a URL. Everywhere else, a value is only text: a
@@ -17,12 +19,14 @@ from . import schemes
 from .drivers import SQL_SERVER, as_value, ends_in_value
 from .groups import GROUP_START, as_member
 from .problems import Problem, Rejected, rejected
-from .target import IN_PATH, MAX_TARGET_LENGTH, Form, password_start, quoted
+from .target import IN_PATH, MAX_TARGET_LENGTH, VARIABLE_NAME, Form, password_start, quoted
 
 # The usual reason for a line break at the end of a value.
 ECHO_ADDS_LINE_BREAK = "`echo | base64` adds a line break to a Secret, so use `printf %s`"
-# Kubernetes allows these names. `$(ls -A /x)` is not a variable.
-_VARIABLE = re.compile(r"\$\(([A-Za-z_.-][A-Za-z0-9_.-]*)\)")
+# A reference to a variable. The group is its name. `$(ls -A /x)` is not a reference.
+REFERENCE = re.compile(rf"(?:env|\$)\(({VARIABLE_NAME})\)")
+# The spellings of other tools, such as `env("NAME")`, `ENV(NAME)`, `env:NAME` and `{env:NAME}`.
+_MISSPELT = re.compile(r"(?<![^/:@,=( ])(?i:env\(|\{env[:.])|^env:(?://)?[A-Z_]\w*$")
 # The start of a TCP target that ends inside an option with backslash escapes.
 _IN_BYTES = re.compile(r"(?:(?i:tcp)://|(?![^#]*://))(?:[^#]*+#)++(?:send|expect)=[^#]*")
 # These characters would end a user's name, a password or a parameter, so they are encoded there.
@@ -41,6 +45,9 @@ _STAND_IN = "qzstandinzq"
 
 def expand(text: str, environment: Mapping[str, str]) -> str:
     """Return a target or group with values in place of its variables. Raises Rejected."""
+    if found := _MISSPELT.search(REFERENCE.sub("x", text.partition("#")[0])):
+        advice = "write env(NAME), without quotes, spaces or a default inside"
+        raise rejected("this is not the syntax of a variable", advice, found[0])
     expanded, problems = _expand(text, environment)
     if problems:
         raise Rejected(*problems)
@@ -50,7 +57,7 @@ def expand(text: str, environment: Mapping[str, str]) -> str:
 def _expand(text: str, environment: Mapping[str, str]) -> tuple[str, list[Problem]]:
     done, end = "", 0
     problems = []
-    for variable in _VARIABLE.finditer(text):
+    for variable in REFERENCE.finditer(text):
         if len(done) > MAX_TARGET_LENGTH:
             # The parser rejects this text anyway.
             break
@@ -58,11 +65,11 @@ def _expand(text: str, environment: Mapping[str, str]) -> tuple[str, list[Proble
         name, end = variable[1], variable.end()
         before, after = _last_member(done), text[end:]
         is_for_shell = done.endswith("$") or (name not in environment and name != name.upper())
-        if is_for_shell and _ends_in_argument(before):
+        if variable[0].startswith("$") and is_for_shell and _ends_in_argument(before):
             # An argument of `exec:` may be a script with `$(hostname)`. Encode its parentheses.
             done += f"$%28{name}%29"
             continue
-        if problem := _check_variable(name, environment, before, after):
+        if problem := _check_variable(variable, environment, before, after):
             problems.append(problem)
         value = _encode(environment.get(name, ""), before, after)
         done += as_member(value) if GROUP_START.match(done) else value
@@ -85,27 +92,28 @@ def _encode(value: str, before: str, after: str) -> str:
 
 
 def _check_variable(
-    name: str, environment: Mapping[str, str], before: str, after: str
+    variable: re.Match[str], environment: Mapping[str, str], before: str, after: str
 ) -> Problem | None:
     """Return the problem of a variable between these parts of a target, if it has one."""
-    part = f"$({name}){after}"
+    name, part = variable[1], variable[0] + after
+    prefix = variable[0].partition("(")[0]
     is_raw = _special_characters(before, after) is None
     is_address_part = is_raw and not _is_in_string(before, after)
     # A secret may contain `$(`, too. But it hardly looks like the name of a variable.
     shown = name if name.isupper() or name in environment or is_address_part else "***"
     subject = f"the environment variable {shown}"
-    if before.endswith("$"):
+    if prefix == "$" and before.endswith("$"):
         message = f"$$({shown}) is for Kubernetes manifests, which turn it into $({shown})"
-        return Problem(message, f"write $({shown}) here", part)
+        return Problem(message, f"write env({shown}), which works everywhere", part)
     if before.endswith("-env="):
         message = "this option takes the name of a variable, not its value"
-        return Problem(message, f"write {shown} without $( )", part)
+        return Problem(message, f"write {shown} without {prefix}( )", part)
     if name not in environment:
         advice = "set it in the container's env, or export it in your shell script"
-        if near := " or ".join(f"$({known})" for known in similar(name, environment, "_")):
+        if near := " or ".join(f"env({known})" for known in similar(name, environment, "_")):
             advice = f"did you mean {near}?"
         if _ends_in_argument(before):
-            advice += f" (if it is not a variable, write %24({shown}))"
+            advice += f" (if it is not a variable, write {prefix}%28{shown}))"
         return Problem(f"{subject} is not set", advice, part, is_unset=True)
     value = environment[name]
     # With an empty value, most targets would check something else.
@@ -127,8 +135,8 @@ def reject_shell_variable(text: str) -> None:
     found = [word for word in words if word.startswith("${") or word.isupper()]
     if found := found or re.findall(r"(?<=[:=])\$\(cat ", address):
         message = "no shell has replaced the variable after the $"
-        advice = "write $(NAME), which service-precheck replaces itself"
-        corrected = re.sub(r"\$\{?(\w+)\}?", r"$(\1)", address)
+        advice = "write env(NAME), which service-precheck replaces itself"
+        corrected = re.sub(r"\$\{?(\w+)\}?", r"env(\1)", address)
         raise Rejected(Problem(message, advice, found[0], corrected=corrected))
 
 
@@ -140,9 +148,9 @@ def secret_values(
     `shown` returns the output about a target. So the rule needs no list of places.
     """
     values = set()
-    for variable in _VARIABLE.finditer(text):
+    for variable in REFERENCE.finditer(text):
         name, value = variable[1], environment.get(variable[1], "")
-        if not _is_secret(name, value):
+        if not is_secret(name, value):
             continue
         before, after = text[: variable.start()], text[variable.end() :]
         member = _last_member(_expand(before, environment)[0])
@@ -162,7 +170,7 @@ def secret_values(
     return {value for value in values if len(value) >= 3}
 
 
-def _is_secret(name: str, value: str) -> bool:
+def is_secret(name: str, value: str) -> bool:
     """Return True if the name or the value of a variable marks it as a secret."""
     if _has_password(value):
         return True

@@ -509,7 +509,7 @@ REFUSED_LOGIN = "stock: GET / returned 401 [auth-refused]"
 @pytest.mark.parametrize(
     ("args", "listed"),
     [
-        ([f"http://web:$$(TOKEN)@{STOCK}"], ""),
+        ([f"http://web:env(TOKEN)@{STOCK}"], ""),
         (["--every", "5s", "--port=8081", f"http://web:$(TOKEN)@{STOCK}"], ""),
         ([], f"http://{STOCK}"),
     ],

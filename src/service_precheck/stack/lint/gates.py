@@ -79,7 +79,7 @@ def _variables(found: Gate, container: Json, workload: Workload, stack: Stack) -
         if service and (workload.namespace, service) not in stack.services:
             others = lookalikes("service", workload.namespace, service, stack)
             near = similar(service, (other.name for other in others))
-            action = f"waits for $({name})"
+            action = f"waits for env({name})"
             yield missing(workload, action, f"service {service}", near, is_sure=False)
 
 

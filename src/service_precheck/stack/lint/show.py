@@ -34,7 +34,7 @@ def notes(stacks: list[Stack]) -> Iterator[str]:
             reason = f"the files have no objects in the namespace {namespace}; {advice}"
         yield f"skipped {', '.join(sorted(names))}: {reason}"
     unknown = {
-        f"$({name})"
+        f"env({name})"
         for stack in stacks
         for workload in stack.workloads
         for container, _ in containers(workload)

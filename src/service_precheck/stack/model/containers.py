@@ -8,18 +8,20 @@ from __future__ import annotations
 import re
 from collections import ChainMap
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from itertools import product
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.stack.shell.expansion import SECRET_NAME
 from service_precheck.stack.shell.script import SHELLS, Command, commands_of
+from service_precheck.targets.variables import REFERENCE
 
 from .objects import Object, Stack, Workload, once_per_stack
 from .secrets import SecretValue, values_of
 from .settings import Meaning, key_named
 
+GATES = ("precheck", "service-precheck")
 # Linux starts no program with a longer variable.
 MAX_VARIABLE_LENGTH = 128 * 1024
 # This variable takes the place of a value that kustomize would copy from a Secret.
@@ -139,12 +141,22 @@ def commands_run(container: Json, workload: Workload, stack: Stack) -> list[Comm
         elif not re.fullmatch(r"[\w./][\w./-]*", words[0]):
             words.insert(0, "entrypoint")
     names = (text(variable, "name") for variable in parts(container, "env"))
-    return commands_of(
+    commands = commands_of(
         words,
         {name: f"${{{name}}}" for name in names} | values,
         files(container, workload, stack) | {_NAMESPACE_FILE: workload.namespace},
         lambda name: may_set(name, container, workload, stack),
     )
+    return [_with_values(step, values) if step.program in GATES else step for step in commands]
+
+
+def _with_values(gate: Command, values: Mapping[str, str]) -> Command:
+    """Return a call of the gate with each `env(NAME)` replaced, by `${NAME}` if it is unknown."""
+
+    def value(use: re.Match[str]) -> str:
+        return gate.variables.get(use[1], values.get(use[1], f"${{{use[1]}}}"))
+
+    return replace(gate, arguments=tuple(REFERENCE.sub(value, word) for word in gate.arguments))
 
 
 @once_per_stack

@@ -20,9 +20,10 @@ from service_precheck.targets.command_line import (
 from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
+from service_precheck.targets.variables import REFERENCE
 
 from .containers import (
-    VARIABLE,
+    GATES,
     as_started,
     command,
     environment,
@@ -36,11 +37,10 @@ from .containers import (
 from .objects import Stack, Workload, once_per_stack
 from .secrets import SecretValue
 
-GATES = ("precheck", "service-precheck")
 # The verbs of `precheck` that do not hold anything back.
 _NO_GATE = VERBS.keys() - {"check"}
 # A variable in the place of a port, in a target without its options.
-_PORT_VARIABLE = re.compile(r":\$\((\w+)\)(?!@)")
+_PORT_VARIABLE = re.compile(f":{REFERENCE.pattern}(?!@)")
 # The value of an option such as `#password-env=`.
 _NAMED_VARIABLE = re.compile(r"-env=([^#,)\s]+)")
 # A variable in a form that the parser accepts almost anywhere.
@@ -152,8 +152,8 @@ def read_arguments(
             n for n in names if may_have(n, container, workload, stack, as_port=n in ports)
         )
 
-    unknown = unknown_in(VARIABLE)
-    known = [entry for entry in texts if set(VARIABLE.findall(entry[0])).isdisjoint(unknown)]
+    unknown = unknown_in(REFERENCE)
+    known = [entry for entry in texts if set(REFERENCE.findall(entry[0])).isdisjoint(unknown)]
     partial: list[Node] = []
     for entry in (entry for entry in texts if entry not in known):
         mistakes += _unknown_options(*entry)
@@ -164,7 +164,7 @@ def read_arguments(
     mistakes += rejections
     # With made-up values, only the mistakes about variables that are not set count.
     made_up = values | dict.fromkeys((*unknown, *unknown_in(_NAMED_VARIABLE)), "1")
-    _, unset = _parse((e for e in texts if "$" in e[0] or "#" in e[0]), made_up, probed=True)
+    _, unset = _parse((e for e in texts if "(" in e[0] or "#" in e[0]), made_up, probed=True)
     mistakes += [mistake for mistake in unset if mistake.is_unset and mistake not in mistakes]
     # The arguments of another tool are not targets, even if they look like hosts.
     if (mistakes or starts_with_tool(parsed)) and (replacement := suggest(words)):
@@ -207,11 +207,11 @@ def _with_secrets(
     secrets: dict[str, str],
 ) -> tuple[Node, ...]:
     """Return the target with only those addresses from Secrets that its hosts and ports need."""
-    if (start := VARIABLE.match(target)) and "://" in secrets.get(start[1], ""):
+    if (start := REFERENCE.match(target)) and "://" in secrets.get(start[1], ""):
         # This URL has lost its login, which options such as `#role=` require.
         target = re.sub(r"#(?!optional)[^#]*", "", target)
     hidden = tuple(name for name in unknown if name not in secrets)
-    for name in VARIABLE.findall(target):
+    for name in REFERENCE.findall(target):
         if name in secrets and _with_known_hosts(target, place, values | secrets, (*hidden, name)):
             hidden += (name,)
     return _with_known_hosts(target, place, values | secrets, hidden)
@@ -230,11 +230,11 @@ def _with_known_hosts(
 def _unknown_options(target: str, place: str) -> list[Mistake]:
     """Return the mistakes about unknown options, whatever a target's variables contain."""
     name, separator, _ = target.partition("://")
-    if not separator or not name.isalnum() or re.search(r"#[^#=]*\$\(", target):
+    if not separator or not name.isalnum() or re.search(f"#[^#=]*{REFERENCE.pattern}", target):
         return []
-    _, mistakes = _parse([(VARIABLE.sub(r"___\1___", target), place)], None)
+    _, mistakes = _parse([(REFERENCE.sub(r"___\1___", target), place)], None)
     return [
-        Mistake(Masked(_STAND_IN.sub(r"$(\1)", mistake.given)), mistake.wrong, mistake.right, place)
-        for mistake in mistakes
-        if mistake.kind is MistakeKind.UNKNOWN_OPTION
+        Mistake(Masked(_STAND_IN.sub(r"env(\1)", found.given)), found.wrong, found.right, place)
+        for found in mistakes
+        if found.kind is MistakeKind.UNKNOWN_OPTION
     ]

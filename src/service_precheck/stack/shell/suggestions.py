@@ -150,7 +150,7 @@ class _Advice:
             self.left_out.append("a wait")
             return
         self.left_out += wait.arguments.left_out
-        target = _VARIABLE.sub(r"$(\1)", target)
+        target = _VARIABLE.sub(r"env(\1)", target)
         self.targets.append(f"not({target})" if wait.is_inverted else target)
 
     def _with_options(self, target: str, options: list[str]) -> str:

@@ -146,8 +146,7 @@ def _container(gate: list[Suggestion], image: str, stack: Stack) -> str:
     body += "args:\n"
     for suggestion in gate:
         checks = list(suggestion.checks.values())
-        # With `$$(`, the gate replaces the variable, so no command line contains its value.
-        target = any_of([check.target for check in checks]).replace("$(", "$$(")
+        target = any_of([check.target for check in checks])
         notes = filter(None, (f"{suggestion.name}: {suggestion.evidence}", checks[0].limit))
         body += indent(f"{''.join(map(_comment, notes))}- {json.dumps(target)}\n", "  ")
     checks = [check for suggestion in gate for check in suggestion.checks.values()]

@@ -193,14 +193,14 @@ class _Client:
         self.address = f"{host}:{server.port}" if is_direct else ""
         if edge.evidence.origin is Origin.SECRET and self._name in self._shared:
             self.address = {
-                edge.address: f"$({self._name}):{server.port}",
-                f"{edge.address}:{server.port}": f"$({self._name})",
+                edge.address: f"env({self._name}):{server.port}",
+                f"{edge.address}:{server.port}": f"env({self._name})",
             }.get(self._own.value, self.address)
 
     def guesses(self) -> Iterator[tuple[str, Target, bool]]:
         """Yield the targets that the gate's parser accepts, with True for the client's own one."""
         plain = f"{self._scheme}://{self.address}"
-        urls = [f"$({self._name})"] * (self._name in self._shared and "://" in self._own.value)
+        urls = [f"env({self._name})"] * (self._name in self._shared and "://" in self._own.value)
         logins = {
             stem: {role: f"$({name})" for role, name in names.items()}
             for stem, names in self._logins.items()
@@ -241,7 +241,7 @@ class _Client:
 
     def check(self, target: str, limit: str = "", strength: int = 0) -> Check:
         """Return a target with the variables and the mounts that it uses."""
-        names = re.findall(r"(?:\$\(|#password-env=)([\w.-]+)", target)
+        names = re.findall(r"(?:env\(|#password-env=)([\w.-]+)", target)
         sources = {name: self._variables[name].source for name in names}
         path = target.partition("#password-file=")[2]
         return Check(target, limit, strength, sources, self._mounts(path))
@@ -259,7 +259,7 @@ class _Client:
         """Replace `$(NAME)` of a user or a database with its value, if this is a literal."""
         variable = self._variables.get(use[1])
         is_literal = variable and not variable.source and not variable.path
-        return quoted(variable.value, b"/?,()") if variable and is_literal else use[0]
+        return quoted(variable.value, b"/?,()") if variable and is_literal else f"env({use[1]})"
 
     def _mounts(self, path: str) -> tuple[Json, ...]:
         """Return the mount of a Secret with this file, if every user may read it."""

@@ -18,6 +18,7 @@ from service_precheck.stack.model.gates import gate
 from service_precheck.stack.model.mentions import valid_targets
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
+from service_precheck.targets.variables import REFERENCE
 
 from . import gate_log
 from .answer import Kind, Step, Subject, described
@@ -120,7 +121,8 @@ def _lacks_data(step: Step) -> bool:
 
 def _shows_all(container: Container) -> bool:
     """Return True if none of a gate's targets can come from a Secret or a file."""
-    return not re.search(r"--from|envFrom|KeyRef|PRECHECK_FROM|\$\(", json.dumps(container.spec))
+    spec = json.dumps(container.spec)
+    return not (re.search("--from|envFrom|KeyRef|PRECHECK_FROM", spec) or REFERENCE.search(spec))
 
 
 def _likeness(container: Container) -> str:
