@@ -24,6 +24,7 @@ class Rule(StrEnum):
     """A kind of mistake."""
 
     ADDRESSES = "addresses"
+    COMMAND_LINE = "command-line"
     CYCLE = "cycle"
     MANIFEST = "manifest"
     MISSING = "missing"
@@ -41,6 +42,7 @@ class Rule(StrEnum):
 
 DESCRIPTIONS = {
     Rule.ADDRESSES: "A gate needs more addresses than a Service has.",
+    Rule.COMMAND_LINE: "Kubernetes or Flux puts a password into a gate's command line.",
     Rule.CYCLE: "Workloads or releases wait for each other.",
     Rule.MANIFEST: "A manifest is unreadable or invalid.",
     Rule.MISSING: "A dependency is not in the manifests.",

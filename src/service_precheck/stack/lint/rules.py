@@ -20,6 +20,7 @@ from .findings import Finding, Level
 from .gates import check_gates
 from .hosts import check_host
 from .objects import check_object, check_release
+from .passwords import check_passwords
 from .sources import check_sources
 from .uses import Use, uses
 
@@ -102,6 +103,7 @@ def _all(startup: Startup) -> Iterator[Finding]:
     stack = startup.stack
     for workload in stack.workloads:
         yield from check_gates(workload, stack)
+        yield from check_passwords(workload, stack)
         for wait, target in needs(workload, stack):
             if target.scheme.name == "kube":
                 yield from check_object(workload, target, wait, stack)

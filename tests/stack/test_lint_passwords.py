@@ -1,0 +1,48 @@
+"""`precheck lint` warns if the command line of a gate would contain a password."""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.stack.inputs.flux import Variables
+from service_precheck.stack.lint.findings import Rule
+from service_precheck.stack.lint.rules import findings
+from service_precheck.stack.model.objects import classified
+from tests.stack.builders import Json, applied, graph_of, release, with_pod, workload
+
+SECRET = {
+    "apiVersion": "v1",
+    "kind": "Secret",
+    "metadata": {"name": "keys"},
+    "stringData": {"DB": "postgresql://app:hunter2@db/shop", "CACHE_URL": "redis://cache"},
+}
+POST_BUILD = {"substituteFrom": [{"kind": "Secret", "name": "settings"}]}
+
+
+@pytest.mark.parametrize("program", [[], ["precheck", "monitor"]])
+@pytest.mark.parametrize(
+    ("target", "post_build", "exposed"),
+    [
+        ("$(DB)", {}, ["DB"]),
+        ("$$(DB)", {}, []),
+        ("$$(DB)", POST_BUILD, ["DB"]),
+        ("$$$$(DB)", POST_BUILD, []),
+        ("env(DB)", POST_BUILD, []),
+        ("$(CACHE_URL)", {}, []),
+        ("any(a:1, $$(SEALED_URL)#name=db)", POST_BUILD, ["SEALED_URL"]),
+        ("mysql://$(USER):$(WORD)@$(HOST)", {}, ["WORD"]),
+        ("${API_URL}/ready?key=${API_TOKEN}", POST_BUILD, ["API_TOKEN"]),
+    ],
+)
+def test_warning(program: list[str], target: str, post_build: Json, exposed: list[str]) -> None:
+    """The warning recommends `env(NAME)`, and does not show the value."""
+    gate: Json = {"name": "gate", "image": "service-precheck", "command": program, "args": [target]}
+    gate["envFrom"] = [{"secretRef": {"name": name}} for name in ("keys", "sealed")]
+    apps = release("apps", postBuild=post_build)
+    shop = with_pod(workload("shop"), initContainers=[gate])
+    shop = Variables(classified(apps), {}).substitute(shop)
+    found = list(findings(graph_of(SECRET, apps, *applied("apps", shop))))
+    remedies = [finding.remedy for finding in found if finding.rule is Rule.COMMAND_LINE]
+    assert len(remedies) == len(exposed)
+    assert all(f"write env({name})" in remedies[0] for name in exposed)
+    assert not any("hunter2" in finding.problem + finding.remedy for finding in found)
