@@ -101,7 +101,6 @@ def gates(component: str) -> dict[str, Object]:
         ({"A_HOST": "cache", "B_URL": "redis://cache.default.svc/1"}, "redis://cache:6379"),
         ({"A_HOST": "locked"}, "locked:6379"),
         ({"A_HOST": "locked", "A_PASS": FROM_SECRET}, "redis://locked:6379#password-env=A_PASS"),
-        (LOGIN | {"DB_SSLMODE": "require"}, FULL),
         ({"P": FROM_SECRET, "DSN": "mysql://u:$(P)@a.example.org/a_${B}"}, "a.example.org:3306"),
         (LOGIN | {"DB_HOST": "", "A_HOST": "sql"}, FULL.replace(ANONYMOUS, "mysql://sql:3306")),
         ({"A_URL": "amqps://a.example.org"}, "a.example.org:5671"),

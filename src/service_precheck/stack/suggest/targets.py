@@ -16,7 +16,7 @@ from functools import cache
 from itertools import product
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.kubernetes.objects import Json, parts, text, values_at
+from service_precheck.kubernetes.objects import Json, parts, text
 from service_precheck.stack.model.containers import VARIABLE, command, containers, mounted
 from service_precheck.stack.model.edges import Edge
 from service_precheck.stack.model.evidence import Origin
@@ -24,11 +24,16 @@ from service_precheck.stack.model.names import place_of
 from service_precheck.stack.model.objects import Stack, Workload, once_per_stack
 from service_precheck.stack.model.servers import Category, Server, listener, names_scheme
 from service_precheck.stack.model.settings import key_named
+from service_precheck.targets import schemes
+from service_precheck.targets.demands import Tls
 from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target, quoted
+from service_precheck.targets.variables import REFERENCE
 
-from .variables import Variable, revealed, variables_of
+from .neighbors import letters, neighbors_of, stem_of
+from .security import TLS_SCHEMES, SecurityReader
+from .variables import Variable, mount_for, revealed, variables_of
 
 # The schemes with which we log in, and the user that each server has by default.
 _BUILT_IN_USERS = {
@@ -61,16 +66,17 @@ _URL = re.compile(
 _USER_OPTION = re.compile(r"\s--user(?:name)?[= ](\w[\w.-]*)(?!\S)")
 _CREATE = re.compile(r"""(?i)create (user|role|database) (?:if not exists )?["'`]?([\w-]+)""")
 _IS_ON = r"""[\w.-]{0,200}+(?!["' =:]*(?:no|false|off|0|disabled?|prefer(?:red)?)\b)"""
-# The reasons against a login, and their signs in the settings.
+# The signs of TLS in the settings of a server.
+_TLS = re.compile(
+    rf"(?i)(?:https|rediss|amqps|mqtts|wss)://|(?<![a-z])(?:tls|ssl){_IS_ON}"
+    r"|\bsecure=true|_ca(?:_?(?:cert|file|path))*="
+)
+# Other reasons against a login, and their signs in the settings.
 _OBSTACLES = {
-    "only the port: the server may use TLS": re.compile(
-        rf"(?i)(?:https|rediss|amqps|mqtts|wss)://|(?<![a-z])(?:tls|ssl){_IS_ON}"
-        r"|\bsecure=true|_ca(?:_?(?:cert|file|path))*="
-    ),
-    "only the port: a client may have to form the cluster": re.compile(
+    "a client may have to form the cluster": re.compile(
         rf"(?i)(?:repl(?:ica_)?set|cluster-enabled){_IS_ON}"
     ),
-    "only the port: a login would disconnect the user's other client": re.compile(
+    "a login would disconnect the user's other client": re.compile(
         rf"(?i)use_username_as_client_?id{_IS_ON}"
     ),
 }
@@ -82,10 +88,9 @@ _NEEDS_PASSWORD = re.compile(
 )
 # Most MQTT brokers refuse anonymous clients by default, or keep their users in a database.
 _OPEN_BROKER = re.compile(r"(?i)allow_anonymous\W+(?:true|on)|mosquitto-no-auth")
-_MODES = ("*.defaultMode", "*.items.*.mode", "*.sources.*.*.items.*.mode")
 _REQUIRED_PASSWORD = re.compile(r"""requirepass\s+["']?(?:\$[({]?(\w+)|([^\s"']+))""")
-# The gate negotiates such TLS on its own, and needs no certificate for it.
-_UNVERIFIED_TLS = re.compile(r"(?i)ssl.?mode=required?\b")
+# The words after the product in the names of a server's own passwords.
+_SERVER_WORDS = frozenset(("ADMIN", "DEFAULT", "INITDB", "POSTGRES", "ROOT"))
 _SETUP = re.compile(r"(?i)create|prepare|setup")
 _PROXY = re.compile(r"proxy|bouncer|pool")
 
@@ -127,21 +132,40 @@ def _checks(client: _Client, edge: Edge, server: Server, stack: Stack) -> Iterat
     if edge.service and (backends := stack.servers(edge.service)):
         container, _ = listener(edge.service, server.port, stack)
         backend = _backend(container, backends[0], stack)(server.scheme)
-    obstacle = (backend and backend.obstacle) or _obstacle(client.settings)
-    limit = "no login: none that the gate can share and confirm"
-    yield client.check(client.address, obstacle or limit)
-    for guess, target, is_own in () if obstacle else client.guesses():
+    if obstacle := _obstacle(client, backend):
+        yield client.check(client.address, f"only the port: {obstacle}")
+        return
+    limit = f"no login: {client.security.doubt or 'none that the gate can share and confirm'}"
+    yield client.check(client.address, limit)
+    for guess, target, is_own in client.guesses():
         if password := client.password(target):
+            if client.security.doubt:
+                continue
             is_trusted = is_own and not client.may_create(target)
             if backend.accepts(target, password, is_trusted=is_trusted) if backend else is_trusted:
                 yield client.check(guess, strength=2 + bool(target.path.strip("/")))
         elif backend and backend.answers(target, edge, has_password=client.has_password):
-            yield client.check(guess, limit * client.has_password, strength=1)
+            yield client.check(guess, limit if client.has_password else "", strength=1)
 
 
-def _obstacle(settings: str) -> str:
-    settings = _UNVERIFIED_TLS.sub("", settings)
+def _obstacle(client: _Client, backend: _Backend | None) -> str:
+    """Return the reason why the gate can check only the port, or ""."""
+    if client.security.obstacle:
+        return client.security.obstacle
+    if backend and backend.may_use_tls and client.security.demands.tls < Tls.ENCRYPTED:
+        return "the server may use TLS"
+    if backend and backend.obstacle:
+        return backend.obstacle
+    return _obstacle_in(client.settings)
+
+
+def _obstacle_in(settings: str) -> str:
     return next((reason for reason, sign in _OBSTACLES.items() if sign.search(settings)), "")
+
+
+def _protocol(target: Target) -> str:
+    """Return the name of a target's scheme without TLS."""
+    return target.scheme.plain or target.scheme.name
 
 
 def _roles(variables: Iterable[str]) -> dict[str, dict[str, str]]:
@@ -178,12 +202,14 @@ class _Client:
         }
         roles = {role for names in self._logins.values() for role in names}
         self.has_password = "@" in self._own.value or "password" in roles
-        # The name of a file's variable counts even if the input does not have the file.
-        names = (text(item, "name") for item in parts(self._container, "env"))
-        files = {name: Variable("", {}) for name in names if name.endswith("_FILE")}
+        self._neighbors = neighbors_of(edge, server, self._container, workload, stack)
+        reader = SecurityReader(server, self._neighbors, self._container, workload, stack)
+        self.security = reader.read(self._name)
+        # With several URLs in a value, a login could belong to any of them.
+        self._is_url = bool(edge.scheme) and self._own.value.count("://") == 1
         self.settings = "\n".join(
             f"{name}={variable.value}"
-            for name, variable in (files | self._variables).items()
+            for name, variable in self._variables.items()
             if name == self._name or (stem and name.lower().startswith(stem))
         )
         host = public_host(edge, stack)
@@ -196,32 +222,73 @@ class _Client:
                 edge.address: f"env({self._name}):{server.port}",
                 f"{edge.address}:{server.port}": f"env({self._name})",
             }.get(self._own.value, self.address)
+        # A certificate may not contain the name of the Service, which replaces a secret host.
+        self._is_renamed = host != edge.address and not REFERENCE.match(self.address)
 
     def guesses(self) -> Iterator[tuple[str, Target, bool]]:
         """Yield the targets that the gate's parser accepts, with True for the client's own one."""
-        plain = f"{self._scheme}://{self.address}"
-        urls = [f"env({self._name})"] * (self._name in self._shared and "://" in self._own.value)
         logins = {
             stem: {role: f"$({name})" for role, name in names.items()}
             for stem, names in self._logins.items()
         }
-        own = logins.get(self._stem, {})
-        if url := not self._own.source and _URL.search(self._own.value):
-            own = own | {role: word for role, word in url.groupdict().items() if word}
+        own = dict(logins.get(self._stem, {}))
+        if self._is_contested(own.get("password", "")):
+            own.pop("password", None)
+        url = _URL.search(self._own.value) if self._is_url and not self._own.source else None
+        if url:
+            own |= {role: word for role, word in url.groupdict().items() if word}
+        urls = self._whole_url()
         # Without a URL, other protocols may have TLS or a virtual host in settings that we miss.
         is_sql_host = self._scheme in _SQL and "://" not in self._own.value
         is_clear = urls or is_sql_host or (url and self._scheme != "mongodb")
         every = (own, *logins.values())
-        if self.address:
-            urls += (f"{plain}/{login.get('database', '')}".rstrip("/") for login in (*every, {}))
+        urls += self._built_urls(login.get("database", "") for login in (*every, {}))
         values = {name: self._variables[name].value for name in self._shared}
         for start, login in product(dict.fromkeys(urls), ({}, *every)):
             guess = VARIABLE.sub(self._spelled, start + self._options(login))
             is_own = bool(is_clear) and start == urls[0] and login in ({}, own)
             with suppress(OperatorError):
                 for target in leaves(parse_all([(guess, "")], values, probed=False)):
-                    if target.scheme.name == self._scheme:
+                    if _protocol(target) == self._scheme:
                         yield guess, target, is_own
+
+    def _is_contested(self, password: str) -> bool:
+        """Return True if the `$(PASSWORD)` with the address's stem may be another server's."""
+        if not self._stem or self._neighbors.share(stem_of(self._name)):
+            return True
+        logins = _roles(self._variables)
+        with_password = {letters(stem) for stem in logins if "password" in logins[stem]}
+        for name, scheme in self._neighbors.others.items():
+            value = self._variables[name].value if name in self._variables else ""
+            if password in value:
+                return True
+            # A URL can contain its password, so a separate one more likely belongs to a host.
+            lacks_password = "@" not in value and stem_of(name) not in with_password
+            if self._is_url and scheme == self._scheme and lacks_password:
+                return True
+        return False
+
+    def _whole_url(self) -> list[str]:
+        """Return the variable with the client's URL, if the gate can share it."""
+        if self._name not in self._shared or "://" not in self._own.value:
+            return []
+        options = "" if self.security.is_in_address else self._secured()[1]
+        return [f"env({self._name}){options}"]
+
+    def _built_urls(self, databases: Iterable[str]) -> list[str]:
+        """Return a URL for each database, with the client's demands but without a login."""
+        if not self.address or (self._is_renamed and self.security.demands.tls is Tls.VERIFIED):
+            return []
+        scheme, options = self._secured()
+        return [f"{scheme}://{self.address}/{name}".rstrip("/") + options for name in databases]
+
+    def _secured(self) -> tuple[str, str]:
+        """Return the scheme and the options that honour the client's demands."""
+        demands = self.security.demands
+        name = TLS_SCHEMES[self._scheme] if demands.tls >= Tls.ENCRYPTED else self._scheme
+        scheme = schemes.built_in(name)
+        assert scheme is not None
+        return name, "".join(f"#{option}" for option in demands.options(scheme))
 
     def may_create(self, target: Target) -> bool:
         """Return True if the workload itself may create the login or the database of a target."""
@@ -243,8 +310,11 @@ class _Client:
         """Return a target with the variables and the mounts that it uses."""
         names = re.findall(r"(?:env\(|#password-env=)([\w.-]+)", target)
         sources = {name: self._variables[name].source for name in names}
-        path = target.partition("#password-file=")[2]
-        return Check(target, limit, strength, sources, self._mounts(path))
+        paths = re.findall("#password-file=(.*)", target)
+        if strength:
+            paths += self.security.demands.files
+        mounts = tuple(mount_for(path, self._container, self._workload) for path in paths)
+        return Check(target, limit, strength, sources, mounts)
 
     def _options(self, login: dict[str, str]) -> str:
         users = set(_USER_OPTION.findall(" ".join(command(self._container))))
@@ -252,7 +322,8 @@ class _Client:
         name = login.get("password", "").strip("$()")
         start = user and f"#user={user}"
         if name in self._variables and (path := self._variables[name].path):
-            return f"{start}#password-file={path}" if self._mounts(path) else ""
+            mount = mount_for(path, self._container, self._workload)
+            return f"{start}#password-file={path}" if mount else ""
         return f"{start}#password-env={name}" if name in self._shared else ""
 
     def _spelled(self, use: re.Match[str]) -> str:
@@ -260,21 +331,6 @@ class _Client:
         variable = self._variables.get(use[1])
         is_literal = variable and not variable.source and not variable.path
         return quoted(variable.value, b"/?,()") if variable and is_literal else f"env({use[1]})"
-
-    def _mounts(self, path: str) -> tuple[Json, ...]:
-        """Return the mount of a Secret with this file, if every user may read it."""
-        readable = {
-            text(volume, "name")
-            for volume in parts(self._workload.pod, "volumes")
-            if {"secret", "projected"} & set(volume)
-            and not any(mode for place in _MODES for mode in values_at(volume, place))
-        }
-        return tuple(
-            mount | {"readOnly": True}
-            for mount in parts(self._container, "volumeMounts")
-            if text(mount, "name") in readable
-            and f"{path}/".startswith(text(mount, "mountPath").rstrip("/") + "/")
-        )
 
 
 class _Backend:
@@ -290,11 +346,11 @@ class _Backend:
         values = {
             name: variable.value
             for name, variable in variables_of(container, workload, stack).items()
-            if (name in used or names_scheme(name, scheme)) and "EMPTY" not in name
+            if (name in used or _is_read_by_server(name, scheme)) and "EMPTY" not in name
         }
         self._known = _logins_in(values, script, scheme)
         settings = "\n".join((script, *(f"{name}={value}" for name, value in values.items())))
-        self.obstacle = _obstacle(settings)
+        self.obstacle, self.may_use_tls = _obstacle_in(settings), bool(_TLS.search(settings))
         image = text(container, "image").rpartition("/")[2]
         self._names, self._is_proxy = f"{image} {started}", bool(_PROXY.search(image))
         volumes = parts(workload.pod, "volumes")
@@ -316,7 +372,7 @@ class _Backend:
 
         A trusted password may come from another Secret than the server's.
         """
-        known, scheme = self._known, target.scheme.name
+        known, scheme = self._known, _protocol(target)
         if not any(known.values()):
             return is_trusted
         users = known["user"] | {_BUILT_IN_USERS.get(scheme)}
@@ -337,11 +393,20 @@ class _Backend:
     def answers(self, target: Target, edge: Edge, *, has_password: bool) -> bool:
         """Return True if a target without a login can become ready."""
         names = f"{self._names} {edge.scheme} {edge.evidence.name}"
-        if self._is_proxy or not names_scheme(names, target.scheme.name):
+        if self._is_proxy or not names_scheme(names, _protocol(target)):
             return False
         if target.user or target.path.strip("/"):
             return False
-        return target.scheme.name in _ANONYMOUS or not (has_password or self._may_need_password)
+        return _protocol(target) in _ANONYMOUS or not (has_password or self._may_need_password)
+
+
+def _is_read_by_server(name: str, scheme: str) -> bool:
+    """Return True for `REDIS_PASSWORD`, but not for a client's `QUEUE_REDIS_PASSWORD`."""
+    login = _LOGIN_VARIABLE.fullmatch(name)
+    if login and login["password"]:
+        product_name, *rest = login["stem"].upper().split("_")
+        return names_scheme(product_name, scheme) and _SERVER_WORDS.issuperset(rest)
+    return names_scheme(name, scheme)
 
 
 def _logins_in(values: dict[str, str], script: str, scheme: str) -> defaultdict[str, set[str]]:
@@ -354,7 +419,8 @@ def _logins_in(values: dict[str, str], script: str, scheme: str) -> defaultdict[
     for kind, name in _CREATE.findall(script):
         known["database" if kind.lower() == "database" else "user"].add(name)
     known["user"].update(_USER_OPTION.findall(script))
-    known["password"].update(values.get(n, word) for n, word in _REQUIRED_PASSWORD.findall(script))
+    if required := _REQUIRED_PASSWORD.findall(script):
+        known["password"] = {values.get(name, word) for name, word in required}
     known["root"].update(value for name, value in values.items() if "ROOT_USER" in name)
     return known
 
