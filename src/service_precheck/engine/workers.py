@@ -7,9 +7,9 @@ thread, so it never blocks a worker.
 
 from __future__ import annotations
 
+import queue
 import threading
 from collections.abc import Callable
-from queue import SimpleQueue  # noqa: TID251 only without a time limit
 from typing import Any, NamedTuple
 
 from service_precheck.system import threads
@@ -42,7 +42,7 @@ class Workers:
         self._idle = threading.Semaphore(0)
         self._watches: set[object] = set()
         # In both queues, None only wakes the reader.
-        self._jobs: SimpleQueue[Job | None] = SimpleQueue()
+        self._jobs: queue.SimpleQueue[Job | None] = queue.SimpleQueue()  # noqa: TID251 no timeouts
         self._results: threads.Mailbox[Result | None] = threads.Mailbox()
 
     @property
