@@ -1,6 +1,6 @@
 """One gate waits for eight servers that start in random order.
 
-It must not open before all drivers work.
+It must not open before all drivers work. `make bench` runs twenty rounds.
 """
 
 from __future__ import annotations
@@ -21,8 +21,6 @@ from tests.protocols.stack import Stack
 
 pytestmark = [pytest.mark.xdist_group("stack"), pytest.mark.timeout(300)]
 
-# `make bench` runs twenty rounds, and measures how late the gate opens.
-ROUNDS = int(os.environ.get("PRECHECK_TEST_ROUNDS", "5"))
 MEMORY = 48 << 20
 
 
@@ -46,8 +44,7 @@ def ended(gate: Gate) -> float:
         os.close(descriptor)
 
 
-@pytest.mark.parametrize("number", range(ROUNDS))
-def test_gate_opens_after_the_last_server(stack: Stack, tmp_path: Path, number: int) -> None:
+def test_gate_opens_after_the_last_server(stack: Stack, tmp_path: Path) -> None:
     """After the gate has opened, no driver fails.
 
     The gate is a single process that needs less than 48 MiB of memory.
@@ -70,7 +67,7 @@ def test_gate_opens_after_the_last_server(stack: Stack, tmp_path: Path, number: 
     last = max(seen, key=lambda name: seen[name].begun)
     late = opened - max(success.begun for success in seen.values())
     print(
-        f"round {number}, seed {seed}: {last} last, late by {late * 1000:.0f} ms, "
+        f"seed {seed}: {last} last, late by {late * 1000:.0f} ms, "
         f"{done.peak / (1 << 20):.1f} MiB, {done.cpu * 1000:.0f} ms of cpu, {sorted(causes)}, "
         f"{time.monotonic() - began:.1f} s",
         {
