@@ -7,6 +7,7 @@ test in CI.
 
 from __future__ import annotations
 
+import gc
 import os
 import signal
 from typing import TYPE_CHECKING
@@ -22,7 +23,10 @@ if TYPE_CHECKING:
 pytest_plugins = ["tests.bed.fixtures"]
 
 # By default, hypothesis fails a test if one example is slow. That can happen on any busy machine.
-settings.register_profile("project", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+# Each run tries the same examples. `make fuzz` looks for new ones.
+settings.register_profile(
+    "project", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow]
+)
 settings.load_profile("project")
 
 # If you start the tests with nohup or in the background, they ignore some signals. The programs
@@ -33,6 +37,12 @@ for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM):
         signal.signal(number, default)
 
 IN_CI = os.environ.get("CI") == "true"
+
+
+def pytest_collection_finish() -> None:
+    # Otherwise, each full garbage collection visits all tests and their libraries. That stops
+    # every thread for so long that a short attempt can miss its deadline.
+    gc.freeze()
 
 
 @pytest.hookimpl(tryfirst=True)

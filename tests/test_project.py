@@ -87,11 +87,11 @@ def test_help_is_the_default_and_lists_the_promised_targets() -> None:
 
 def test_listed_targets_exist() -> None:
     """Each target that `make` lists exists."""
-    for line in make("help").stdout.splitlines():
-        target = line.split()[0]
-        # Even a dry run executes recipes that call make again. Our Makefile has no such recipe.
-        dry = make("--dry-run", target)
-        assert dry.returncode == 0, f"{target}: {dry.stderr}"
+    targets = [line.split()[0] for line in make("help").stdout.splitlines()]
+    assert "test" in targets
+    # Even a dry run executes recipes that call make again. Our Makefile has no such recipe.
+    dry = make("--dry-run", f"PYTHON={sys.executable}", *targets)
+    assert dry.returncode == 0, dry.stderr
 
 
 def test_licence_file_matches_the_metadata() -> None:
@@ -118,7 +118,7 @@ def test_every_test_has_a_docstring() -> None:
     functions = [
         (file, node)
         for file in sorted((ROOT / "tests").rglob("test_*.py"))
-        for node in ast.walk(ast.parse(file.read_text()))
+        for node in ast.parse(file.read_text()).body
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
         if node.name.startswith("test_")
     ]

@@ -99,6 +99,7 @@ def test_the_login_of_a_proxy_after_a_redirect(names: ScriptedDNS, enter: Enter)
     assert (verdict.cause, len(proxy.connections)) == ("ambiguous-name", 1)
 
 
+@pytest.mark.slow
 def test_listed_names_do_not_fill_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:
     """A server can list new hosts without end.
 

@@ -10,14 +10,15 @@ import json
 import sys
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
-from service_precheck.stack.why import show
-from service_precheck.stack.why.answer import Answer
-from service_precheck.stack.why.cluster import Cluster
-from service_precheck.stack.why.search import why
+
+# The program `kubectl` imports this module for each request, and must not load all of `why`.
+# ruff: noqa: PLC0415
+if TYPE_CHECKING:
+    from service_precheck.stack.why.answer import Answer
 
 Json = dict[str, Any]
 STACKS = Path(__file__).parent / "stacks"
@@ -128,6 +129,9 @@ class Snapshot:
         return Reply(json.dumps({"items": items}))
 
     def answer(self, question: str = "", *, logs: bool = True) -> Answer:
+        from service_precheck.stack.why.cluster import Cluster
+        from service_precheck.stack.why.search import why
+
         snapshot = self
 
         class Replay(Kubectl):
@@ -137,9 +141,13 @@ class Snapshot:
         return why(Cluster(Replay(), "", self.now, logs=logs), question)
 
     def text(self, question: str = "", *, logs: bool = True) -> str:
+        from service_precheck.stack.why import show
+
         return "".join(f"{line}\n" for line in show.text(self.answer(question, logs=logs)))
 
     def document(self, question: str = "") -> Json:
+        from service_precheck.stack.why import show
+
         found: Json = json.loads("".join(show.as_json(self.answer(question))))
         return found
 

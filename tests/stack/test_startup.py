@@ -71,6 +71,7 @@ def test_the_annotation_is_a_wait() -> None:
 
 
 @pytest.mark.parametrize("verb", ["lint", "graph"])
+@pytest.mark.slow
 def test_linear_cost(verb: str, tmp_path: Path) -> None:
     """Four times the workloads need about four times the function calls."""
 

@@ -257,6 +257,7 @@ def test_arbitrary_text_never_crashes(start: str, text: str) -> None:
         assert str(mistake).isprintable()
 
 
+@pytest.mark.slow
 def test_ten_mebibytes() -> None:
     """Even for 10 MiB of text, there are few messages, and they are short."""
     for text in (
