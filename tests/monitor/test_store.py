@@ -205,3 +205,14 @@ def test_removed_folder(shm: Path, tmp_path: Path) -> None:
         until(lambda: all(health["db"] is False for health in workers))
         assert [health.status() for health in workers] == ["warn", "warn"]
     assert not list(shm.iterdir())
+
+
+def test_removed_folder_keeps_a_replica_out(join: Join, shm: Path, tmp_path: Path) -> None:
+    """A replica that has left does not come back before the new leader has a result."""
+    db = Dependency(states.leaf("db", Cause.REFUSED), Condition.DOWN, leaves=True)
+    store = join()
+    store.write_probes(Health((db,), was_ready=True))
+    store.read()
+    next(shm.iterdir()).rename(tmp_path / "removed")
+    store.join()
+    assert store.read().probes.dependencies == (db,)

@@ -171,8 +171,10 @@ class Store:
         if self._folder is not None:
             with suppress(OSError):
                 names = self._folder.names()
+                probes = records.decode(Health, self._folder.read(f"{self._prefix}probes.json"))
                 self._snapshot = Snapshot(
-                    probes=self._read_health(self._folder, "probes.json"),
+                    # The loss of the file must not bring back a replica that has left.
+                    probes=probes or self._snapshot.probes,
                     app=self._read_health(self._folder, self._site_file("app")),
                     reports=self._read_reports(self._folder, names),
                     left=self._read_health(self._folder, "left.json"),
