@@ -147,7 +147,7 @@ class ScriptedDNS:
         self._scripts: dict[tuple[str, str], list[Reply]] = {}
         self._denied: dict[tuple[int, str, str], float] = {}
         self._turns = itertools.count()
-        self._changed = threading.Condition(threading.RLock())
+        self._lock = threading.RLock()
         self._exit = contextlib.ExitStack()
         self._timers: list[threading.Timer] = []
 
@@ -189,12 +189,12 @@ class ScriptedDNS:
         """Set the records of a name and type. `*.suffix` matches all names below the suffix."""
         for value in values:
             parsed(rdtype, value)
-        with self._changed:
+        with self._lock:
             self._records[absolute(name), rdtype] = (list(values), ttl)
 
     def remove(self, name: str, rdtype: str | None = None) -> None:
         """Delete all records of a name, or only those of one type."""
-        with self._changed:
+        with self._lock:
             for key in list(self._records):
                 if key[0] == absolute(name) and rdtype in (None, key[1]):
                     del self._records[key]
@@ -208,17 +208,17 @@ class ScriptedDNS:
         for reply in replies:
             for record in reply.records:
                 parsed(record[-2], record[-1])
-        with self._changed:
+        with self._lock:
             self._scripts[name if name == "*" else absolute(name), rdtype] = list(replies)
 
     def unscript(self, name: str, rdtype: str = "*") -> None:
         """Delete the script for this name and type."""
-        with self._changed:
+        with self._lock:
             del self._scripts[name if name == "*" else absolute(name), rdtype]
 
     def asked(self, name: str | None = None, rdtype: str | None = None) -> list[Query]:
         """Return the queries for this name and type. None matches any name or type."""
-        with self._changed:
+        with self._lock:
             return [
                 query
                 for query in self.queries
@@ -228,19 +228,6 @@ class ScriptedDNS:
     def count(self, name: str | None = None, rdtype: str | None = None) -> int:
         """Count the queries for this name and type. None matches any name or type."""
         return len(self.asked(name, rdtype))
-
-    def wait_queries(
-        self,
-        count: int,
-        name: str | None = None,
-        rdtype: str | None = None,
-        timeout: float = 30.0,
-    ) -> None:
-        """Wait until the server has received `count` queries. Fail after `timeout` seconds."""
-        with self._changed:
-            arrived = self._changed.wait_for(lambda: self.count(name, rdtype) >= count, timeout)
-            seen = self.count(name, rdtype)
-        assert arrived, f"{seen} of {count} queries for {name or 'anything'} within {timeout} s"
 
     def _datagram_socket(self, host: str, port: int) -> socket.socket:
         family = socket.AF_INET6 if ":" in host else socket.AF_INET
@@ -312,7 +299,7 @@ class ScriptedDNS:
             message = dns.message.from_wire(wire)
             question = message.question[0]
         except (dns.exception.DNSException, IndexError):
-            with self._changed:
+            with self._lock:
                 self.malformed.append(wire)
             return None
         query = Query(
@@ -325,9 +312,8 @@ class ScriptedDNS:
             wire,
             message,
         )
-        with self._changed:
+        with self._lock:
             self.queries.append(query)
-            self._changed.notify_all()
         return query
 
     def _choose(self, query: Query) -> Reply:
@@ -338,7 +324,7 @@ class ScriptedDNS:
             query.name,
             *(absolute(".".join(("*", *labels[i:]))) for i in range(1, len(labels))),
         ]
-        with self._changed:
+        with self._lock:
             for name in (*names, "*"):
                 for kind in (query.rdtype, "*"):
                     replies = self._scripts.get((name, kind))
