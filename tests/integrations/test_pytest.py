@@ -259,3 +259,11 @@ def test_unused(tmp_path: Path) -> None:
     output = subprocess.check_output([sys.executable, "-c", script], cwd=tmp_path, text=True)
     modules = [name.removeprefix("service_precheck.") for name in output.splitlines()[0].split()]
     assert modules == ["integrations", "integrations.pytest", "integrations.pytest.plugin"]
+
+
+def test_a_test_removes_a_variable(run: Run, pages: ScriptedHTTP) -> None:
+    """The targets of all tests need their variables only before the first test."""
+    pages.on("/", page(200))
+    tests = "import os\ndef test_first(): del os.environ['PASSWORD']\ndef test_second(): pass"
+    target = pages.url.replace("://", "://app:env(PASSWORD)@")
+    assert "2 passed" in run(tests, "-o", f"precheck_targets={target}").stdout

@@ -14,6 +14,8 @@ import pytest
 TARGETS, TIMEOUT, MARKER = "precheck_targets", "precheck_timeout", "precheck"
 # pytest 6 has no `Config.stash`, and loads this plugin even if nobody uses it.
 _folders: dict[pytest.Config, Path] = {}
+# The runs in which the targets of all tests are ready. A fixture may then change their variables.
+_ready_runs: set[pytest.Config] = set()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -50,8 +52,10 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 
 def _wait_for_all(item: pytest.Item) -> None:
     targets, timeout = _settings(item)
-    if targets and (failure := _wait(item, TARGETS, targets, timeout)):
-        raise _stop(item, failure)
+    if targets and item.config not in _ready_runs:
+        if failure := _wait(item, TARGETS, targets, timeout):
+            raise _stop(item, failure)
+        _ready_runs.add(item.config)
     for mark in item.iter_markers(MARKER):
         if not mark.args or mark.kwargs.keys() - {"timeout"}:
             usage = f'write @pytest.mark.{MARKER}("db:5432", ..., timeout=30)'
