@@ -203,7 +203,7 @@ def test_source_archive_is_complete(built: Path) -> None:
 MAKE = """#!/bin/sh
 [ "$1" = "$TARGET" ] || exit 0
 [ "$FAILURES" ] || exit 2
-exec "$PYTHON" -m pytest -p xdist -n1 --dist=loadgroup ${2#ARGS=}
+"$PYTHON" -m pytest -p xdist -n1 --dist=loadgroup ${2#ARGS=} || { echo "make: Error $?"; exit 2; }
 """
 SUITE = """
 import os, pathlib, pytest
