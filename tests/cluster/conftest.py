@@ -67,7 +67,9 @@ def cluster(worker_id: str) -> Cluster:
         is_kept = os.environ.get("PRECHECK_CLUSTER") == "keep" and run.pid()
         if not is_kept and not run.belongs_to(owner):
             run.down()
-            assert run.up(owner) == 0
+            if run.up(owner) != 0:
+                run.down()
+                pytest.fail("the cluster did not start")
     return Cluster()
 
 

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from tests.cluster.bed import Namespace, new, until
 from tests.cluster.test_why import User
 from tests.stack.builders import service, with_pod, workload
+
+pytestmark = [pytest.mark.timeout(300)]
 
 
 def test_graph_of_a_namespace(namespace: Namespace) -> None:

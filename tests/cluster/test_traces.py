@@ -18,6 +18,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.bed.fixtures import Enter
 from tests.cluster.bed import ROOT, Cluster, Namespace, until
 from tools.cluster.images import REGISTRY
 from tools.cluster.inside import FOLDERS, KERNEL
@@ -25,6 +26,7 @@ from tools.cluster.settings import CONTROL_GROUPS, STATE, STATUS
 
 pytestmark = [pytest.mark.timeout(300)]
 
+NAMESPACES = ("mnt", "net", "pid")
 POD = {
     "apiVersion": "v1",
     "kind": "Pod",
@@ -79,7 +81,7 @@ def traces(marks: set[str]) -> list[str]:
 
 
 def namespaces(process: Path) -> list[str]:
-    return [os.readlink(process / "ns" / kind) for kind in ("mnt", "net", "pid")]
+    return [os.readlink(process / "ns" / kind) for kind in NAMESPACES]
 
 
 @pytest.mark.parametrize(
@@ -88,7 +90,7 @@ def namespaces(process: Path) -> list[str]:
     ids=["Ctrl-C during the start", "Ctrl-C", "killed"],
 )
 def test_nothing_is_left_behind(
-    number: int, ready: bool, checkout: Path, cluster: Cluster, namespace: Namespace
+    number: int, ready: bool, checkout: Path, cluster: Cluster, namespace: Namespace, enter: Enter
 ) -> None:
     """If you interrupt or kill the tests, nothing of their cluster remains on the machine.
 
@@ -108,6 +110,9 @@ def test_nothing_is_left_behind(
             until(last.exists, lambda: f"not up: {tests.poll()}")
             outer = (state / "pid").read_text().strip()
             first = Path(f"/proc/{outer}/task/{outer}/children").read_text().strip()
+            # Otherwise, Linux gives the numbers of these namespaces to the pods of other tests.
+            for kind in NAMESPACES:
+                enter(Path("/proc", first, "ns", kind).open("rb"))
             marks = {str(state), (state / "number").read_text(), *namespaces(Path("/proc", first))}
             assert all(traces({mark}) for mark in marks)
             assert machine() == before
