@@ -7,6 +7,7 @@ import json
 import os
 import re
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -148,3 +149,15 @@ def test_commands_for_ci(words: str, capsys: pytest.CaptureFixture[str]) -> None
     assert not re.search(r"(?m)^\s*::|##\w*\[|[\r\x1b]", output + errors)
     if "json" in words:
         assert "##vso[" in str(json.loads(output))
+
+
+def test_the_home_of_a_gate(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A manifest cannot make lint look for libpq's CA file on this machine."""
+    target = "postgresql://a.example.org?sslmode=require#name=db"
+    env = [{"name": "HOME", "value": "/elsewhere"}]
+    gate = {"name": "gate", "image": "service-precheck", "args": [target], "env": env}
+    write({"a.yaml": with_pod(workload("a"), initContainers=[gate])})
+    isfile = Mock(wraps=os.path.isfile)
+    monkeypatch.setattr(os.path, "isfile", isfile)
+    assert lint.run(["."], {}) == 0
+    assert "/elsewhere" not in str(isfile.mock_calls)

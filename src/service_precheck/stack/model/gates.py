@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -164,6 +165,9 @@ def read_arguments(
     mistakes += rejections
     # With made-up values, only the mistakes about variables that are not set count.
     made_up = values | dict.fromkeys((*unknown, *unknown_in(_NAMED_VARIABLE)), "1")
+    if "HOME" in made_up:
+        # The parser looks for libpq's files there, but this is not the gate's machine.
+        made_up["HOME"] = os.devnull
     _, unset = _parse((e for e in texts if "(" in e[0] or "#" in e[0]), made_up, probed=True)
     mistakes += [mistake for mistake in unset if mistake.is_unset and mistake not in mistakes]
     # The arguments of another tool are not targets, even if they look like hosts.
