@@ -61,6 +61,21 @@ def test_literal_text_that_looks_like_a_variable() -> None:
     assert read(str(target)) == target
 
 
+@pytest.mark.parametrize("call", ["os.getenv(HOST)", "get_env(name)", "strenv(HOST)"])
+def test_functions_are_not_variables(call: str) -> None:
+    """A script keeps its calls. Other words may still contain a variable."""
+    target = read(f"exec:///bin/echo#arg={call}#arg=targetenv(PORT)")
+    assert isinstance(target, Target)
+    assert target.texts("arg") == (call, "target5432")
+
+
+@pytest.mark.parametrize("text", ["mysql://u@a#query=SELECT my_env(id)", "mysql://u:aenv(b)@a"])
+def test_advice_for_ordinary_text(text: str) -> None:
+    """If the text hardly means a variable, the mistake shows the escape."""
+    with pytest.raises(OperatorError, match="write env%28"):
+        read(text)
+
+
 def test_a_comment_after_a_port_in_a_variable() -> None:
     """The @ in the comment does not make the port a password."""
     found = lines("redis://a:env(PORT)  # ask ops@example.org", "list")

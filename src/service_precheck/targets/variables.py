@@ -23,8 +23,10 @@ from .target import IN_PATH, MAX_TARGET_LENGTH, VARIABLE_NAME, Form, password_st
 
 # The usual reason for a line break at the end of a value.
 ECHO_ADDS_LINE_BREAK = "`echo | base64` adds a line break to a Secret, so use `printf %s`"
+# Scripts and queries call `getenv(name)`, `get_env(name)` or yq's `strenv(NAME)`.
+_NO_FUNCTION = r"(?<!\b[Gg]et)(?<!\bget_)(?<!\bstr)"
 # A reference to a variable. The group is its name. `$(ls -A /x)` is not a reference.
-REFERENCE = re.compile(rf"(?:env|\$)\(({VARIABLE_NAME})\)")
+REFERENCE = re.compile(rf"(?:{_NO_FUNCTION}env|\$)\(({VARIABLE_NAME})\)")
 # The spellings of other tools, such as `env("NAME")`, `ENV(NAME)`, `env:NAME` and `{env:NAME}`.
 _MISSPELT = re.compile(r"(?<![^/:@,=( ])(?i:env\(|\{env[:.])|^env:(?://)?[A-Z_]\w*$")
 # The start of a TCP target that ends inside an option with backslash escapes.
@@ -112,7 +114,7 @@ def _check_variable(
         advice = "set it in the container's env, or export it in your shell script"
         if near := " or ".join(f"env({known})" for known in similar(name, environment, "_")):
             advice = f"did you mean {near}?"
-        if _ends_in_argument(before):
+        if _ends_in_argument(before) or (prefix == "env" and not name.isupper() and not is_raw):
             advice += f" (if it is not a variable, write {prefix}%28{shown}))"
         return Problem(f"{subject} is not set", advice, part, is_unset=True)
     value = environment[name]
