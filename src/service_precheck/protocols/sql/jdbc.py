@@ -27,6 +27,10 @@ _LOGIN_PROPERTY = re.compile("user|uid|password|pwd|secret", re.IGNORECASE)
 _SYNONYMS = {"databasename": "database", "username": "user", "portnumber": "port"}
 _SYNONYMS |= {"initial catalog": "database", "uid": "user", "user id": "user", "pwd": "password"}
 _SYNONYMS |= {"tns_admin": "config_dir", "my_wallet_directory": "wallet_location"}
+_ABOUT_CERTIFICATE = (
+    *("certificate", "hostnameincertificate", "truststore"),
+    *("trustservercertificate", "trustservercertificateca"),
+)
 # `USER/PASSWORD@ADDRESS`. The login is optional, and the password may be in quotes.
 _ORACLE = re.compile(r'jdbc:oracle:(?:thin|oci8?):(?:([^/@]*)(?:/(?:"(.*)"|(.*)))?)@([^@]+)')
 _ORACLE_PARAMETERS = ("config_dir", "ssl_server_cert_dn", "wallet_location", "wallet_password")
@@ -53,6 +57,10 @@ def _sql_server(url: str, *, has_ca: bool) -> tuple[str, tuple[str, ...]]:
         raise rejected("the host is missing", "write jdbc:sqlserver://HOST:PORT;NAME=VALUE")
     where = f"{host}\\{instance}" if instance and not port else with_port(host, port or "1433")
     target = _url("mssql+pymssql", given, where, given.pop("database", ""))
+    is_plain_url = url.startswith("sqlserver://") and ";" not in url
+    if is_plain_url and not has_ca and given.keys().isdisjoint(_ABOUT_CERTIFICATE):
+        # Unlike those for Java and Prisma, the drivers for Go and Rails demand no TLS by default.
+        given.setdefault("encrypt", "false")
     demands = _sql_server_demands(given, host, has_ca=has_ca)
     if demands.tls >= Tls.ENCRYPTED:
         target += "?encryption=require"
