@@ -7,6 +7,7 @@ from service_precheck.targets.grammar import parse, parse_all
 
 PG, MY = "postgresql://app@db/shop", "mysql://app@db/shop"
 JDBC = "jdbc:postgresql://db/shop?user=app"
+FACTORY = "sslfactory=org.postgresql.ssl"
 
 
 @pytest.mark.parametrize(
@@ -38,6 +39,8 @@ JDBC = "jdbc:postgresql://db/shop?user=app"
         ("jdbc:ch://a:1?ssl=true&sslmode=strict&sslrootcert=/ca", "clickhouse://a:1#tls#ca=/ca"),
         ("sqlserver://a?certificate=/ca", "sqlserver://a#ca=/ca"),
         ("jdbc:sqlserver://a.b.c;hostNameInCertificate=*.b.c", "sqlserver://a.b.c?encrypt=true"),
+        (f"{PG}?sslmode=verify-full&{FACTORY}.NonValidatingFactory", f"{PG}#tls=require"),
+        (f"{JDBC}&sslmode=disable&{FACTORY}.DefaultJavaSSLFactory", f"{PG}#tls=off"),
     ],
 )
 def test_honoured(url: str, same: str) -> None:

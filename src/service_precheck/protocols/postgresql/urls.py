@@ -251,7 +251,13 @@ def _as_libpq(driver: str, given: dict[str, str]) -> dict[str, str]:
     if driver.startswith("jdbc:") and mode and not mode.startswith("verify"):
         # Unlike libpq, pgJDBC ignores the file in these modes.
         own["sslrootcert"] = ""
-    return own | _read_factory(given)
+    of_factory = _read_factory(given)
+    if not driver.startswith("jdbc:") and of_factory.get("sslmode") == "no-verify":
+        # Other drivers ignore this class, and may check the certificate.
+        del of_factory["sslmode"]
+    if mode == "disable":
+        return own
+    return own | of_factory
 
 
 def _read_factory(given: dict[str, str]) -> dict[str, str]:
