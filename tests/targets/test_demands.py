@@ -41,6 +41,13 @@ FACTORY = "sslfactory=org.postgresql.ssl"
         ("jdbc:sqlserver://a.b.c;hostNameInCertificate=*.b.c", "sqlserver://a.b.c?encrypt=true"),
         (f"{PG}?sslmode=verify-full&{FACTORY}.NonValidatingFactory", f"{PG}#tls=require"),
         (f"{JDBC}&sslmode=disable&{FACTORY}.DefaultJavaSSLFactory", f"{PG}#tls=off"),
+        (f"{MY}?auth_plugin=mysql_native_password", MY),
+        (MY + '?ssl={"minVersion":"TLSv1.2","rejectUnauthorized":true}', f"{MY}#tls=require"),
+        ("amqp://a?login_method=PLAIN", "amqp://a"),
+        ("amqps://a?ssl_cert_reqs=CERT_REQUIRED&ssl_ca_certs=/ca", "amqps://a#ca=/ca"),
+        ("rediss://a?verifyPeer=FULL", "rediss://a"),
+        ("jdbc:sqlserver://a;sslProtocol=TLSv1.2", "jdbc:sqlserver://a"),
+        ("jdbc:sqlserver://a;authenticationScheme=nativeAuthentication", "jdbc:sqlserver://a"),
     ],
 )
 def test_honoured(url: str, same: str) -> None:
@@ -80,6 +87,12 @@ def test_honoured(url: str, same: str) -> None:
         ("jdbc:sqlserver://a;trustStore=/x", "add #ca=PATH"),
         ("jdbc:sqlserver://a;integratedSecurity=true", "?integratedsecurity="),
         ("jdbc:oracle:thin:@a/b?oracle.net.encryption_client=REQUIRED", "cannot honour"),
+        (f"{MY}?auth_plugin=authentication_kerberos_client", "?auth_plugin="),
+        (MY + '?ssl={"minVersion":"TLSv1.3"}', "?ssl="),
+        (f"{PG}?sslmode=require&rejectUnauthorized=true", "add #tls=require"),
+        ("mongodb://a/?ssl_cert_reqs=CERT_REQUIRED", "add #tls"),
+        ("jdbc:sqlserver://a;sslProtocol=TLSv1.3", "?sslprotocol="),
+        ("mongodb://a/?ssl_cert_reqs=CERT_NONE", "add #tls"),
     ],
 )
 def test_rejected(url: str, message: str) -> None:
@@ -106,6 +119,19 @@ def test_rejected(url: str, message: str) -> None:
 def test_variables(ending: str, environment: dict[str, str], options: str) -> None:
     """A variable applies only where the target is silent, and never weakens it."""
     assert parse_all([(PG + ending, "")], environment).members == (parse(PG + options),)
+
+
+@pytest.mark.parametrize(
+    "ending",
+    [
+        "gssapiServiceName=mongodb&authenticationDatabase=admin&3t.alwaysShowAuthDB=true",
+        "ssl=true&sslValidate=true",
+        "ssl=true&ssl_cert_reqs=CERT_NONE",
+    ],
+)
+def test_ordinary_urls_of_mongodb(ending: str) -> None:
+    """Users need not change these URLs, which may be in a Secret."""
+    assert str(parse(f"mongodb://a/?{ending}")).startswith("mongodb://a:27017/")
 
 
 def test_variables_hide_no_mistake() -> None:

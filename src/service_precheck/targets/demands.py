@@ -26,15 +26,25 @@ _ABOUT_SECURITY = re.compile(
 _NO_DEMAND = re.compile(
     ".*(timeout|password|passphrase|storetype)|ssl(sni|compression|negotiation|maxprotocolversion)"
     "|gsslib|gssdelegation|kerberosservername|allow(old|cleartext)passwords"
-    "|columnencryptionsetting|servernameasace"
+    "|columnencryptionsetting|servernameasace|gssapiservicename|authenticationdatabase"
+    "|talwaysshowauthdb"  # Studio 3T exports `3t.alwaysShowAuthDB`.
+)
+# With these values, a parameter demands no more than the gate does anyway.
+_MET_ANYWAY = re.compile(
+    # MySQL's drivers start with this method, and then switch to the one that the server asks for.
+    "(auth|defaultauthentication)plugin=(mysql_native|caching_sha2)_password"
+    "|loginmethod=(amq)?plain|authenticationscheme=nativeauthentication"
+    r"|sslprotocol=tls(v1(\.[12])?)?"
 )
 # These make a demand if they are off, and none if they are on.
 _PERMISSION = re.compile("allow|accept|skip|disable|insecure|noverify|trustserver")
 _TLS_SWITCH = re.compile("(use|require|enable)?(ssl|tls)(enabled|required)?|secure|encrypt")
 _VERIFY_SWITCH = re.compile(
     "(ssl|tls)?((insecure)?(skip)?verify(peer|peername)?|insecure|checkhostname"
-    "|trustservercertificate)"
+    "|trustservercertificate|rejectunauthorized|validate|verifycertificate|certreqs)"
 )
+# Python's drivers and Lettuce write these instead of true and false.
+_LEVELS = {"cert_none": "false", "cert_required": "true", "required": "true", "full": "true"}
 ON = ("1", "true", "yes", "on")
 OFF = ("0", "false", "no", "off", "none", "disable", "disabled")
 TLS_SCHEMES = ("tls", "ssl", "https", "rediss", "amqps")
@@ -161,13 +171,16 @@ def cannot_honour(setting: str) -> str:
 
 def needed_tls(name: str, value: str) -> Tls | None:
     """Return the TLS that satisfies an unknown parameter, or None if it may demand more."""
-    name, value = _letters(name), value.lower()
+    name, value = _letters(name), _LEVELS.get(value.lower(), value.lower())
     if value in TLS_SCHEMES:
         return Tls.VERIFIED
     if not value or not _ABOUT_SECURITY.search(name) or _NO_DEMAND.fullmatch(name):
         return Tls.UNSPECIFIED
+    if name == "sslcertreqs" and value in OFF:
+        # In PyMongo and kombu, every value of this parameter turns TLS on.
+        return Tls.ENCRYPTED
     strict, lax = (OFF, ON) if _PERMISSION.search(name) else (ON, OFF)
-    if value in lax:
+    if value in lax or _MET_ANYWAY.fullmatch(f"{name}={value}"):
         return Tls.UNSPECIFIED
     if value in strict and _TLS_SWITCH.fullmatch(name):
         return Tls.ENCRYPTED

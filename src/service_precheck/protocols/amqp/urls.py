@@ -50,8 +50,8 @@ def _read_tls(given: dict[str, str]) -> Demands:
     name = take(given, "server_name_indication")
     return Demands(
         Tls.VERIFIED,
-        ca=take(given, "cacertfile", "cafile", "capath"),
+        ca=take(given, "cacertfile", "cafile", "capath", "ssl_ca_certs"),
         server_name="" if name == "disable" else name,
-        cert=take(given, "certfile"),
-        key=take(given, "keyfile"),
+        cert=take(given, "certfile", "ssl_certfile"),
+        key=take(given, "keyfile", "ssl_keyfile"),
     )

@@ -28,6 +28,7 @@ _TLS = {
     **dict.fromkeys(("1", "true", "verifyca", "verifyfull", "verifyidentity"), Tls.VERIFIED),
 }
 _MODES = "DISABLED, PREFERRED, REQUIRED, VERIFY_CA, VERIFY_IDENTITY"
+_KNOWN_SSL_OBJECT = re.compile(r'{(("rejectunauthorized":\w+|"minversion":"tlsv1\.2"),?)*}')
 # These parameters do not change whether a server is ready, so the gate ignores them.
 HARMLESS = frozenset(
     (
@@ -236,7 +237,7 @@ def _older_mode(driver: str, given: dict[str, str]) -> Tls:
     use = given.pop("usessl", "").lower()
     ssl = given.get("ssl", "").lower().replace(" ", "")
     # In Node, the value can be an object in JSON. With other fields, it stays an unknown parameter.
-    if not ssl.startswith("{") or re.fullmatch(r'{("rejectunauthorized":\w+)?}', ssl):
+    if not ssl.startswith("{") or _KNOWN_SSL_OBJECT.fullmatch(ssl):
         given.pop("ssl", "")
     if "ssldisabled" in on or use == "false" or ssl in ("false", "0"):
         return Tls.OFF
