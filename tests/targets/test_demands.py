@@ -93,6 +93,7 @@ def test_honoured(url: str, same: str) -> None:
         ("mongodb://a/?ssl_cert_reqs=CERT_REQUIRED", "add #tls"),
         ("jdbc:sqlserver://a;sslProtocol=TLSv1.3", "?sslprotocol="),
         ("mongodb://a/?ssl_cert_reqs=CERT_NONE", "add #tls"),
+        ("mongodb://a/?ssl=true&ssl_ca_certs=bundle.pem", "use #ca=PATH"),
     ],
 )
 def test_rejected(url: str, message: str) -> None:
@@ -126,6 +127,9 @@ def test_variables(ending: str, environment: dict[str, str], options: str) -> No
     [
         "gssapiServiceName=mongodb&authenticationDatabase=admin&3t.alwaysShowAuthDB=true",
         "ssl=true&sslValidate=true",
+        "ssl=true&ssl_ca_certs=bundle.pem#ca=/ca",
+        "tls=true&tlsCAFile=bundle.pem#ca=/ca",
+        "tlsInsecure=true#insecure",
         "ssl=true&ssl_cert_reqs=CERT_NONE",
     ],
 )

@@ -52,6 +52,8 @@ OPTIONS = (
 _REPLACED = {
     "tlsCAFile": "#ca=PATH",
     "tlsCertificateKeyFile": "#cert=PATH",
+    "ssl_ca_certs": "#ca=PATH",
+    "ssl_certfile": "#cert=PATH",
     "tlsInsecure": "#insecure",
     "tlsAllowInvalidCertificates": "#insecure",
     "tlsAllowInvalidHostnames": "#server-name=NAME",
@@ -125,6 +127,9 @@ def _check_query(target: Target, spec: Spec) -> Iterator[str]:
     demands = Demands(Tls.VERIFIED if spec.tls else Tls.OFF)
     yield from demands.mistakes(target.scheme, target.unknown_parameters(_KNOWN), target.query)
     for name, option in _REPLACED.items():
+        if target.option(option.removeprefix("#").partition("=")[0]):
+            # The URL may be in a Secret, so the parameter can stay.
+            continue
         value = query.get(name.lower())
         if value not in (None, "false"):
             yield f"?{name}= is not supported; use {option}"
