@@ -296,3 +296,10 @@ def test_copies_of_secrets(fields: dict[str, object], capsys: pytest.CaptureFixt
     assert values_at(found.pod, "containers.*.env.*.value") == ["$(MASKED)"]
     assert [verb.run(["."], {}) for verb in (lint, graph, suggest)] == [0, 0, 0]
     assert "secret99" not in "".join(capsys.readouterr())
+
+
+def test_a_wrong_api_version() -> None:
+    """It is an error even if the kustomization only lists files."""
+    fields = {"apiVersion": "kustomize.config.k8s.io/v1", "resources": ["a.yaml"]}
+    (broken,) = read({"./": fields, "a.yaml": service("a")}).broken
+    assert "does not build" in broken.problem

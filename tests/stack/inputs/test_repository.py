@@ -151,6 +151,29 @@ def test_a_wrong_resource(entry: str, problem: str) -> None:
     assert [broken.problem for broken in inputs.broken] == [problem]
 
 
+@pytest.mark.parametrize(
+    ("file", "content", "problem"),
+    [
+        ("./", "resources\n  - a.yaml", "this document is not a mapping"),
+        ("./", "resources: a.yaml", "the field resources is not a list"),
+        ("kustomization.yml", "resources: []", "its folder has several kustomization files"),
+        ("a.yaml", "- op: add", "this document is not a mapping"),
+        ("a.yaml", "{kind: A, x: {a: 1, a: 2}}", "this mapping has a key twice"),
+    ],
+)
+def test_flaws_that_a_copy_would_hide(file: str, content: str, problem: str) -> None:
+    """kustomize rejects the original files."""
+    inputs = read({"./": {"resources": ["a.yaml"]}, "a.yaml": service("a"), file: content})
+    assert [broken.problem for broken in inputs.broken] == [problem]
+
+
+def test_repeated_annotations() -> None:
+    """kustomize accepts them."""
+    metadata = "{name: a, annotations: {a: b, a: c}, annotations: {}}"
+    content = f"apiVersion: v1\nkind: Service\nmetadata: {metadata}"
+    assert not read({"./": {"resources": ["a.yaml"]}, "a.yaml": content}).broken
+
+
 @pytest.mark.parametrize("step", [1, -1])
 def test_a_long_chain(step: int) -> None:
     """It is an error, whichever end the reader sees first."""

@@ -23,6 +23,8 @@ MAX_GROWTH, FREE_LENGTH = 20, 1_000_000
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 # Only these can be numbers, booleans or null. Dates and `on` are text, as in kustomize.
 _TYPED = re.compile(r"[-+]?\d[\w.+]{0,30}|true|false|null|~|", re.IGNORECASE)
+# kustomize rewrites annotations, so it accepts this key twice, and repeated keys below it.
+_REPEATABLE = ("<<", "annotations")
 # JSON writes an emoji as two escapes, which libyaml rejects.
 _SURROGATE_PAIR = re.compile(r"\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}", re.ASCII)
 
@@ -35,10 +37,16 @@ class InvalidYaml(Exception):
         self.line = line
 
 
-def load(text: str) -> Iterator[tuple[Json, int]]:
-    """Yield each mapping in a text, or the items of a List, with its line. Raises InvalidYaml."""
+def load(text: str, flaws: list[InvalidYaml] | None = None) -> Iterator[tuple[Json, int]]:
+    """Yield each mapping in a text, or the items of a List, with its line. Raises InvalidYaml.
+
+    At the end, `flaws` gets the repeated keys, and the documents that are not mappings.
+    """
     with _as_invalid_yaml(text):
-        yield from _Builder(_with_emojis(text)).documents()
+        builder = _Builder(_with_emojis(text))
+        yield from builder.documents()
+    if flaws is not None:
+        flaws.extend(builder.flaws)
 
 
 def load_values(text: str) -> list[object]:
@@ -76,11 +84,15 @@ class _Builder:
         self._deepest = 0
         self._anchors: dict[str | None, tuple[object, int, int]] = {}
         self._lines: dict[int, int] = {}
+        self.flaws: list[InvalidYaml] = []
 
     def values(self) -> Iterator[object]:
         for event in self._events:
             if isinstance(event, yaml.NodeEvent):
-                yield self._value(event, 0)
+                value = self._value(event, 0)
+                if value and not isinstance(value, dict):
+                    self.flaws.append(InvalidYaml("this document is not a mapping", _line(event)))
+                yield value
 
     def documents(self) -> Iterator[tuple[Json, int]]:
         for value in self.values():
@@ -116,9 +128,12 @@ class _Builder:
             is_plain = event.implicit[0] or str(event.tag).endswith((":int", ":bool"))
             return _scalar(event.value) if is_plain else event.value
         self._grow(event, 1, depth)
-        items = []
+        items: list[object] = []
         while isinstance(child := next(self._events), yaml.NodeEvent):
+            flaw_count = len(self.flaws)
             items.append(self._value(child, depth + 1))
+            if items[-2:-1] == ["annotations"]:
+                del self.flaws[flaw_count:]
         if isinstance(event, yaml.SequenceStartEvent):
             return items
         mapping: Json = {}
@@ -130,6 +145,9 @@ class _Builder:
                     mapping = part(merged) | mapping
             else:
                 mapping[str(key)] = value
+        keys = [key for key in items[::2] if isinstance(key, str) and key not in _REPEATABLE]
+        if len(set(keys)) < len(keys):
+            self.flaws.append(InvalidYaml("this mapping has a key twice", _line(event)))
         self._lines[id(mapping)] = _line(event)
         return mapping
 

@@ -14,12 +14,12 @@ from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 
-from service_precheck.kubernetes.objects import Json, text
+from service_precheck.kubernetes.objects import Json, part, text
 
 from .boundary import Outside
 from .documents import InvalidYaml, dump, listed, load, load_values, lowered
 from .gaps import BrokenFile, Gap, Unseen
-from .manifests import Content, Files, decoded
+from .manifests import KUSTOMIZATIONS, Content, Files, decoded
 from .replacements import MASK_PATCH, masked
 
 # The longest chain of folders that include each other.
@@ -124,10 +124,12 @@ class Layers:
         return self._loaded[key]
 
     def _fields(self, file: Path, layer: Layer) -> Json:
+        if sum(self._boundary.is_file(layer.folder / name) for name in KUSTOMIZATIONS) > 1:
+            layer.reject("its folder has several kustomization files", "keep one of them")
         source = ""
         try:
             source = decoded(self._read(file))
-            return next((lowered(fields) for fields, _ in load(source)), {})
+            return _kustomization(source)
         except (OSError, InvalidYaml) as error:
             layer.raw.gaps.add(self.files.broken(file, error, source))
             return {}
@@ -178,9 +180,9 @@ class Layers:
 
     def _resources(self, layer: Layer, file: Path) -> Content:
         content = self.files.read(file, is_manifest=True)
-        if line := self.files.kindless.get(file):
-            problem, remedy = "this resource has no kind", "add it, or remove the resource"
-            layer.raw.gaps.add(BrokenFile(self.files.name(file), line, problem, remedy))
+        if flaws := self.files.flaws.get(file):
+            first, remedy = flaws[0], "correct it, because kustomize rejects it"
+            layer.raw.gaps.add(BrokenFile(self.files.name(file), first.line, str(first), remedy))
         return content
 
     def _base(self, layer: Layer, folder: Path) -> Layer:
@@ -308,10 +310,25 @@ def shown_path(entry: str) -> str:
     return entry if re.fullmatch(r"[\w./ -]{1,200}", entry) else "a path in it"
 
 
+def _kustomization(source: str) -> Json:
+    """Return the fields of a kustomization. Raises InvalidYaml for flaws that our copy hides."""
+    document = next(filter(None, load_values(source)), None)
+    if document and not isinstance(document, dict):
+        raise InvalidYaml("this document is not a mapping", 1)
+    fields = lowered(part(document))
+    for name in ("bases", "components", "resources"):
+        if not isinstance(fields.get(name, []), list):
+            raise InvalidYaml(f"the field {name} is not a list", 1)
+    return fields
+
+
 def _is_plain(layer: Layer) -> bool:
     if not layer.fields.keys() <= {"apiversion", "kind", "metadata"}:
         return False
     if layer.fields.get("kind") not in (None, "Kustomization", "Component"):
+        return False
+    version = "v1alpha1" if layer.is_component else "v1beta1"
+    if layer.fields.get("apiversion") not in (None, f"kustomize.config.k8s.io/{version}"):
         return False
     for name, children in layer.children.items():
         for child in children:

@@ -56,8 +56,8 @@ class Files:
         self.namespace = namespace
         self._has_relative_names = has_relative_names
         self._parsed: dict[Path, tuple[Content, bool]] = {}
-        # For each file that `read` has parsed, the line of its first document without a kind.
-        self.kindless: dict[Path, int] = {}
+        # For each file that `read` has parsed, the reasons why kustomize rejects it as a resource.
+        self.flaws: dict[Path, list[InvalidYaml]] = {}
 
     def name(self, path: Path) -> str:
         """Return a path as messages show it."""
@@ -132,8 +132,9 @@ class Files:
         if _is_chart(path, source):
             content.gaps.add(Gap(Unseen.TEMPLATE, name))
             return
+        flaws = self.flaws.setdefault(path, [])
         try:
-            for manifest, line in load(source):
+            for manifest, line in load(source, flaws):
                 resource = classified(manifest, self.namespace, f"{name}:{line}")
                 if resource.kind.startswith(_CIPHERTEXT):
                     content.gaps.add(Gap(Unseen.ENCRYPTED, resource.source))
@@ -149,7 +150,7 @@ class Files:
                     problem = "the object lacks its kind or apiVersion"
                     content.gaps.add(BrokenFile(name, line, problem, "add it"))
                 elif manifest and not resource.kind:
-                    self.kindless.setdefault(path, line)
+                    flaws.append(InvalidYaml("this resource has no kind", line))
         except InvalidYaml as error:
             content.gaps.add(self.broken(path, error, source))
 
