@@ -402,3 +402,20 @@ def test_component_in_an_overlay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
         assert gate["env"] == pods[name]["containers"][0]["env"][-1:]
     assert gates(run(tmp_path)) == {}
     assert lint.run([str(tmp_path)], {}) == 0
+
+
+@pytest.mark.parametrize(
+    ("settings", "script"),
+    [
+        ({"REDIS_CLUSTER_ENABLED": "yes"}, "/form"),
+        ({"REDIS_NODES": "a b c"}, "/form"),
+        ({}, "redis-cli --cluster create $NODES"),
+        ({}, "redis-cli CLUSTER ADDSLOTSRANGE 0 16383"),
+    ],
+)
+def test_client_that_forms_a_cluster(tmp_path: Path, settings: Object, script: str) -> None:
+    """`redis://` would wait for the cluster, and so for the client itself."""
+    client = pod("form", {"REDIS_HOST": "cache"})
+    client["spec"]["containers"][0]["command"] = script.split()
+    output = suggested(tmp_path, [*server("cache", "redis", 6379, **settings), client])
+    assert gates(output)["form"]["args"] == ["cache:6379"]

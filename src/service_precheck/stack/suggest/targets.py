@@ -74,12 +74,17 @@ _TLS = re.compile(
 # Other reasons against a login, and their signs in the settings.
 _OBSTACLES = {
     "a client may have to form the cluster": re.compile(
-        rf"(?i)(?:repl(?:ica_)?set|cluster-enabled){_IS_ON}"
+        rf"(?i)(?:repl(?:ica_)?set|cluster[-_]enabled|(?:redis|valkey)_nodes){_IS_ON}"
     ),
     "a login would disconnect the user's other client": re.compile(
         rf"(?i)use_username_as_client_?id{_IS_ON}"
     ),
 }
+# The commands that form or repair a cluster of Redis or MongoDB.
+_FORMS_CLUSTER = re.compile(
+    r"(?i)--cluster\s++(?:create|add-node|fix)|\bcluster\s++(?:meet|addslots)|redis-trib"
+    r"|\brs\.initiate|replSetInitiate"
+)
 _NEEDS_PASSWORD = re.compile(
     r"(?i)requirepass|aclfile|\buser default\b"  # Redis
     r"|\B-(?:auth|pass)|\b(?:accounts|authorization|operator)\W*[:={]"  # NATS
@@ -156,7 +161,19 @@ def _obstacle(client: _Client, backend: _Backend | None) -> str:
         return "the server may use TLS"
     if backend and backend.obstacle:
         return backend.obstacle
+    if client.forms_cluster:
+        return "the workload may form the cluster"
     return _obstacle_in(client.settings)
+
+
+@once_per_stack
+def _forms_cluster(workload: Workload, stack: Stack) -> bool:
+    """Return True if a command or a mounted script of any container forms a cluster."""
+    for container, _ in containers(workload):
+        files = map(revealed, mounted(container, workload, stack).values())
+        if _FORMS_CLUSTER.search(" ".join((*command(container), *files))):
+            return True
+    return False
 
 
 def _obstacle_in(settings: str) -> str:
@@ -202,6 +219,8 @@ class _Client:
         }
         roles = {role for names in self._logins.values() for role in names}
         self.has_password = "@" in self._own.value or "password" in roles
+        has_clusters = server.scheme in ("mongodb", "redis")
+        self.forms_cluster = has_clusters and _forms_cluster(workload, stack)
         self._neighbors = neighbors_of(edge, server, self._container, workload, stack)
         reader = SecurityReader(server, self._neighbors, self._container, workload, stack)
         self.security = reader.read(self._name)
