@@ -67,6 +67,7 @@ def logins(output: str) -> list[str]:
             LOGIN | {"DB_HOST": "", "DB_URL": "jdbc:mysql://sql/shop?useSSL=false"},
             "mysql://sql:3306/shop#tls=off#no-key-retrieval",
         ),
+        (REDIS | {"REDIS_AUTH_ENABLED": "true"}, "redis://locked:6379"),
         (REDIS | VERIFY, "redis://locked:6379"),
         (LOGIN | {"SMTP_TLS": "true", "DB_SSL": "false", "DB_SSL_CA": ""}, DB),
     ],
@@ -92,6 +93,10 @@ def test_demands_are_carried_over(tmp_path: Path, env: Object, target: str) -> N
         (LOGIN | VERIFY, "PGSSLROOTCERT", PATH),
         (LOGIN, "DB_SSL_DISABLED", "false"),
         (LOGIN, "POSTGRES_SSL", "true"),
+        (LOGIN, "POSTGRES_DISABLE_SSL", "false"),
+        (LOGIN, "POSTGRES_INSECURE", "false"),
+        (LOGIN, "NO_SSL", "0"),
+        (REDIS, "REDIS_SSL_MODE", "required"),
         (LOGIN, "SSL_MODE", "verify-full"),
         (LOGIN, "DB_OPTIONS", HIDDEN),
         (LOGIN, "DB_OPTIONS", '{"ssl": true}'),
@@ -113,6 +118,21 @@ def test_unclear_demands(tmp_path: Path, env: Object, name: str, value: object) 
     output = output_for(tmp_path, env | {name: value})
     assert logins(output) == []
     assert name in output
+
+
+@pytest.mark.parametrize(
+    ("env", "expected"),
+    [
+        ({"DB_AUTH_SOURCE": "admin"}, ["mongodb://mongo:27017"]),
+        ({"DB_TLS": "true", "DB_TLS_CA_FILE": CA}, [f"mongodb://mongo:27017#tls#ca={CA}"]),
+        ({"DB_TLS": "true"}, []),
+        ({"DB_TLS_MODE": "require"}, []),
+    ],
+)
+def test_mongodb(tmp_path: Path, env: Object, expected: list[str]) -> None:
+    """Its drivers verify the certificate whenever they use TLS."""
+    mongo = server("mongo", "mongo", 27017, MONGO_INITDB_ROOT_USERNAME="app", PASSWORD=FROM_SECRET)
+    assert logins(output_for(tmp_path, LOGIN | {"DB_HOST": "mongo"} | env, *mongo)) == expected
 
 
 def test_demands_outside_variables(tmp_path: Path) -> None:

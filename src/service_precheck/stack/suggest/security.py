@@ -29,8 +29,10 @@ TLS_SCHEMES = {
     "redis": "rediss",
 }
 # A word that marks the name of a security setting. `ACCESSLOG` does not count.
+# It includes a negation, so that `DISABLE_SSL=false` does not look like `SSL=false`.
 _SIGN = re.compile(
-    r"(?i)(?:use|enable|require|force)?_?(?:(?<!acce)ssl|tls)|cert|secur(?:e|ity)"
+    r"(?i)(?:use|enable|require|force|disable|ignore|skip|without|(?<![a-z])no)?[_-]?"
+    r"(?:(?<!acce)ssl|tls)|cert|(?:in)?secur(?:e|ity)"
     r"|encrypt(?!ion_?key)|verif|trust(?!ed)|key_?store|public_?key(?!_?retr)|unauthorized"
     r"|(?<![a-z])(?:root_?)?ca(?:file|path|bundle)?(?![a-z])|gss|krb|kerberos|sasl"
     r"|channel.?binding|require.?(?:auth|peer)$|auth(?:entication)?.?(?:mech|method|plugin)"
@@ -44,6 +46,8 @@ _PARAMETERS = {
     "channel_binding": "channelbinding",
     "require_auth": "requireauth",
 }
+# MongoDB's `authSource` is only the name of a database, and the other one asks for a login.
+_NO_DEMANDS = ("authsource", "authenabled")
 _FILES = ("sslrootcert", "sslcert", "sslkey")
 _LIBPQ = {variable: parameter for parameter, variable in libpq.VARIABLES.items()}
 # libpq's mode for the letters of each value. Most drivers verify the certificate if TLS is just on.
@@ -163,7 +167,7 @@ class SecurityReader:
                     yield _Setting.of(name, "tls", None)
                 elif value and _TLS_PROTOCOL.fullmatch(value):
                     yield _Setting.of(name, "tls", "on")
-                elif may_demand(rest, value or "unknown"):
+                elif rest not in _NO_DEMANDS and may_demand(rest, value or "unknown"):
                     yield _Setting.of(name, rest, value)
 
     def _obstacles(
@@ -186,6 +190,9 @@ class SecurityReader:
                 yield "a security setting may belong to another server"
         if demands.unsupported or self._server.scheme not in TLS_SCHEMES:
             yield "the gate has no exact equivalent of a security setting"
+        if demands.tls is Tls.ENCRYPTED and self._server.scheme not in ("mysql", "postgresql"):
+            # Only for these two does the mode `require` accept any certificate.
+            yield "the application may verify the server's certificate"
         if "sslrootcert" in parameters and parameters.get("sslmode") != "verify-full":
             yield "the application may not verify the server's name, but the gate would"
         if "sslcert" in parameters and "sslmode" not in parameters:
@@ -267,8 +274,7 @@ def _in_address(variable: str, scheme: str, address: str | None) -> Iterator[_Se
         yield _Setting(variable, "", "")
     for word in _WORD.finditer(address or ""):
         name, value = word.groups("")
-        # MongoDB's `authSource` is only the name of a database.
-        if "=" not in word[0] or name.lower() == "authsource":
+        if "=" not in word[0] or name.lower() in _NO_DEMANDS:
             continue
         if _SIGN.search(name) or may_demand(name, value or "unknown"):
             yield _Setting.of(variable, name, value)
