@@ -7,6 +7,7 @@ import pytest
 from service_precheck.stack.inputs.flux import Variables
 from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.lint.rules import findings
+from service_precheck.stack.model.containers import commands_run
 from service_precheck.stack.model.objects import classified
 from tests.stack.builders import Json, applied, graph_of, release, with_pod, workload
 
@@ -46,3 +47,19 @@ def test_warning(program: list[str], target: str, post_build: Json, exposed: lis
     assert len(remedies) == len(exposed)
     assert all(f"write env({name})" in remedies[0] for name in exposed)
     assert not any("hunter2" in finding.problem + finding.remedy for finding in found)
+
+
+@pytest.mark.parametrize(
+    "target",
+    ["${" + "a" * 120_000, "$(A)" * 25_000, "env(A)" * 2000, f"redis://:{'env(PASS)' * 5000}@a"],
+    ids=["flux", "kubernetes", "env", "secret"],
+)
+def test_long_arguments(target: str) -> None:
+    """lint rejects the target, without taking minutes or filling the memory."""
+    env = [{"name": "A", "value": "a=" * 50_000}, {"name": "PASS", "value": "hunter2"}]
+    gate: Json = {"name": "gate", "command": ["service-precheck", target], "env": env}
+    graph = graph_of(with_pod(workload("shop"), initContainers=[gate]))
+    assert Rule.TARGET in {finding.rule for finding in findings(graph)}
+    (shop,) = graph.stack.workloads
+    (call,) = commands_run(gate, shop, graph.stack)
+    assert len("".join(call.arguments)) < 1_000_000

@@ -27,6 +27,8 @@ ECHO_ADDS_LINE_BREAK = "`echo | base64` adds a line break to a Secret, so use `p
 _NO_FUNCTION = r"(?<!\b[Gg]et)(?<!\bget_)(?<!\bstr)"
 # A reference to a variable. The group is its name. `$(ls -A /x)` is not a reference.
 REFERENCE = re.compile(rf"(?:{_NO_FUNCTION}env|\$)\(({VARIABLE_NAME})\)")
+# For each secret, `secret_values` reads the whole target again.
+MAX_REFERENCES = 100
 # The spellings of other tools, such as `env("NAME")`, `ENV(NAME)`, `env:NAME` and `{env:NAME}`.
 _MISSPELT = re.compile(r"(?<![^/:@,=( ])(?i:env\(|\{env[:.])|^env:(?://)?[A-Z_]\w*$")
 # The start of a TCP target that ends inside an option with backslash escapes.
@@ -50,6 +52,9 @@ def expand(text: str, environment: Mapping[str, str]) -> str:
     if found := _MISSPELT.search(REFERENCE.sub("x", text.partition("#")[0])):
         advice = "write env(NAME), without quotes, spaces or a default inside"
         raise rejected("this is not the syntax of a variable", advice, found[0])
+    if len(REFERENCE.findall(text)) > MAX_REFERENCES:
+        message = f"the target uses variables more than {MAX_REFERENCES} times"
+        raise rejected(message, "write several targets as several arguments or lines")
     expanded, problems = _expand(text, environment)
     if problems:
         raise Rejected(*problems)

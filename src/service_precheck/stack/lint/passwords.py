@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import lru_cache
 
 from service_precheck.kubernetes.objects import Json, part, text
 from service_precheck.stack.model.containers import (
@@ -23,8 +24,10 @@ from service_precheck.targets.variables import is_secret
 from .findings import Finding, Level, Rule
 
 # Only the variables from Secrets and unknown ones are still in a rendered manifest.
-_FLUX_VARIABLE = re.compile(r"\$\{(\w+)[^${}]*+\}")
+_FLUX_VARIABLE = re.compile(r"\$\{(\w++)[^${}]*+\}")
 _URL_NAME = re.compile(r"(?i)url|uri|dsn|conn")
+# The arguments may use one long value many times.
+_is_secret = lru_cache(maxsize=1024)(is_secret)
 
 
 def check_passwords(workload: Workload, stack: Stack) -> Iterator[Finding]:
@@ -75,7 +78,7 @@ def _may_be_secret(use: re.Match[str], value: str) -> bool:
     if argument.endswith(":", 0, use.start()) and argument.startswith("@", use.end()):
         return True
     if value:
-        return is_secret(name, value)
+        return _is_secret(name, value)
     # With a path after it, a URL is most likely that of a web service, without a login.
     is_whole_url = bool(_URL_NAME.search(name)) and not argument.startswith(("/", ":"), use.end())
     return is_whole_url or is_secret(name, "unknown")

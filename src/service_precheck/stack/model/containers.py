@@ -152,9 +152,15 @@ def commands_run(container: Json, workload: Workload, stack: Stack) -> list[Comm
 
 def _with_values(gate: Command, values: Mapping[str, str]) -> Command:
     """Return a call of the gate with each `env(NAME)` replaced, by `${NAME}` if it is unknown."""
+    inserted = 0
 
     def value(use: re.Match[str]) -> str:
-        return gate.variables.get(use[1], values.get(use[1], f"${{{use[1]}}}"))
+        nonlocal inserted
+        unknown = f"${{{use[1]}}}"
+        found = gate.variables.get(use[1], values.get(use[1], unknown))
+        inserted += len(found)
+        # Many uses of a long value would fill the memory.
+        return found if inserted <= MAX_VARIABLE_LENGTH else unknown
 
     return replace(gate, arguments=tuple(REFERENCE.sub(value, word) for word in gate.arguments))
 

@@ -215,7 +215,7 @@ def _with_secrets(
         # This URL has lost its login, which options such as `#role=` require.
         target = re.sub(r"#(?!optional)[^#]*", "", target)
     hidden = tuple(name for name in unknown if name not in secrets)
-    for name in REFERENCE.findall(target):
+    for name in dict.fromkeys(REFERENCE.findall(target)):
         if name in secrets and _with_known_hosts(target, place, values | secrets, (*hidden, name)):
             hidden += (name,)
     return _with_known_hosts(target, place, values | secrets, hidden)
