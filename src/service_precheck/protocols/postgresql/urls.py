@@ -233,6 +233,8 @@ def _as_libpq(driver: str, given: dict[str, str]) -> dict[str, str]:
         if spelling in given
     }
     mode = own.pop("sslmode", "").lower().replace("_", "-")
+    # Only pgJDBC lets `sslfactory` weaken an explicit mode.
+    must_verify = mode.startswith("verify") and not driver.startswith("jdbc:")
     ssl = given.pop("ssl", None)
     if driver.startswith("r2dbcs:") and not mode:
         mode = "verify-full"
@@ -252,9 +254,8 @@ def _as_libpq(driver: str, given: dict[str, str]) -> dict[str, str]:
         # Unlike libpq, pgJDBC ignores the file in these modes.
         own["sslrootcert"] = ""
     of_factory = _read_factory(given)
-    if not driver.startswith("jdbc:") and of_factory.get("sslmode") == "no-verify":
-        # Other drivers ignore this class, and may check the certificate.
-        del of_factory["sslmode"]
+    if must_verify:
+        of_factory.pop("sslmode", "")
     if mode == "disable":
         return own
     return own | of_factory
