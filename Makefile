@@ -80,7 +80,7 @@ services-test: .venv/dev.stamp ## test the probes and the monitor with real data
 
 .PHONY: cluster-test
 cluster-test: .venv/dev.stamp cluster-servers image ## test the image on a real Kubernetes on this machine (needs root, Debian, Go and micromamba)
-	$(PYTEST) tests/cluster -n 3 --dist loadgroup $(ARGS)
+	$(PYTEST) tests/cluster -n 3 --dist loadfile $(ARGS)
 
 .PHONY: cluster-up
 cluster-up: .venv/dev.stamp cluster-servers image ## start that Kubernetes with the image, and print how to use its kubectl

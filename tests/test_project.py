@@ -203,12 +203,11 @@ def test_source_archive_is_complete(built: Path) -> None:
 MAKE = """#!/bin/sh
 [ "$1" = "$TARGET" ] || exit 0
 [ "$FAILURES" ] || exit 2
-"$PYTHON" -m pytest -p xdist -n1 --dist=loadgroup ${2#ARGS=} || { echo "make: Error $?"; exit 2; }
+"$PYTHON" -m pytest -p xdist ${2#ARGS=} || { echo "make: Error $?"; exit 2; }
 """
 SUITE = """
 import os, pathlib, pytest
 
-@pytest.mark.xdist_group("lane")
 @pytest.mark.parametrize("name", ["steady", "flaky"])
 def test(name):
     with open("runs", "a") as runs:

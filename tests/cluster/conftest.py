@@ -25,20 +25,6 @@ import tools.cluster.services
 from tests.cluster.bed import Cluster, Namespace, Object, exclusively, new, until
 from tools.cluster import __main__ as run
 
-# The files of one group run one after another. Each other file is a group of its own.
-GROUPS = {
-    # `why` and `graph` would see the Flux objects of another test, because they read all of them.
-    "flux": ("test_flux", "test_graph", "test_why", "test_why_not_up"),
-    # These start servers that need the whole CPU.
-    "servers": ("test_hdfs", "test_mysql", "test_order", "test_traces", "test_zookeeper"),
-}
-
-
-def pytest_itemcollected(item: pytest.Item) -> None:
-    file = item.path.stem
-    group = next((name for name, files in GROUPS.items() if file in files), file)
-    item.add_marker(pytest.mark.xdist_group(group))
-
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
