@@ -7,6 +7,7 @@ import importlib.util
 import json
 import re
 import shlex
+import shutil
 import subprocess
 from collections.abc import Callable
 from pathlib import Path
@@ -275,7 +276,7 @@ def test_gitlab_example() -> None:
 def test_gitlab_lint_job(stack: str, status: int, tmp_path: Path) -> None:
     """The job fails only if the manifests contain an error."""
     _, lint = yaml.safe_load((EXAMPLES / "ci/gitlab-lint.yml").read_text())["lint"]["script"]
-    (tmp_path / "deploy").symlink_to(ROOT / "tests/stack/stacks" / stack)
+    shutil.copytree(ROOT / "tests/stack/stacks" / stack, tmp_path / "deploy")
     shell = ["/bin/sh", "-c", f"cd {tmp_path} && PATH={Path(PIP[0]).parent} && {lint}"]
     done = run(command=shell)
     assert (done.status, done.stderr) == (status, "")
