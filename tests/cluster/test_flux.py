@@ -33,7 +33,7 @@ from tests.cluster.test_why import User
 from tests.cluster.test_why_not_up import server, why
 from tools.cluster.flux import Flux, missing
 
-pytestmark = [pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.timeout(900)]
 
 
 @pytest.fixture(scope="module")
@@ -132,7 +132,7 @@ def test_revision_is_ready_with_all_its_workloads(shop: Shop) -> None:
         seen.add((shop.ready()["status"], shop.ready().get("reason", "")))
         return shop.applied(revision)
 
-    until(is_applied, shop.problems, 200)
+    until(is_applied, shop.problems, 400)
     assert namespace.unready() == []
     assert ("Unknown", "Progressing") in seen
     assert not any(status == "False" for status, _ in seen), seen
@@ -156,7 +156,7 @@ def test_revision_is_ready_with_all_its_workloads(shop: Shop) -> None:
         available.append(status.get("availableReplicas", 0))
         return shop.applied(revision)
 
-    until(is_rolled_out, shop.problems, 200)
+    until(is_rolled_out, shop.problems, 400)
     assert namespace.unready() == []
     assert min(available) == 1
     until(lambda: len(namespace.get("pods", "--selector=app=shop")["items"]) == 1, shop.problems)

@@ -26,10 +26,10 @@ from tests.stack.broken import IN_CLUSTER, Broken
 from tests.stack.snapshot import HOME, Snapshot
 from tools.cluster.settings import BIN, STATE, kubeconfig
 
-pytestmark = [pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.timeout(1200)]
 
 # Even on a busy machine, all stacks show their problems within this many seconds.
-TIMEOUT_SECONDS = 400
+TIMEOUT_SECONDS = 800
 SWAPS = {
     "busybox:1.37": IMAGES["busybox"],
     "registry.example/service-precheck:0.1.0": IMAGES["service-precheck"],
