@@ -158,8 +158,11 @@ def test_quorum_lost(ensemble: Ensemble, ask: Ask) -> None:
             f'{last.place} is up but does not serve: "This ZooKeeper instance is not '
             'currently serving requests"' in verdict.seen
         )
-    lost.start()
+    # `lost` has missed some writes. Debian's ZooKeeper may acknowledge them before NEWLEADER, and
+    # the new leader then never gets its quorum.
+    leader.start()
     last.wait_until(last.serving)
+    leader.wait_until(leader.serving)
     assert works(where)
     assert ask(f"zookeeper://{where}#voters=2").ready
 
