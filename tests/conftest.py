@@ -7,7 +7,6 @@ test in CI.
 
 from __future__ import annotations
 
-import gc
 import os
 import signal
 from typing import TYPE_CHECKING
@@ -37,12 +36,6 @@ for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM):
         signal.signal(number, default)
 
 IN_CI = os.environ.get("CI") == "true"
-
-
-def pytest_collection_finish() -> None:
-    # Otherwise, each full garbage collection visits all tests and their libraries. That stops
-    # every thread for so long that a short attempt can miss its deadline.
-    gc.freeze()
 
 
 @pytest.hookimpl(tryfirst=True)
