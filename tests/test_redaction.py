@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 
 from service_precheck.core.secrets import Secrets, forget_secrets, keep_secret, printable
 from service_precheck.engine.tree import Leaf
-from service_precheck.targets.grammar import parse
+from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
 
 SECRETS = ["p@ss w/rd", 'qu"ote\\back', "Zq7<&>'it", "grüße-an-alle", "100%+/=sure", "plain42"]

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.cli.verbs import WINDOWS_VERBS
-from service_precheck.targets.command_line import VERBS
+from service_precheck.command_line import VERBS
 from tests.bed import macos
 from tests.bed.process import GATE, SOURCE, TOOLBOX, run
 from tests.stack.snapshot import install_kubectl

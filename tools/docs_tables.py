@@ -30,9 +30,9 @@ from typing import TYPE_CHECKING
 import yaml
 
 from service_precheck.cli import check, demo, explain, graph, lint, monitor, rbac, suggest, why
+from service_precheck.command_line import GATE_OPTIONS, VERBS, spellings, variable
 from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.why.answer import KINDS
-from service_precheck.targets.command_line import GATE_OPTIONS, VERBS, spellings, variable
 from service_precheck.targets.values import FLAG
 from tools import docs_api, scheme_tables
 

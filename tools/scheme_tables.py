@@ -17,10 +17,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from service_precheck.core import remedies
-from service_precheck.targets import schemes, security
-from service_precheck.targets.aws import AWS_IAM, AWS_REGION
+from service_precheck.probing.aws import AWS_IAM, AWS_REGION
+from service_precheck.targets import schemes
 from service_precheck.targets.groups import GROUP_OPTIONS
-from service_precheck.targets.proxies import PROXY
+from service_precheck.targets.options import security
+from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import COMMON
 from service_precheck.targets.values import FLAG, write_duration
 from tests.bed.facts import facts_of

@@ -20,15 +20,15 @@ from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.stream import Stream
-from service_precheck.targets.credentials import password
-from service_precheck.targets.security import (
+from service_precheck.probing.connections import connect
+from service_precheck.targets.options.credentials import password
+from service_precheck.targets.options.security import (
     LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
     TLS,
     TLS_OPTIONS,
     check_login,
     check_tls_choice,
-    connect,
 )
 from service_precheck.targets.target import Option, Scheme, Target
 from service_precheck.targets.values import (

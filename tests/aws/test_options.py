@@ -12,10 +12,12 @@ from botocore.session import Session
 from service_precheck import OperatorError, check
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.aws import sigv4
+from service_precheck.probing import aws
 from service_precheck.system import clock
-from service_precheck.targets import aws, extras, grammar
+from service_precheck.targets import extras
 from service_precheck.targets.groups import Group
-from service_precheck.targets.security import wants_tls
+from service_precheck.targets.options.security import wants_tls
+from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.aws import SESSION, STATIC, use

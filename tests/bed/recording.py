@@ -48,8 +48,9 @@ from unittest import mock
 from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
-from service_precheck.targets import grammar, schemes
-from service_precheck.targets.security import TLS as TLS_FIRST
+from service_precheck.targets import schemes
+from service_precheck.targets.options.security import TLS as TLS_FIRST
+from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Scheme, Target
 from tests.bed.facts import Lie, facts_of, folder_of
 from tests.bed.sockets import Behaviour, Connection, Server

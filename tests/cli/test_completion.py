@@ -16,9 +16,9 @@ from pathlib import Path
 import pytest
 
 from service_precheck.cli import gate as cli
+from service_precheck.command_line import VERBS
 from service_precheck.core import remedies
 from service_precheck.targets import schemes
-from service_precheck.targets.command_line import VERBS
 from service_precheck.targets.target import COMMON
 from tests.bed.process import TOOLBOX, need, run
 

@@ -10,7 +10,7 @@ import pytest
 
 from service_precheck.cli import verbs
 from service_precheck.cli.gate import VERSION
-from service_precheck.targets.command_line import VERBS
+from service_precheck.command_line import VERBS
 from tests.bed.process import TOOLBOX, Finished, run
 
 

@@ -11,7 +11,8 @@ import yaml
 
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import OperatorError, suggestion
-from service_precheck.targets import grammar, schemes
+from service_precheck.targets import schemes
+from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import COMMON
 from tests.docs.test_tables import DOCS
 from tools import scheme_tables

@@ -11,10 +11,10 @@ import pytest
 import service_precheck
 from bench import docs_tables as all_tables
 from service_precheck.cli import gate as cli
+from service_precheck.command_line import GATE_OPTIONS, VERBS, variable
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.targets import schemes
-from service_precheck.targets.command_line import GATE_OPTIONS, VERBS, variable
 from tests.bed.process import GATE, TOOLBOX, run
 from tools import docs_tables, scheme_tables
 
@@ -173,7 +173,8 @@ PACKAGE = Path(schemes.__file__).parents[1]
 SHARED = {
     *("core/", "net/dns", "net/mesh.py", "net/tls.py"),
     *("net/attempt.py", "net/connect.py", "net/sockets.py", "net/stream.py"),
-    *("targets/target.py", "targets/security.py", "targets/values.py"),
+    *("targets/target.py", "targets/options/security.py", "targets/values.py"),
+    "probing/connections.py",
 }
 
 

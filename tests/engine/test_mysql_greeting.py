@@ -12,7 +12,7 @@ from contextlib import ExitStack
 
 from service_precheck.monitor.health import Health
 from service_precheck.monitor.watcher import Watcher
-from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.parsing.grammar import parse_all
 from tests.bed.process import run
 from tests.bed.sockets import Server, say
 

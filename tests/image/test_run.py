@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.targets.command_line import VERBS
+from service_precheck.command_line import VERBS
 from tests.bed.names import ScriptedDNS
 from tests.bed.pages import ScriptedHTTP, page
 from tests.bed.tls import TLS, Authority

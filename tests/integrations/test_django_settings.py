@@ -20,8 +20,8 @@ from hypothesis import strategies as st
 from service_precheck import CallLimits, OperatorError
 from service_precheck.integrations.django import databases, project
 from service_precheck.integrations.django.services import cache_urls
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves
+from service_precheck.targets.parsing.grammar import parse
 
 Settings = dict[str, Any]
 SECRET = "kettle-of-fish"

@@ -34,7 +34,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.system import threads
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import parse
+from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Scheme
 from tests.bed.process import SOURCE, own_threads
 from tests.bed.sockets import Full, Server, hang

@@ -14,8 +14,8 @@ from pathlib import Path
 import pytest
 
 from service_precheck.cli.gate import VERSION, understand
+from service_precheck.command_line import GATE_OPTIONS, variable
 from service_precheck.core.errors import OperatorError
-from service_precheck.targets.command_line import GATE_OPTIONS, variable
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG
 from tests.bed.fixtures import Enter

@@ -15,7 +15,7 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.system import cleanup, signals, supervisor, threads
-from service_precheck.targets import grammar
+from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import quoted
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports

@@ -11,7 +11,7 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.protocols.file import MAX_JSON_BYTES, MAX_SEARCH_BYTES
-from service_precheck.targets import grammar
+from service_precheck.targets.parsing import grammar
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 from tests.bed.process import need_root

@@ -5,7 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.targets import grammar, proxies, schemes
+from service_precheck.targets import schemes
+from service_precheck.targets.options import proxies
+from service_precheck.targets.parsing import grammar
 from tests.bed.asking import Ask
 from tests.bed.facts import protocol_of
 from tests.bed.fixtures import Enter

@@ -19,8 +19,8 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.stream import SETTLE_SECONDS
 from service_precheck.system import clock
-from service_precheck.targets import grammar
 from service_precheck.targets.groups import leaves
+from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.bed.asking import Ask, probe, verdict_on
 from tests.bed.fixtures import Enter

@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.targets import grammar
+from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.fixtures import Enter

@@ -3,7 +3,7 @@
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.targets.grammar import parse, parse_all
+from service_precheck.targets.parsing.grammar import parse, parse_all
 
 PG, MY = "postgresql://app@db/shop", "mysql://app@db/shop"
 JDBC = "jdbc:postgresql://db/shop?user=app"

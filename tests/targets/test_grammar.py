@@ -15,9 +15,9 @@ from hypothesis import strategies as st
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.core.verdict import ready
 from service_precheck.targets import schemes, values
-from service_precheck.targets.grammar import lines, parse, parse_all
-from service_precheck.targets.group_reader import can_be_gone, repeated
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
+from service_precheck.targets.parsing.grammar import lines, parse, parse_all
+from service_precheck.targets.parsing.group_reader import can_be_gone, repeated
 from service_precheck.targets.target import (
     COMMON,
     NAME,

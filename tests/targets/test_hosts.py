@@ -9,8 +9,10 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.probing import hosts
 from service_precheck.system import clock
-from service_precheck.targets import grammar, hosts, schemes
+from service_precheck.targets import schemes
+from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.ports import free_port

@@ -6,8 +6,8 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.targets import schemes
-from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.masking import mask
+from service_precheck.targets.parsing.grammar import parse, parse_all
 
 
 def messages_about(*texts: str) -> list[str]:

@@ -7,8 +7,8 @@ from urllib.parse import quote
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.targets.grammar import parse_all
 from service_precheck.targets.groups import as_member, leaves
+from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.target import quoted
 
 START = "select 1 from v where n "

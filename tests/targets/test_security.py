@@ -9,9 +9,11 @@ import pytest
 from service_precheck.core.errors import OperatorError
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.probing import connections
 from service_precheck.system import clock
-from service_precheck.targets import schemes, security
-from service_precheck.targets.grammar import parse
+from service_precheck.targets import schemes
+from service_precheck.targets.options import security
+from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Option, Scheme, Target
 from service_precheck.targets.values import TEXT
 from tests.bed.facts import facts_of, path_of
@@ -259,10 +261,10 @@ def test_the_option_for_the_certificates_key() -> None:
     """
     target = parse("store://a#key=/config/app#cert=/c.pem#cert-key=/k.pem")
     assert isinstance(target, Target)
-    assert security.tls_settings(target).key == "/k.pem"
+    assert connections.tls_settings(target).key == "/k.pem"
     target = parse("flag://a#cert=/c.pem#key=/k.pem")
     assert isinstance(target, Target)
-    assert security.tls_settings(target).key == "/k.pem"
+    assert connections.tls_settings(target).key == "/k.pem"
 
 
 def test_connecting_to_another_host() -> None:
@@ -271,7 +273,7 @@ def test_connecting_to_another_host() -> None:
     assert isinstance(target, Target)
     with Server(hang) as server:
         attempt = Attempt(clock.monotonic() + 5.0, Shared())
-        with security.connect(target, attempt, "127.0.0.1", server.port) as connection:
+        with connections.connect(target, attempt, "127.0.0.1", server.port) as connection:
             assert connection.peer == server.address
 
 

@@ -8,10 +8,10 @@ from hypothesis import strategies as st
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.core.secrets import Secrets, printable
-from service_precheck.targets.grammar import lines, parse_all
 from service_precheck.targets.groups import Group, leaves
+from service_precheck.targets.parsing.grammar import lines, parse_all
+from service_precheck.targets.parsing.variables import _SECRET_ENDS
 from service_precheck.targets.target import Target
-from service_precheck.targets.variables import _SECRET_ENDS
 
 ODD = "a#b@c,d%e)f:g/h?i&j$(HOST) env(HOST) ${PORT}"
 VALUES = {

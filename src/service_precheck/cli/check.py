@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 
+from service_precheck.command_line import FROM
 from service_precheck.library import look
 from service_precheck.report import output, results
-from service_precheck.targets.command_line import FROM
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import choice
 

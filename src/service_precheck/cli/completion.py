@@ -15,10 +15,10 @@ from pathlib import Path
 
 import argcomplete
 
+from service_precheck.command_line import FROM, GATE, VERBS
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.targets import schemes
-from service_precheck.targets.command_line import FROM, GATE, VERBS
 from service_precheck.targets.target import COMMON, Form, Option
 from service_precheck.targets.values import FLAG, PATH
 

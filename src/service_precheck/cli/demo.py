@@ -11,11 +11,11 @@ import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from service_precheck.command_line import VARIABLE_PREFIX
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.core.text import seconds
 from service_precheck.report import output
 from service_precheck.system import threads
-from service_precheck.targets.command_line import VARIABLE_PREFIX
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import DURATION
 

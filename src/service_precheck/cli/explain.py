@@ -5,10 +5,10 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping
 
+from service_precheck.command_line import FROM
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.net.dns.config import Files
 from service_precheck.report.explanation import explained
-from service_precheck.targets.command_line import FROM
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import PATH

@@ -8,6 +8,14 @@ import textwrap
 from collections.abc import Callable, Mapping
 from typing import Any, NoReturn
 
+from service_precheck.command_line import (
+    GATE,
+    GATE_OPTIONS,
+    HELP_COLUMNS,
+    VARIABLE_PREFIX,
+    read_gate_arguments,
+    variable,
+)
 from service_precheck.core.errors import OperatorError, closest
 from service_precheck.core.text import escaped
 from service_precheck.engine.gate import Gate
@@ -16,16 +24,8 @@ from service_precheck.report import formats, output
 from service_precheck.report.termination import TerminationLog
 from service_precheck.system import cleanup
 from service_precheck.targets import schemes
-from service_precheck.targets.command_line import (
-    GATE,
-    GATE_OPTIONS,
-    HELP_COLUMNS,
-    VARIABLE_PREFIX,
-    read_gate_arguments,
-    variable,
-)
-from service_precheck.targets.grammar import TARGETS_VARIABLE
 from service_precheck.targets.groups import Group
+from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 from service_precheck.targets.target import Target
 
 from .handover import candidates, execute

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from service_precheck.command_line import Arguments
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.core.text import escaped
 from service_precheck.engine.state import ExitStatus
@@ -11,7 +12,6 @@ from service_precheck.stack.graph import show
 from service_precheck.stack.graph.namespace import with_likely_namespace
 from service_precheck.stack.inputs.kubectl import Kubectl, read_cluster
 from service_precheck.stack.model.objects import Stack
-from service_precheck.targets.command_line import Arguments
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG, PATH, TEXT, choice
 

@@ -11,6 +11,7 @@ import time
 from collections.abc import Mapping
 from typing import NoReturn
 
+from service_precheck.command_line import FROM
 from service_precheck.engine.state import ExitStatus
 from service_precheck.monitor.changes import described
 from service_precheck.monitor.health import Condition, Dependency
@@ -19,7 +20,6 @@ from service_precheck.monitor.settings import Settings, Site
 from service_precheck.net.addresses import host_port, is_address
 from service_precheck.report import output
 from service_precheck.system import cleanup, signals
-from service_precheck.targets.command_line import FROM
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import DURATION, PORT, Kind, Wrong
 

@@ -11,6 +11,7 @@ import re
 import sys
 from collections.abc import Mapping
 
+from service_precheck.command_line import FROM
 from service_precheck.core.errors import Mistake, NotReady, OperatorError
 from service_precheck.kubernetes import kinds
 from service_precheck.kubernetes.client import Client
@@ -21,7 +22,6 @@ from service_precheck.kubernetes.roles import manifests
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.system import clock
-from service_precheck.targets.command_line import FROM
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import Kind, Wrong

@@ -7,10 +7,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from service_precheck.core.errors import Mistake, OperatorError
-from service_precheck.core.text import escaped, seconds
-from service_precheck.system import threads
-from service_precheck.targets.command_line import (
+from service_precheck.command_line import (
     GATE,
     Arguments,
     before_command,
@@ -18,9 +15,12 @@ from service_precheck.targets.command_line import (
     starts_with_tool,
     with_advice,
 )
-from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
+from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.text import escaped, seconds
+from service_precheck.system import threads
 from service_precheck.targets.groups import Group
 from service_precheck.targets.masking import mask
+from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
 
 MAX_FILE_BYTES = 4 * 1024 * 1024
 

@@ -5,16 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from service_precheck.command_line import FROM, GATE, Arguments, Parser, read_arguments, variable
 from service_precheck.core.errors import Masked, Mistake, OperatorError
 from service_precheck.core.text import escaped
-from service_precheck.targets.command_line import (
-    FROM,
-    GATE,
-    Arguments,
-    Parser,
-    read_arguments,
-    variable,
-)
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Option
 

@@ -12,10 +12,10 @@ from collections.abc import Mapping
 from contextlib import redirect_stdout
 from importlib import import_module
 
+from service_precheck.command_line import VERBS
 from service_precheck.core.errors import OperatorError
 from service_precheck.engine.state import ExitStatus
 from service_precheck.system import signals
-from service_precheck.targets.command_line import VERBS
 
 from . import gate
 from .printing import print_error, print_result

@@ -13,9 +13,9 @@ from service_precheck.engine.state import Settings as WaitSettings
 from service_precheck.library import log_notes, parsed, require_positive, wait_for
 from service_precheck.net.addresses import is_address
 from service_precheck.system import clock
-from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.masking import mask
+from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.target import DESCRIPTION, ON_LOST, RUNBOOK, URGENCY, Option, Target
 from service_precheck.targets.values import PORT, Kind
 

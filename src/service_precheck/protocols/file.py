@@ -19,7 +19,7 @@ from service_precheck.net import json_rules
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import unproven
 from service_precheck.system.files import open_nonblocking
-from service_precheck.targets.json_option import JSON
+from service_precheck.targets.options.json_option import JSON
 from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import DURATION, FLAG, SIZE, TEXT
 

@@ -13,7 +13,8 @@ from service_precheck.net import protobuf, unexpected
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
-from service_precheck.targets import credentials, security
+from service_precheck.probing import connections
+from service_precheck.targets.options import credentials, security
 from service_precheck.targets.target import Form, Scheme, Target
 
 _CONNECT = b"\x10"
@@ -36,11 +37,11 @@ _REFUSALS = {
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the broker accepts the target's login, or a client without one."""
-    security.try_tls_files(target, attempt)
+    connections.try_tls_files(target, attempt)
     user = target.login_user
     request = _connect_packet(user, credentials.password(target))
     has_login = bool(user) or "cert" in dict(target.given)
-    with security.connect(target, attempt) as connection:
+    with connections.connect(target, attempt) as connection:
         connection.write(request)
         if code := _read_return_code(connection):
             cause, meaning, hint = _REFUSALS[code]

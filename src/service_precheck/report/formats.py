@@ -9,10 +9,10 @@ from __future__ import annotations
 
 import os
 
+from service_precheck.command_line import TERMINATION_LOG
 from service_precheck.engine.reports import Progress, Report
 from service_precheck.engine.state import Outcome, State
 from service_precheck.system.files import file_version
-from service_precheck.targets.command_line import TERMINATION_LOG
 
 from . import output
 from .plain import Plain

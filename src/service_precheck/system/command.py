@@ -49,7 +49,7 @@ def keep_variables(environment: Mapping[str, str]) -> None:
     any variable contains, the passwords are masked.
     """
     for name, value in environment.items():
-        # This must cover every name that is a secret in a target; see `targets.variables`.
+        # This must cover every name that is a secret in a target; see `targets/parsing/`.
         words = name.upper().replace("-", "_").replace(".", "_")
         if words == "PW" or any(word in words for word in SECRET_WORDS):
             is_path = value.startswith("/") and file_version(value) is not None

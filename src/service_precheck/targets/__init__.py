@@ -1,1 +1,1 @@
-"""The syntax of targets, their options, and the URLs of drivers."""
+"""Targets, groups and schemes, and how users write them. Nothing here opens a connection."""

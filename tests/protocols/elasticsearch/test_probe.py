@@ -15,7 +15,7 @@ from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.protocols.elasticsearch import errors
 from service_precheck.protocols.elasticsearch.client import ServerError, quoted
 from service_precheck.protocols.elasticsearch.health import check_health, check_state, check_writes
-from service_precheck.targets import grammar
+from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports

@@ -11,7 +11,7 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.net import protobuf
-from service_precheck.targets import grammar
+from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports

@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.net import protobuf
 from service_precheck.net.protobuf import Message
-from service_precheck.targets import grammar
+from service_precheck.targets.parsing import grammar
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 from tests.bed.sockets import Server

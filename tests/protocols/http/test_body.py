@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.targets import grammar
+from service_precheck.targets.parsing import grammar
 from tests.bed.asking import Ask
 from tests.bed.fixtures import Enter
 from tests.bed.pages import ScriptedHTTP, page, redirect

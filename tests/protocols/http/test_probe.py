@@ -14,7 +14,7 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets import grammar
+from service_precheck.targets.parsing import grammar
 from tests.bed.asking import Ask
 from tests.bed.fixtures import Enter
 from tests.bed.mistakes import reports

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.targets import grammar
+from service_precheck.targets.parsing import grammar
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 from tests.bed.pages import ScriptedHTTP, page, redirect

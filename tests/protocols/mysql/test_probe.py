@@ -26,7 +26,7 @@ from service_precheck.protocols.mysql import state as mysql_state
 from service_precheck.protocols.mysql.client import Fields, Greeting, ServerError
 from service_precheck.protocols.mysql.errors import explain, refuses_login
 from service_precheck.protocols.mysql.login import Login
-from service_precheck.targets.grammar import parse
+from service_precheck.targets.parsing.grammar import parse
 from tests.bed.asking import Ask
 from tests.bed.process import Gate
 from tests.bed.sockets import Connection, Server, close, say

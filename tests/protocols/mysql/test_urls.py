@@ -9,8 +9,8 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.protocols.mysql.urls import HARMLESS
-from service_precheck.targets.grammar import parse
 from service_precheck.targets.groups import leaves
+from service_precheck.targets.parsing.grammar import parse
 
 ONE = "mysql://app:pw@db/shop"
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.targets.grammar import parse
+from service_precheck.targets.parsing.grammar import parse
 from tests.bed.asking import Ask
 from tests.bed.sockets import Connection, Server, flood, say
 

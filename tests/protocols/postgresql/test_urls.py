@@ -15,8 +15,8 @@ from psycopg.conninfo import conninfo_to_dict
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.protocols.postgresql.urls import HARMLESS
-from service_precheck.targets.grammar import parse, parse_all
 from service_precheck.targets.groups import leaves
+from service_precheck.targets.parsing.grammar import parse, parse_all
 
 ONE = "postgresql://app@db/shop"
 

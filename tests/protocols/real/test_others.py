@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.targets import grammar
+from service_precheck.targets.parsing import grammar
 from tests.bed.asking import Ask
 from tests.bed.daemon import Daemon
 from tests.bed.exim import exim

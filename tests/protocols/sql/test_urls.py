@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.target import Target
 
 MSSQL, ORACLE = "mssql+pymssql://", "oracle+oracledb://"

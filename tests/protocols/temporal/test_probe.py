@@ -9,8 +9,8 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.net import protobuf
-from service_precheck.targets import grammar
 from service_precheck.targets.groups import leaves
+from service_precheck.targets.parsing import grammar
 from tests.bed.asking import Ask
 from tests.bed.mistakes import reports
 from tests.bed.sockets import Server

@@ -19,8 +19,8 @@ from django.db.migrations.loader import MigrationLoader
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
-from service_precheck.targets import libpq
-from service_precheck.targets.demands import may_demand
+from service_precheck.targets.drivers import libpq
+from service_precheck.targets.drivers.demands import may_demand
 
 MAX_NAMED_MIGRATIONS = 5
 # The drivers' parameters that decide whether a connection works. We understand these.

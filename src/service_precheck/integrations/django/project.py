@@ -15,9 +15,9 @@ from django.db import connections
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.monitor.calls import CallLimits
 from service_precheck.monitor.checks import Checks
-from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, as_member
 from service_precheck.targets.masking import mask
+from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.target import COMMON, NAME, Given
 
 from .databases import check_connection, database_url

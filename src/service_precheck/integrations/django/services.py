@@ -14,9 +14,9 @@ from django.conf import settings
 from django.utils.module_loading import import_string
 
 from service_precheck.core.errors import Mistake, OperatorError
-from service_precheck.targets.demands import may_demand
-from service_precheck.targets.drivers import with_port
-from service_precheck.targets.services import WITHOUT_SCHEME
+from service_precheck.targets.drivers.demands import may_demand
+from service_precheck.targets.drivers.driver_urls import with_port
+from service_precheck.targets.parsing.services import WITHOUT_SCHEME
 
 LOCAL_CACHES = {"LocMemCache", "DummyCache"}
 REDIS_FILES = ("ssl_ca_certs", "ssl_certfile", "ssl_keyfile")

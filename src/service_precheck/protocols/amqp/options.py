@@ -1,7 +1,7 @@
 """The options of `amqp:` and `amqps:` targets."""
 
 from service_precheck.core.text import percent_decoded
-from service_precheck.targets import security
+from service_precheck.targets.options import security
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, TEXT, choice
 

@@ -7,13 +7,8 @@ transports" in kombu's. aio-pika calls the CA file `cafile`.
 from collections.abc import Mapping
 from urllib.parse import urlencode
 
-from service_precheck.targets.demands import (
-    Demands,
-    Tls,
-    reject_contradictions,
-    take,
-)
-from service_precheck.targets.drivers import Address, pairs, split
+from service_precheck.targets.drivers.demands import Demands, Tls, reject_contradictions, take
+from service_precheck.targets.drivers.driver_urls import Address, pairs, split
 from service_precheck.targets.values import Wrong
 
 # These parameters do not change whether a client can use the broker, so the gate ignores them.

@@ -21,7 +21,8 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
-from service_precheck.targets import credentials, hosts, security
+from service_precheck.probing import connections, hosts
+from service_precheck.targets.options import credentials, security
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import Kind, Wrong, choice
 
@@ -54,7 +55,7 @@ _CAUSES: dict[int, Cause] = {
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if one of the hosts passes all checks. Raises NotReady."""
-    security.try_tls_files(target, attempt)
+    connections.try_tls_files(target, attempt)
     check_host = partial(_check_host, target)
     return ready(hosts.first(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE))
 
@@ -64,7 +65,7 @@ def _check_host(
 ) -> str:
     """Check the node at a host, and return a description of the results. Raises NotReady."""
     hint = "if this port requires TLS, add #tls"
-    with security.connect(target, attempt, host, port) as connection:
+    with connections.connect(target, attempt, host, port) as connection:
         try:
             with amending(Cause.CLOSED_EARLY, when=not security.wants_tls(target), hint=hint):
                 return _check_node(target, Client(connection, version))

@@ -1,7 +1,7 @@
 """The options of an `elasticsearch:` target."""
 
-from service_precheck.targets import security
-from service_precheck.targets.proxies import PROXY
+from service_precheck.targets.options import security
+from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, NUMBER, SECRET_PATH, TEXT, choice
 

@@ -22,7 +22,8 @@ servers reply to it with the status 200 even while shards are missing.
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets.security import try_tls_files, wants_tls
+from service_precheck.probing.connections import try_tls_files
+from service_precheck.targets.options.security import wants_tls
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import health

@@ -17,8 +17,9 @@ from service_precheck.net import grpc
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.net.grpc import StatusError
-from service_precheck.targets import credentials, hosts, security
-from service_precheck.targets.proxies import PROXY
+from service_precheck.probing import connections, hosts
+from service_precheck.targets.options import credentials, security
+from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import FLAG, TEXT
 
@@ -61,7 +62,7 @@ _OPTIONS = (
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if one of the hosts serves, or with `#member` all of them. Raises NotReady."""
-    security.try_tls_files(target, attempt, "h2")
+    connections.try_tls_files(target, attempt, "h2")
     check_host = partial(_check_host, target)
     if target.flag("member"):
         found = hosts.every(target, attempt, check_host, priority=_PRIORITY, final=_CLUSTER_WIDE)
@@ -97,7 +98,7 @@ def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> tuple
     """Check the member at a host. Return its client, and a description of the results."""
     # Until a member has joined its cluster, it accepts connections but does not even start TLS.
     with amending(Cause.NO_REPLY, hint=_hint(target)):
-        connection = security.connect(target, attempt, host, port, alpn="h2")
+        connection = connections.connect(target, attempt, host, port, alpn="h2")
     details = []
     with connection:
         channel = grpc.Client(connection, host, port, hint=_hint(target))

@@ -8,8 +8,8 @@ from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net.grpc import Metadata
 from service_precheck.system.files import read_secret
-from service_precheck.targets.proxies import PROXY
-from service_precheck.targets.security import ON_AUTH_REFUSED, TOKEN_FILE, mask_header
+from service_precheck.targets.options.proxies import PROXY
+from service_precheck.targets.options.security import ON_AUTH_REFUSED, TOKEN_FILE, mask_header
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import TEXT, Kind, Wrong, read_secret_path
 

@@ -13,7 +13,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net import grpc, protobuf
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
-from service_precheck.targets.security import TLS, TLS_OPTIONS
+from service_precheck.targets.options.security import TLS, TLS_OPTIONS
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import options

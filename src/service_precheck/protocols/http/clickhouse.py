@@ -16,10 +16,12 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import http1, json, sql
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
-from service_precheck.targets import credentials, drivers, security
-from service_precheck.targets.demands import Demands, Tls, reject_contradictions, take
-from service_precheck.targets.fetch import fetch
-from service_precheck.targets.proxies import PROXY
+from service_precheck.probing import connections
+from service_precheck.probing.fetch import fetch
+from service_precheck.targets.drivers import driver_urls
+from service_precheck.targets.drivers.demands import Demands, Tls, reject_contradictions, take
+from service_precheck.targets.options import credentials, security
+from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT
 
@@ -37,7 +39,7 @@ _CAUSES = {
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the login, the database, the tables and the query work. Raises NotReady."""
-    security.try_tls_files(target, attempt, "http/1.1")
+    connections.try_tls_files(target, attempt, "http/1.1")
     for table in target.texts("table"):
         name = table.replace("\\", "\\\\").replace("`", "\\`").replace(".", "`.`", 1)
         _query(target, attempt, f"SELECT 1 FROM `{name}` LIMIT 0")  # noqa: S608 quoted above
@@ -86,12 +88,14 @@ def _explain(response: http1.Response, body: bytes, *, logged_in: bool) -> NotRe
     return NotReady(Verdict(Cause.PROTOCOL, f"{seen} instead of a result", _PORT_HINT, urgent=True))
 
 
-def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> drivers.Address:
+def read(
+    _scheme: str, driver: str, url: str, _environment: Mapping[str, str]
+) -> driver_urls.Address:
     """Return what a driver's URL requires. `url` may start with `https:`. Raises Wrong."""
     protocol, _, rest = url.partition("//")
-    address = drivers.split(rest)
-    reject_contradictions(drivers.pairs(rest))
-    given = {name.lower(): value for name, value in drivers.pairs(rest)}
+    address = driver_urls.split(rest)
+    reject_contradictions(driver_urls.pairs(rest))
+    given = {name.lower(): value for name, value in driver_urls.pairs(rest)}
     address.user = given.pop("user", given.pop("username", address.user))
     address.password = given.pop("password", address.password)
     address.path = given.pop("database", address.path)
@@ -106,7 +110,7 @@ def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -
         or any(host.endswith((":443", ":8443", ":9440")) for host in address.hosts)
     ):
         address.demands = _read_tls(given)
-        address.hosts = [drivers.with_port(host, "8443") for host in address.hosts]
+        address.hosts = [driver_urls.with_port(host, "8443") for host in address.hosts]
     address.unknown = given
     return address
 

@@ -18,8 +18,8 @@ from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
-from service_precheck.targets import security
-from service_precheck.targets.proxies import PROXY
+from service_precheck.targets.options import security
+from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import Form, Scheme, Target
 
 from . import options

@@ -10,9 +10,9 @@ from service_precheck.core.secrets import keep_secret
 from service_precheck.net import http1
 from service_precheck.net.http1 import Location
 from service_precheck.system.files import MAX_SECRET_BYTES, read_bytes, read_secret
-from service_precheck.targets import credentials, security
-from service_precheck.targets.json_option import JSON
-from service_precheck.targets.proxies import PROXY
+from service_precheck.targets.options import credentials, security
+from service_precheck.targets.options.json_option import JSON
+from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import (
     MAX_UNMASKED_LENGTH,
     Option,

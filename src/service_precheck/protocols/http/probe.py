@@ -21,14 +21,10 @@ from service_precheck.net.http1 import Location, Response
 from service_precheck.net.location import follow
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
+from service_precheck.probing import connections
+from service_precheck.probing.connections import connect_socket, tls_settings, try_tls_files
 from service_precheck.system import clock
-from service_precheck.targets import proxies
-from service_precheck.targets.security import (
-    TLS_OPTIONS,
-    connect_socket,
-    tls_settings,
-    try_tls_files,
-)
+from service_precheck.targets.options.security import TLS_OPTIONS
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import page
@@ -93,7 +89,9 @@ def _connect(target: Target, attempt: Attempt, location: Location, trusted: bool
     if path := target.text("unix-socket"):
         return connect_socket(target, path, attempt)
     proxy, host, port = target.text("proxy"), location.host, location.port
-    return proxies.connect(proxy, host, port, attempt, scheme=location.scheme, listed=not trusted)
+    return connections.connect_by_proxy(
+        proxy, host, port, attempt, scheme=location.scheme, listed=not trusted
+    )
 
 
 def _start_tls(

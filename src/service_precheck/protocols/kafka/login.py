@@ -16,9 +16,11 @@ from service_precheck.net import fields
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.scram import Scram
+from service_precheck.probing import hosts
+from service_precheck.probing.connections import connect
 from service_precheck.system.files import read_secret
-from service_precheck.targets import credentials, hosts
-from service_precheck.targets.security import connect, wants_tls
+from service_precheck.targets.options import credentials
+from service_precheck.targets.options.security import wants_tls
 from service_precheck.targets.target import Target
 
 from . import messages

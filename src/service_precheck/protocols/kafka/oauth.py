@@ -11,9 +11,10 @@ from service_precheck.net import http1, json
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.location import follow
 from service_precheck.net.tls_settings import Settings
+from service_precheck.probing import connections
 from service_precheck.system import clock
 from service_precheck.system.files import MAX_SECRET_BYTES
-from service_precheck.targets import credentials, proxies
+from service_precheck.targets.options import credentials
 from service_precheck.targets.target import Target
 from service_precheck.targets.values import Wrong
 
@@ -72,7 +73,9 @@ def _request(target: Target, attempt: Attempt, login: str) -> Token:
     # This connection must not count as a sign that a broker exists.
     attempt, proxy = replace(attempt, accepted=[]), target.text("proxy")
     try:
-        with proxies.connect(proxy, url.host, url.port, attempt, scheme=url.scheme) as stream:
+        with connections.connect_by_proxy(
+            proxy, url.host, url.port, attempt, scheme=url.scheme
+        ) as stream:
             if url.scheme == "https":
                 stream.upgrade(Settings(ca=target.text("token-ca")), url.host)
             value, lifetime = _read(http1.request(stream, "POST", url.path, headers, body=body))

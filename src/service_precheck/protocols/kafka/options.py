@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from service_precheck.targets import proxies, security
+from service_precheck.targets.options import proxies, security
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import NUMBER, PATH, TEXT, Kind, Wrong, choice
 

@@ -9,7 +9,7 @@ from service_precheck.kubernetes.objects import Json, part
 from service_precheck.kubernetes.rules import condition
 from service_precheck.kubernetes.status import MAX_REASON_LENGTH, contents, options_for
 from service_precheck.net.json_rules import Rule, shown
-from service_precheck.targets.json_option import JSON
+from service_precheck.targets.options.json_option import JSON
 from service_precheck.targets.values import Wrong
 
 

@@ -9,8 +9,8 @@ from service_precheck.kubernetes.locate import own_namespace
 from service_precheck.kubernetes.rules import has_rule
 from service_precheck.kubernetes.selector import check_selector
 from service_precheck.targets import values
-from service_precheck.targets.json_option import JSON
-from service_precheck.targets.proxies import PROXY
+from service_precheck.targets.options.json_option import JSON
+from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, Wrong, choice
 

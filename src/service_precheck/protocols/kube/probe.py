@@ -27,8 +27,8 @@ from service_precheck.kubernetes.kinds import is_always_served
 from service_precheck.kubernetes.locate import locate
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.net.attempt import Attempt
+from service_precheck.probing import connections
 from service_precheck.system import clock
-from service_precheck.targets import proxies
 from service_precheck.targets.target import Form, Scheme, Target
 
 from .history import History
@@ -84,7 +84,9 @@ def watch(target: Target, attempt: Attempt) -> Iterator[Verdict]:
 
 def _client(target: Target, access: Access, attempt: Attempt) -> Client:
     scheme = "https" if access.settings else "http"
-    return Client(access, attempt, partial(proxies.connect, target.text("proxy"), scheme=scheme))
+    return Client(
+        access, attempt, partial(connections.connect_by_proxy, target.text("proxy"), scheme=scheme)
+    )
 
 
 def _locate(target: Target, attempt: Attempt) -> Access:

@@ -8,11 +8,8 @@ decide whether a driver can connect, such as `w`.
 from collections.abc import Iterator
 
 from service_precheck.core.text import percent_decoded
-from service_precheck.targets import security
-from service_precheck.targets.demands import (
-    Demands,
-    Tls,
-)
+from service_precheck.targets.drivers.demands import Demands, Tls
+from service_precheck.targets.options import security
 from service_precheck.targets.target import Option, Target, second_query, unknown_notes
 from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, choice
 

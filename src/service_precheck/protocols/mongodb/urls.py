@@ -2,11 +2,8 @@
 
 from collections.abc import Mapping
 
-from service_precheck.targets.demands import (
-    Demands,
-    Tls,
-)
-from service_precheck.targets.drivers import Address, pairs, split
+from service_precheck.targets.drivers.demands import Demands, Tls
+from service_precheck.targets.drivers.driver_urls import Address, pairs, split
 from service_precheck.targets.values import Wrong
 
 

@@ -6,7 +6,7 @@ See "Server Error Message Reference" in MySQL's documentation, and "Error Codes"
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
-from service_precheck.targets.security import USER_ALONE
+from service_precheck.targets.options.security import USER_ALONE
 
 from .client import ServerError
 

@@ -28,9 +28,11 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
+from service_precheck.probing import aws
+from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.system import clock
-from service_precheck.targets import aws, credentials
-from service_precheck.targets.security import BEHIND_PROXY, NO_LOGIN, connect, try_tls_files
+from service_precheck.targets.options import credentials
+from service_precheck.targets.options.security import BEHIND_PROXY, NO_LOGIN
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, state, tls

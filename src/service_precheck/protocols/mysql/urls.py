@@ -9,14 +9,8 @@ import re
 from collections.abc import Mapping
 
 from service_precheck.core.text import percent_decoded
-from service_precheck.targets.demands import (
-    ON,
-    Demands,
-    Tls,
-    may_demand,
-    take,
-)
-from service_precheck.targets.drivers import Address, literal, pairs, split, with_port
+from service_precheck.targets.drivers.demands import ON, Demands, Tls, may_demand, take
+from service_precheck.targets.drivers.driver_urls import Address, literal, pairs, split, with_port
 from service_precheck.targets.target import quoted
 from service_precheck.targets.values import Wrong
 

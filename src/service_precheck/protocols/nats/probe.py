@@ -10,8 +10,9 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
+from service_precheck.probing import connections, hosts
 from service_precheck.system.files import read_secret
-from service_precheck.targets import credentials, hosts, security
+from service_precheck.targets.options import credentials, security
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import FLAG, LINE, SECRET_PATH
 
@@ -27,13 +28,13 @@ _CAUSES = (
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if one of the servers meets all requirements."""
-    security.try_tls_files(target, attempt)
+    connections.try_tls_files(target, attempt)
     _login(target, nonce="")  # Report unusable files even before a server is up.
     return hosts.first(target, attempt, partial(_check_host, target), priority=_CAUSES)
 
 
 def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> Verdict:
-    with security.connect(target, attempt, host, port, tls=False) as connection:
+    with connections.connect(target, attempt, host, port, tls=False) as connection:
         client = _open(target, connection, host)
         login = _login(target, str(client.info.get("nonce", "")))
         has_login = bool(login or target.text("cert"))
@@ -61,10 +62,10 @@ def _open(target: Target, connection: Stream, host: str) -> Client:
     hint = "use the port for clients; #tls-first must match the server's handshake_first"
     with amending(Cause.NO_REPLY, Cause.CLOSED_EARLY, Cause.TLS_PLAINTEXT, hint=hint):
         if target.flag("tls-first"):
-            security.start_tls(connection, target, host)
+            connections.start_tls(connection, target, host)
         client = Client(connection)
     if not connection.session and (client.info.get("tls_required") or security.wants_tls(target)):
-        security.start_tls(connection, target, host)
+        connections.start_tls(connection, target, host)
     return client
 
 

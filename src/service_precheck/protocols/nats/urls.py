@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping
 
-from service_precheck.targets.drivers import Address, split
+from service_precheck.targets.drivers.driver_urls import Address, split
 from service_precheck.targets.values import Wrong
 
 

@@ -14,8 +14,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net import saslprep, scram
-from service_precheck.targets import credentials
-from service_precheck.targets.security import USER_ALONE
+from service_precheck.targets.options import credentials
+from service_precheck.targets.options.security import USER_ALONE
 from service_precheck.targets.target import Target
 
 from .client import Client

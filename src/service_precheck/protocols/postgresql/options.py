@@ -1,8 +1,9 @@
 """The options of a `postgresql:` target, and the checks that concern several of them at once."""
 
 from service_precheck.core.text import percent_decoded
-from service_precheck.targets import libpq, security
-from service_precheck.targets.aws import AWS_IAM, AWS_REGION
+from service_precheck.probing.aws import AWS_IAM, AWS_REGION
+from service_precheck.targets.drivers import libpq
+from service_precheck.targets.options import security
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, Kind, Wrong, choice
 

@@ -24,8 +24,9 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
+from service_precheck.probing import aws, connections
 from service_precheck.system import clock
-from service_precheck.targets import aws, security
+from service_precheck.targets.options import security
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, login, state
@@ -49,7 +50,7 @@ NO_REPLY_HINT = (
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
-    security.try_tls_files(target, attempt)
+    connections.try_tls_files(target, attempt)
     target = aws.with_token(target, attempt)
     spec = Spec(target)
     if isinstance(attempt.kept, Stream):
@@ -69,9 +70,9 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdict:
     with (
-        security.connect_socket(target, spec.socket, attempt)
+        connections.connect_socket(target, spec.socket, attempt)
         if spec.socket
-        else security.connect(target, attempt, tls=False)
+        else connections.connect(target, attempt, tls=False)
     ) as connection:
         server = Client(connection)
         has_session = False
@@ -94,10 +95,10 @@ def _probe_once(target: Target, spec: Spec, attempt: Attempt, tls: str) -> Verdi
 def _start_tls(target: Target, spec: Spec, server: Client) -> None:
     if server.offers_tls():
         settings = (
-            security.tls_settings(target) if spec.tls == "require" else Settings(insecure=True)
+            connections.tls_settings(target) if spec.tls == "require" else Settings(insecure=True)
         )
         server.start_tls(settings, target.host)
-        security.require_tls_version(target, server.peer, server.tls)
+        connections.require_tls_version(target, server.peer, server.tls)
     elif not spec.allows_plaintext:
         hint = "set ssl=on in postgresql.conf"
         raise blocked(Cause.TLS_PLAINTEXT, f"{server.peer} does not offer TLS", hint)

@@ -10,10 +10,10 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from service_precheck.core.text import percent_decoded
-from service_precheck.targets import libpq
-from service_precheck.targets.demands import OFF, Demands, Tls, reject_contradictions
-from service_precheck.targets.drivers import Address, literal, pairs, split, with_port
-from service_precheck.targets.security import LOGIN
+from service_precheck.targets.drivers import libpq
+from service_precheck.targets.drivers.demands import OFF, Demands, Tls, reject_contradictions
+from service_precheck.targets.drivers.driver_urls import Address, literal, pairs, split, with_port
+from service_precheck.targets.options.security import LOGIN
 from service_precheck.targets.target import password_start, quoted
 from service_precheck.targets.values import Wrong
 

@@ -9,7 +9,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.system import clock
-from service_precheck.targets.security import USER_ALONE
+from service_precheck.targets.options.security import USER_ALONE
 
 from .client import Client, Info, ServerError
 

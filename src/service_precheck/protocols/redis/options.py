@@ -4,7 +4,7 @@ import re
 
 from service_precheck.core.secrets import keep_secret
 from service_precheck.core.text import percent_decoded
-from service_precheck.targets import security
+from service_precheck.targets.options import security
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, choice
 

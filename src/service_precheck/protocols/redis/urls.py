@@ -5,7 +5,7 @@ See `Redis.from_url` in redis-py's documentation, and "Using Redis" in Celery's.
 
 from collections.abc import Mapping
 
-from service_precheck.targets.demands import (
+from service_precheck.targets.drivers.demands import (
     TLS_SCHEMES,
     Demands,
     Tls,
@@ -13,7 +13,7 @@ from service_precheck.targets.demands import (
     reject_contradictions,
     take,
 )
-from service_precheck.targets.drivers import Address, pairs, split
+from service_precheck.targets.drivers.driver_urls import Address, pairs, split
 from service_precheck.targets.target import quoted
 from service_precheck.targets.values import Wrong
 

@@ -26,10 +26,11 @@ from service_precheck.net.addresses import plain_host
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.aws.sigv4 import Keys
 from service_precheck.net.http1 import Response, check_header
+from service_precheck.probing import aws, connections
+from service_precheck.probing.aws import AWS_IAM
 from service_precheck.system.files import secret_from_environment
-from service_precheck.targets import aws, credentials, security
-from service_precheck.targets.aws import AWS_IAM
-from service_precheck.targets.proxies import PROXY
+from service_precheck.targets.options import credentials, security
+from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import VARIABLE
 
@@ -102,7 +103,7 @@ def check(target: Target) -> tuple[str, ...]:
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the store works, and has the bucket and the object that the target names."""
-    security.try_tls_files(target, attempt, "http/1.1")
+    connections.try_tls_files(target, attempt, "http/1.1")
     spec = Spec(target)
     keys = _read_keys(target, attempt)
     if keys and (fault := check_header("x-amz-security-token", keys.token)):

@@ -8,7 +8,7 @@ import re
 from urllib.parse import parse_qsl, quote, unquote, urlencode
 
 from service_precheck.core.errors import split_advice
-from service_precheck.targets.demands import (
+from service_precheck.targets.drivers.demands import (
     OFF,
     ON,
     Demands,
@@ -17,7 +17,7 @@ from service_precheck.targets.demands import (
     may_demand,
     take,
 )
-from service_precheck.targets.drivers import literal, with_port
+from service_precheck.targets.drivers.driver_urls import literal, with_port
 from service_precheck.targets.problems import rejected
 from service_precheck.targets.target import listed_parameters, quoted, unknown_notes
 

@@ -12,10 +12,16 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.system import isolated
-from service_precheck.targets import credentials, dialects
+from service_precheck.targets import dialects
 from service_precheck.targets.extras import INSTALL_DIALECT, SQL, Requirement
 from service_precheck.targets.masking import secrets_in
-from service_precheck.targets.security import LOGIN, LOGIN_OPTIONS, ON_AUTH_REFUSED, check_login
+from service_precheck.targets.options import credentials
+from service_precheck.targets.options.security import (
+    LOGIN,
+    LOGIN_OPTIONS,
+    ON_AUTH_REFUSED,
+    check_login,
+)
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target, password_start
 from service_precheck.targets.values import LINE, TEXT, Kind, Wrong
 

@@ -21,7 +21,8 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.addresses import is_address
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
-from service_precheck.targets import credentials, hosts, security
+from service_precheck.probing import connections, hosts
+from service_precheck.targets.options import credentials, security
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import NUMBER, TEXT, choice
 
@@ -57,7 +58,7 @@ SESSION_INTERVAL_SECONDS = 0.5
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if a server opens a session, `voters` servers share it, and the znode exists."""
-    security.try_tls_files(target, attempt)
+    connections.try_tls_files(target, attempt)
     voters = int(target.number("voters") or 0)
     obstacles: list[Verdict] = []
     refusals: list[Verdict] = []

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from functools import lru_cache
 
+from service_precheck.command_line import before_command
 from service_precheck.kubernetes.objects import Json, part, text
 from service_precheck.stack.model.containers import (
     GATES,
@@ -18,8 +19,7 @@ from service_precheck.stack.model.containers import (
 from service_precheck.stack.model.gates import has_gate_image
 from service_precheck.stack.model.objects import Stack, Workload
 from service_precheck.stack.model.secrets import SecretValue
-from service_precheck.targets.command_line import before_command
-from service_precheck.targets.variables import is_secret
+from service_precheck.targets.parsing.variables import is_secret
 
 from .findings import Finding, Level, Rule
 

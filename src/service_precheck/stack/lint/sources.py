@@ -13,7 +13,7 @@ from service_precheck.stack.model.creators import has_creator
 from service_precheck.stack.model.gates import Gate, gate, is_gate
 from service_precheck.stack.model.objects import Stack, Workload
 from service_precheck.stack.model.spelling import is_typo, lookalikes
-from service_precheck.targets.grammar import TARGETS_VARIABLE
+from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 
 from .findings import Finding, Level, Rule, missing
 

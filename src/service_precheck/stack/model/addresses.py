@@ -10,7 +10,7 @@ from itertools import chain
 from pathlib import PurePosixPath
 
 from service_precheck.kubernetes.objects import Json, text, values_at
-from service_precheck.targets.grammar import TARGETS_VARIABLE
+from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 
 from .containers import as_started, command, containers, environment, expanded, files, mounted
 from .evidence import Evidence, Origin

@@ -15,7 +15,7 @@ from itertools import product
 from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.stack.shell.expansion import SECRET_NAME
 from service_precheck.stack.shell.script import SHELLS, Command, commands_of
-from service_precheck.targets.variables import REFERENCE
+from service_precheck.targets.parsing.variables import REFERENCE
 
 from .objects import Object, Stack, Workload, once_per_stack
 from .secrets import SecretValue, values_of

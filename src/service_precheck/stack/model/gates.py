@@ -7,10 +7,7 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from service_precheck.core.errors import Masked, Mistake, MistakeKind, OperatorError
-from service_precheck.kubernetes.objects import Json, parts, text
-from service_precheck.stack.shell.suggestions import suggest
-from service_precheck.targets.command_line import (
+from service_precheck.command_line import (
     VERBS,
     before_command,
     misplaced_commands,
@@ -18,10 +15,13 @@ from service_precheck.targets.command_line import (
     starts_with_tool,
     with_advice,
 )
-from service_precheck.targets.grammar import TARGETS_VARIABLE, lines, parse_all
+from service_precheck.core.errors import Masked, Mistake, MistakeKind, OperatorError
+from service_precheck.kubernetes.objects import Json, parts, text
+from service_precheck.stack.shell.suggestions import suggest
 from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
+from service_precheck.targets.parsing.variables import REFERENCE
 from service_precheck.targets.target import Target
-from service_precheck.targets.variables import REFERENCE
 
 from .containers import (
     GATES,

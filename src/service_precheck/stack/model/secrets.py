@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.stack.shell.expansion import SECRET_NAME
-from service_precheck.targets.grammar import lines
+from service_precheck.targets.parsing.grammar import lines
 
 from .names import service_at
 from .objects import Object, Stack

@@ -14,7 +14,7 @@ from posixpath import basename
 from service_precheck.core.errors import Mistake, OperatorError, suggestion
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.paths import full_kind
-from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.target import quoted
 
 from .script import SHELLS, Command, Context, commands_of

@@ -15,8 +15,8 @@ from service_precheck.stack.model.containers import command, environment, mounte
 from service_precheck.stack.model.objects import Stack, Workload, once_per_stack
 from service_precheck.stack.model.secrets import SecretValue
 from service_precheck.stack.model.servers import Category, Server, names_scheme
-from service_precheck.targets import libpq
-from service_precheck.targets.demands import Demands, Tls, may_demand
+from service_precheck.targets.drivers import libpq
+from service_precheck.targets.drivers.demands import Demands, Tls, may_demand
 
 from .neighbors import Neighbors, letters, stem_of
 from .variables import keys_of, mount_for, revealed, settings_of

@@ -25,11 +25,11 @@ from service_precheck.stack.model.objects import Stack, Workload, once_per_stack
 from service_precheck.stack.model.servers import Category, Server, listener, names_scheme
 from service_precheck.stack.model.settings import key_named
 from service_precheck.targets import schemes
-from service_precheck.targets.demands import Tls
-from service_precheck.targets.grammar import parse_all
+from service_precheck.targets.drivers.demands import Tls
 from service_precheck.targets.groups import leaves
+from service_precheck.targets.parsing.grammar import parse_all
+from service_precheck.targets.parsing.variables import REFERENCE
 from service_precheck.targets.target import Target, quoted
-from service_precheck.targets.variables import REFERENCE
 
 from .neighbors import letters, neighbors_of, stem_of
 from .security import TLS_SCHEMES, SecurityReader

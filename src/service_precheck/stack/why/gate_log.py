@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import takewhile
 
+from service_precheck.command_line import GATE
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import NO_ANSWER
 from service_precheck.kubernetes.objects import Json, parts, text
-from service_precheck.targets.command_line import GATE
 
 _TIME = r"\d{4}-\d\d-\d\dT[\d:]{8}Z "
 _CHANGE = re.compile(rf"{_TIME}(ready|waiting|failed|optional): (.+?)(?: \(attempt \d+\))?$")

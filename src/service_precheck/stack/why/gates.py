@@ -17,8 +17,8 @@ from service_precheck.stack.model.containers import command
 from service_precheck.stack.model.gates import gate
 from service_precheck.stack.model.mentions import valid_targets
 from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.parsing.variables import REFERENCE
 from service_precheck.targets.target import Target
-from service_precheck.targets.variables import REFERENCE
 
 from . import gate_log
 from .answer import Kind, Step, Subject, described

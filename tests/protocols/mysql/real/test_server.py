@@ -13,7 +13,7 @@ from typing import Any
 import pymysql
 import pytest
 
-from service_precheck.targets.security import USER_ALONE
+from service_precheck.targets.options.security import USER_ALONE
 from tests.bed.asking import Ask
 from tests.bed.facts import check_version
 from tests.bed.fixtures import Enter

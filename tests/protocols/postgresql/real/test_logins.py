@@ -13,7 +13,7 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from service_precheck.targets.security import USER_ALONE
+from service_precheck.targets.options.security import USER_ALONE
 from service_precheck.targets.target import MAX_UNMASKED_LENGTH
 from tests.bed.asking import Ask
 from tests.bed.process import Gate, need

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 import redis
 
-from service_precheck.targets.security import USER_ALONE
+from service_precheck.targets.options.security import USER_ALONE
 from tests.bed.asking import Ask
 from tests.bed.facts import check_version
 from tests.bed.fixtures import Enter

@@ -12,13 +12,13 @@ from django.core.management.base import BaseCommand, CommandError
 from django.db import DEFAULT_DB_ALIAS, connections
 
 from service_precheck.cli import gate
+from service_precheck.command_line import GATE, GATE_OPTIONS, read_gate_arguments
 from service_precheck.core.errors import OperatorError
 from service_precheck.engine.state import ExitStatus
 from service_precheck.integrations.django.databases import check_migrations
 from service_precheck.integrations.django.project import as_target, read_project, require_known
 from service_precheck.report import output
 from service_precheck.system import signals
-from service_precheck.targets.command_line import GATE, GATE_OPTIONS, read_gate_arguments
 
 OPTIONS = [option for option in GATE_OPTIONS if option.name in ("timeout", "interval", "output")]
 VERBOSITY = {0: ["--quiet"], 2: ["--verbose"], 3: ["--verbose"]}

@@ -9,9 +9,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from enum import IntEnum
 
-from .security import TLS
-from .target import Scheme, listed_parameters, quoted
-from .values import Wrong
+from service_precheck.targets.options.security import TLS
+from service_precheck.targets.target import Scheme, listed_parameters, quoted
+from service_precheck.targets.values import Wrong
 
 # No list of all drivers' parameters is complete, so these patterns judge the unknown ones. They
 # match names in lower case, without punctuation.

@@ -3,8 +3,7 @@
 import re
 
 from service_precheck.core.errors import suggestion
-
-from .problems import Problem
+from service_precheck.targets.problems import Problem
 
 # Schemes that other tools use, and our scheme for the same service.
 RENAMED = {

@@ -7,8 +7,7 @@ import base64
 
 from service_precheck.core.secrets import keep_secret
 from service_precheck.system.files import read_secret, secret_from_environment
-
-from .target import Target
+from service_precheck.targets.target import Target
 
 
 def password(target: Target) -> str:

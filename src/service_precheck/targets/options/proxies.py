@@ -1,23 +1,18 @@
 """The option `#proxy`, which all schemes over HTTP share, and the proxy variables."""
 
-import os
 from collections.abc import Mapping
 from contextlib import suppress
 from ipaddress import ip_address, ip_network
 from urllib.parse import unquote, urlsplit
 
-from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked, split_advice
+from service_precheck.core.errors import split_advice
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net.addresses import Proxy, is_address, is_name, plain_host
-from service_precheck.net.attempt import Attempt
-from service_precheck.net.connect import connect as connect_tcp
-from service_precheck.net.stream import Stream
+from service_precheck.targets.problems import rejected
+from service_precheck.targets.target import MAX_UNMASKED_LENGTH, Option, Target
+from service_precheck.targets.values import Kind, Wrong
 
 from . import credentials
-from .problems import rejected
-from .target import MAX_UNMASKED_LENGTH, Option, Target
-from .values import Kind, Wrong
 
 
 def _parse(url: str, source: str = "the value") -> Proxy:
@@ -60,7 +55,7 @@ def _exempts(entry: str, host: str, port: int) -> bool:
     return not is_address(host) and f".{host}".endswith(f".{entry.lstrip('*').strip('.')}")
 
 
-def _variable(environment: Mapping[str, str], host: str, port: int, tls: bool) -> str:
+def variable_for(environment: Mapping[str, str], host: str, port: int, tls: bool) -> str:
     """Return the name of the variable that sets a proxy for a server, or "" if none does."""
     exempt = environment.get("no_proxy") or environment.get("NO_PROXY", "")
     entries = exempt.lower().replace(",", " ").split()
@@ -76,7 +71,7 @@ def choose(
     """Return the proxy that the value of `#proxy` selects for a server, if any. Raises Wrong."""
     if option != "env":
         return _parse(option) if option else None
-    if not (name := _variable(environment, host, port, tls)):
+    if not (name := variable_for(environment, host, port, tls)):
         return None
     url = environment[name].strip()
     return _parse(unquote(url if "://" in url else f"http://{url}"), f"the variable {name}")
@@ -89,28 +84,3 @@ def check_variables(target: Target, environment: Mapping[str, str], tls: bool) -
             choose(target.text("proxy"), environment, host, port, tls)
     except Wrong as error:
         raise rejected(*split_advice(str(error)), "#proxy=") from None
-
-
-def connect(
-    option: str, host: str, port: int, attempt: Attempt, *, scheme: str, listed: bool = False
-) -> Stream:
-    """Connect to a server as the value of `#proxy` requires. Raises NotReady.
-
-    `scheme` is "http", "https", or "h2c" for HTTP/2 without TLS. The caller starts TLS.
-    """
-    tls = scheme == "https"
-    try:
-        proxy = choose(option, os.environ, host, port, tls)
-    except Wrong as error:
-        raise blocked(Cause.LOCAL, *split_advice(str(error))) from None
-    if proxy:
-        from service_precheck.net import http1  # noqa: PLC0415 gRPC does not load h11 otherwise
-
-        return http1.connect_through(proxy, http1.Location(scheme, host, port, "/"), attempt)
-    try:
-        return connect_tcp(host, port, attempt, listed=listed)
-    except NotReady as error:
-        if not (name := _variable(os.environ, host, port, tls)):
-            raise
-        hints = (f"the gate ignores {name} unless you add #proxy=env", error.verdict.hint)
-        raise NotReady(error.verdict.replace(hint="; ".join(filter(None, hints)))) from error

@@ -5,11 +5,19 @@ from contextlib import suppress
 from itertools import pairwise
 from urllib.parse import unquote
 
-from .groups import GROUP_OPTIONS
+from service_precheck.targets.groups import GROUP_OPTIONS
+from service_precheck.targets.problems import Problem, Rejected, rejected
+from service_precheck.targets.target import (
+    COMMON,
+    Given,
+    Option,
+    Scheme,
+    password_start,
+    swallows_target,
+)
+from service_precheck.targets.values import FLAG, Wrong
+
 from .guesses import unknown_option
-from .problems import Problem, Rejected, rejected
-from .target import COMMON, Given, Option, Scheme, password_start, swallows_target
-from .values import FLAG, Wrong
 
 
 def read_options(texts: list[str], scheme: Scheme | None) -> Given:

@@ -12,14 +12,21 @@ from typing import TYPE_CHECKING
 
 from service_precheck.core.errors import split_advice
 from service_precheck.core.text import percent_decoded
+from service_precheck.targets import schemes
+from service_precheck.targets.groups import GROUP_OPTIONS, as_member
+from service_precheck.targets.options.security import CUT_LOGIN, LOGIN
+from service_precheck.targets.problems import Problem, Rejected, rejected
+from service_precheck.targets.target import (
+    Scheme,
+    cut_password,
+    quoted,
+    second_query,
+    unknown_notes,
+    written_login,
+)
+from service_precheck.targets.values import Wrong
 
-from . import schemes
-from .groups import GROUP_OPTIONS, as_member
 from .logins import precedes_url
-from .problems import Problem, Rejected, rejected
-from .security import CUT_LOGIN, LOGIN
-from .target import Scheme, cut_password, quoted, second_query, unknown_notes, written_login
-from .values import Wrong
 
 if TYPE_CHECKING:
     from .demands import Demands

@@ -3,8 +3,8 @@
 import re
 from collections.abc import Iterator
 
-from .groups import GROUP_START
-from .problems import rejected
+from service_precheck.targets.groups import GROUP_START
+from service_precheck.targets.problems import rejected
 
 _OPERATORS = frozenset(("like", "ilike", "similar"))
 # An escape of an ASCII character, or a % before a variable. The parser already rejects a single

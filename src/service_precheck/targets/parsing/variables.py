@@ -14,12 +14,18 @@ from collections.abc import Callable, Mapping
 from service_precheck.core.errors import similar
 from service_precheck.net.addresses import is_address
 from service_precheck.system.environment import secret_problem
-
-from . import schemes
-from .drivers import SQL_SERVER, as_value, ends_in_value
-from .groups import GROUP_START, as_member
-from .problems import Problem, Rejected, rejected
-from .target import IN_PATH, MAX_TARGET_LENGTH, VARIABLE_NAME, Form, password_start, quoted
+from service_precheck.targets import schemes
+from service_precheck.targets.drivers.driver_urls import SQL_SERVER, as_value, ends_in_value
+from service_precheck.targets.groups import GROUP_START, as_member
+from service_precheck.targets.problems import Problem, Rejected, rejected
+from service_precheck.targets.target import (
+    IN_PATH,
+    MAX_TARGET_LENGTH,
+    VARIABLE_NAME,
+    Form,
+    password_start,
+    quoted,
+)
 
 # The usual reason for a line break at the end of a value.
 ECHO_ADDS_LINE_BREAK = "`echo | base64` adds a line break to a Secret, so use `printf %s`"

@@ -10,14 +10,15 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
 from service_precheck.core.errors import Mistake, MistakeKind, OperatorError
+from service_precheck.targets.drivers import driver_urls, logins
+from service_precheck.targets.groups import GROUP_START, Group, GroupKind, Node, leaves, map_leaves
+from service_precheck.targets.masking import secrets_in
+from service_precheck.targets.problems import Rejected, rejected
+from service_precheck.targets.target import MAX_TARGET_LENGTH, Target
 
-from . import drivers, logins, variables
+from . import variables
 from .group_reader import GroupReader
-from .groups import GROUP_START, Group, GroupKind, Node, leaves, map_leaves
-from .masking import secrets_in
 from .patterns import reject_bare_percent
-from .problems import Rejected, rejected
-from .target import MAX_TARGET_LENGTH, Target
 from .target_reader import read_target
 
 MAX_TARGETS = 10_000
@@ -122,8 +123,8 @@ def _read(text: str, environment: Mapping[str, str] | None, *, translate: bool =
 def _read_url(text: str, environment: Mapping[str, str] | None) -> Node:
     """Read a target or a driver's URL. A URL with several hosts may become a group."""
     # SQL Server's URLs have an unencoded login after the host.
-    notes = () if text.startswith(drivers.SQL_SERVER) else logins.check_unambiguous(text)
-    translation, driver_notes = drivers.translate(text, environment or {})
+    notes = () if text.startswith(driver_urls.SQL_SERVER) else logins.check_unambiguous(text)
+    translation, driver_notes = driver_urls.translate(text, environment or {})
     if translation:
         node = _read(translation, environment, translate=False)
     else:

@@ -12,10 +12,9 @@ from functools import cache, partial
 from typing import Any, NoReturn
 
 from service_precheck.core.errors import Masked, Mistake, MistakeKind, closest
-
-from .masking import mask
-from .target import Option
-from .values import DURATION, FLAG, PATH, Wrong, choice
+from service_precheck.targets.masking import mask
+from service_precheck.targets.target import Option
+from service_precheck.targets.values import DURATION, FLAG, PATH, Wrong, choice
 
 GATE = "service-precheck"
 VARIABLE_PREFIX = "PRECHECK_"

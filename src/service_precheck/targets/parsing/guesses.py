@@ -7,14 +7,15 @@ import re
 from collections.abc import Mapping
 
 from service_precheck.core.errors import MistakeKind, closest
+from service_precheck.targets import dialects, schemes
+from service_precheck.targets.extras import INSTALL_DIALECT
+from service_precheck.targets.groups import GroupKind
+from service_precheck.targets.masking import mask
+from service_precheck.targets.problems import Problem
+from service_precheck.targets.target import COMMON, Form, Option, Scheme
+from service_precheck.targets.values import FLAG
 
-from . import dialects, schemes, services
-from .extras import INSTALL_DIALECT
-from .groups import GroupKind
-from .masking import mask
-from .problems import Problem
-from .target import COMMON, Form, Option, Scheme
-from .values import FLAG
+from . import services
 
 _FORMS = {
     Form.NAME: "NAME",

@@ -6,8 +6,7 @@ from typing import TypeVar
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
-
-from .target import NOBODY, Target
+from service_precheck.targets.target import NOBODY, Target
 
 T = TypeVar("T")
 # Probes one host and port.

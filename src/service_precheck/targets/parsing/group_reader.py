@@ -7,11 +7,18 @@ from urllib.parse import unquote
 
 from service_precheck.core.errors import MistakeKind
 from service_precheck.net.addresses import one_spelling
+from service_precheck.targets.groups import (
+    GROUP_START,
+    Group,
+    GroupKind,
+    Node,
+    from_member,
+    map_leaves,
+)
+from service_precheck.targets.problems import Problem, Rejected, rejected
+from service_precheck.targets.target import COMMON, OUTERMOST, Target
 
-from .groups import GROUP_START, Group, GroupKind, Node, from_member, map_leaves
 from .option_reader import read_options
-from .problems import Problem, Rejected, rejected
-from .target import COMMON, OUTERMOST, Target
 
 MAX_DEPTH = 32
 

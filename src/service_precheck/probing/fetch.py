@@ -6,9 +6,10 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.net import http1
 from service_precheck.net.attempt import Attempt
+from service_precheck.targets.options.security import wants_tls
+from service_precheck.targets.target import Target
 
-from .security import connect, wants_tls
-from .target import Target
+from .connections import connect
 
 
 def fetch(

@@ -1,4 +1,4 @@
-"""The TLS and login options that many schemes share, and the functions that connect with them.
+"""The TLS and login options that many schemes share.
 
 Each protocol has its own way to send a login.
 """
@@ -7,20 +7,18 @@ import base64
 import re
 from contextlib import suppress
 
-from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import keep_secret
-from service_precheck.net.addresses import host_port, is_address, is_name
-from service_precheck.net.attempt import Attempt
-from service_precheck.net.connect import connect as connect_tcp
-from service_precheck.net.connect import connect_unix
-from service_precheck.net.failures import amending
-from service_precheck.net.stream import Stream
-from service_precheck.net.tls_settings import Settings
-
-from . import proxies
-from .target import Option, Target, enclosed
-from .values import COUNT, FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, choice
+from service_precheck.targets.target import Option, Target, enclosed
+from service_precheck.targets.values import (
+    COUNT,
+    FLAG,
+    PATH,
+    SECRET_PATH,
+    TEXT,
+    VARIABLE,
+    Kind,
+    choice,
+)
 
 # The values of these headers are not secret. A mask would remove their words from all messages.
 HARMLESS_HEADERS = frozenset(
@@ -202,118 +200,9 @@ def check_data_key(target: Target) -> tuple[str, ...]:
     return ()
 
 
-def _cert_key(target: Target) -> str:
+def cert_key_option(target: Target) -> str:
     """Return the name of the option for the certificate's key."""
     return "key" if target.scheme.option("cert-key") is None else "cert-key"
-
-
-def tls_settings(target: Target, alpn: str = "") -> Settings:
-    """Return the TLS settings of a target. `alpn` is the protocol to offer without `#alpn=`."""
-    named, days = target.texts("alpn"), target.number("min-days")
-    return Settings(
-        ca=target.text("ca"),
-        server_name=target.text("server-name"),
-        min_days=None if days is None else int(days),
-        alpn=named or ((alpn,) if alpn else ()),
-        cert=target.text("cert"),
-        key=target.text(_cert_key(target)),
-        insecure=target.flag("insecure"),
-        alpn_optional=not named,
-        common_name=target.scheme.common_name,
-        key_option=_cert_key(target),
-    )
-
-
-def connect_socket(target: Target, path: str, attempt: Attempt) -> Stream:
-    """Connect to the Unix socket of a target's server. Raises NotReady."""
-    # A server that stops removes its socket, but keeps its keys and rows.
-    with amending(Cause.MISSING_OBJECT, when=target.looks_inside, inconclusive=True):
-        return connect_unix(path, attempt)
-
-
-def connect(
-    target: Target,
-    attempt: Attempt,
-    host: str = "",
-    port: int = 0,
-    *,
-    tls: bool | None = None,
-    alpn: str = "",
-    listed_by: str = "",
-) -> Stream:
-    """Open a connection to a target, with TLS if the target requires it. Raises NotReady.
-
-    Connects to `host` and `port` if given, else to the target's Unix socket, or to its own host and
-    port. `tls` overrides the target's options. `alpn` is the protocol to offer in TLS.
-
-    If a server listed the host, `listed_by` describes that server. The log then contains the host
-    before it can receive a login. If the target's own host ends in a dot, a host in the same domain
-    is a full name, too. Any other host may be a Service's short name, which a stranger could own on
-    the Internet.
-    """
-    if listed_by and target.host.endswith(".") and is_name(host) and not is_address(host):
-        full = host.removesuffix(".") + "."
-        # Compare the last two labels.
-        if full.lower().split(".")[-3:] == target.host.lower().split(".")[-3:]:
-            host = full
-    port = port or target.port or 0
-    tls = wants_tls(target) if tls is None else tls
-    if not host and target.scheme.option("unix-socket") and target.text("unix-socket"):
-        connection = connect_socket(target, target.text("unix-socket"), attempt)
-    elif proxies.PROXY in target.scheme.options:
-        scheme = "https" if tls else "h2c" if alpn == "h2" else "http"
-        proxy = target.text("proxy")
-        connection = proxies.connect(proxy, host or target.host, port, attempt, scheme=scheme)
-    else:
-        assert port, "the target has no port"
-        connection = connect_tcp(host or target.host, port, attempt, listed=bool(listed_by))
-        if listed_by and attempt.sends_login():
-            where = host_port(host, port)
-            at = "" if where == connection.peer else f" at {connection.peer}"
-            attempt.note(f"{listed_by} lists {where}{at}, which may get the login")
-    try:
-        if tls:
-            start_tls(connection, target, host or target.host, alpn)
-    except BaseException:
-        connection.close()
-        raise
-    return connection
-
-
-def start_tls(connection: Stream, target: Target, host: str, alpn: str = "") -> None:
-    """Start TLS with the target's settings. Raises NotReady, with a hint if the port lacks TLS."""
-    try:
-        connection.upgrade(tls_settings(target, alpn), host)
-    except NotReady as error:
-        verdict, plain = error.verdict, target.scheme.plain
-        remedy = f"use {plain}://" if plain else "remove #tls and the other TLS options"
-        if verdict.cause == Cause.TLS_PLAINTEXT:
-            raise NotReady(verdict.replace(hint=remedy)) from error
-        # Many servers read the first bytes of TLS as a large length, and then close or wait.
-        if verdict.cause in (Cause.CLOSED_EARLY, Cause.NO_REPLY) and not verdict.hint:
-            hint = f"if this port does not speak TLS, {remedy}"
-            raise NotReady(verdict.replace(hint=hint)) from error
-        raise
-
-
-def require_tls_version(target: Target, peer: str, version: str) -> None:
-    """Raise NotReady (`unsupported`) if `#min-tls=` forbids a version such as "TLSv1.2"."""
-    if target.text("min-tls") == "1.3" and version == "TLSv1.2":
-        seen = f"{peer} uses TLS 1.2, but the target requires TLS 1.3"
-        raise blocked(Cause.UNSUPPORTED, seen, "enable TLS 1.3 on the server")
-
-
-def try_tls_files(target: Target, attempt: Attempt, alpn: str = "") -> None:
-    """Raise NotReady (`local`) if the TLS files of a target are unusable, without connecting.
-
-    `alpn` is the argument for `connect`, which then need not read the files again.
-    """
-    if any(name in ("ca", "cert") for name, _ in target.given):
-        from service_precheck.net.tls import refuse_pipes  # noqa: PLC0415 loads ssl
-
-        settings = tls_settings(target, alpn)
-        refuse_pipes(settings)
-        attempt.shared.contexts().get(settings)
 
 
 def wants_tls(target: Target) -> bool:
@@ -322,7 +211,7 @@ def wants_tls(target: Target) -> bool:
         return True
     if target.scheme.option("tls") is None:
         return False
-    names = {option.name for option in TLS_OPTIONS} - {"key"} | {_cert_key(target), "aws-iam"}
+    names = {option.name for option in TLS_OPTIONS} - {"key"} | {cert_key_option(target), "aws-iam"}
     return target.option("tls") in (True, "require") or any(
         name in names and value is not False for name, value in target.given
     )
@@ -338,8 +227,8 @@ def check_tls_choice(target: Target) -> tuple[str, ...]:
             return (f"{message}; remove #tls=prefer",)
         return (f"#tls= turns TLS off, but {other} needs it; remove one of them",)
     messages = []
-    if target.text(_cert_key(target)) and not target.text("cert"):
-        messages.append(f"#{_cert_key(target)}= needs a certificate; add #cert=PATH")
+    if target.text(cert_key_option(target)) and not target.text("cert"):
+        messages.append(f"#{cert_key_option(target)}= needs a certificate; add #cert=PATH")
     if target.flag("insecure") and target.text("ca"):
         messages.append("#insecure accepts any certificate, so #ca= has no effect; remove one")
     name = target.text("server-name")

@@ -12,14 +12,24 @@ from service_precheck.core.errors import origin
 from service_precheck.core.secrets import Secrets
 from service_precheck.net.addresses import is_address, is_name, one_spelling, read_port
 from service_precheck.system.environment import secret_problem
+from service_precheck.targets import extras, schemes
+from service_precheck.targets.drivers.logins import precedes_url
+from service_precheck.targets.options import proxies
+from service_precheck.targets.options.security import ENCODE_LOGIN, UNENCODED_LOGIN, wants_tls
+from service_precheck.targets.problems import Problem, Rejected, rejected
+from service_precheck.targets.target import (
+    IN_PATH,
+    Form,
+    Scheme,
+    Target,
+    cut_password,
+    is_usual_name,
+    password_start,
+)
+from service_precheck.targets.values import VARIABLE
 
-from . import extras, guesses, proxies, schemes
-from .logins import precedes_url
+from . import guesses
 from .option_reader import decode, read_options
-from .problems import Problem, Rejected, rejected
-from .security import ENCODE_LOGIN, UNENCODED_LOGIN, wants_tls
-from .target import IN_PATH, Form, Scheme, Target, cut_password, is_usual_name, password_start
-from .values import VARIABLE
 
 _INSTANCE_OR_NOTHING = re.compile(r"([\w.-]+\\\w+)(?::(\d{1,5}))?|")  # HOST\INSTANCE:PORT
 

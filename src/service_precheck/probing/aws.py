@@ -6,10 +6,9 @@ from dataclasses import replace
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.net.attempt import Attempt
-
-from .extras import AWS, Requirement
-from .target import Option, Target
-from .values import FLAG, TEXT
+from service_precheck.targets.extras import AWS, Requirement
+from service_precheck.targets.target import Option, Target
+from service_precheck.targets.values import FLAG, TEXT
 
 _REGION = r"[a-z-]+-\d+"
 _CONFLICTS = ("insecure", "unix-socket", "password-file", "password-env", "session-token-env")

@@ -2,8 +2,7 @@
 
 from service_precheck.core.errors import split_advice
 from service_precheck.net.json_rules import Rule
-
-from .values import Kind, Wrong
+from service_precheck.targets.values import Kind, Wrong
 
 
 def _json_rule(text: str) -> str:

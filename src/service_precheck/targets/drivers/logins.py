@@ -4,9 +4,9 @@ For the gate, the login ends at the last `@` before the first `/`, `?` or `#`. S
 elsewhere, and so may the author of a password that is not encoded.
 """
 
-from . import schemes
-from .problems import rejected
-from .security import ENCODE_LOGIN, UNENCODED_LOGIN
+from service_precheck.targets import schemes
+from service_precheck.targets.options.security import ENCODE_LOGIN, UNENCODED_LOGIN
+from service_precheck.targets.problems import rejected
 
 _SQL = ("postgresql", "mysql")
 _AMQP = ("amqp", "amqps")

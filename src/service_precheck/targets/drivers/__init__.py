@@ -1,0 +1,1 @@
+"""The URLs of drivers, with their logins and their security demands."""

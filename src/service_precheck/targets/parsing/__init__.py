@@ -1,0 +1,1 @@
+"""The parser of targets and groups, and its advice for invalid texts."""
