@@ -20,6 +20,9 @@ from opentelemetry.sdk.trace import ReadableSpan, Span, SpanProcessor
 from opentelemetry.sdk.util.instrumentation import InstrumentationScope
 from opentelemetry.trace import SpanKind
 
+from service_precheck.catalogue.lookup import (
+    default_port,
+)
 from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.calls import Result
 from service_precheck.monitor.faults import is_callers_fault
@@ -30,15 +33,6 @@ from service_precheck.system import clock
 from .destinations import Destination, Route, Routes, address_of
 
 MAX_UNMATCHED = 100
-DEFAULT_PORTS = {
-    "http": 80,
-    "https": 443,
-    "mariadb": 3306,
-    "mongodb": 27017,
-    "mysql": 3306,
-    "postgresql": 5432,
-    "redis": 6379,
-}
 BLOCKING_REDIS_COMMANDS = {
     *("BLMOVE", "BLMPOP", "BLPOP", "BRPOP", "BRPOPLPUSH", "BZMPOP", "BZPOPMAX", "BZPOPMIN"),
     *("WAIT", "WAITAOF", "XREAD", "XREADGROUP"),
@@ -184,12 +178,12 @@ def _statement(span: ReadableSpan) -> str:
 def _destination(span: ReadableSpan) -> Destination | None:
     url = urlsplit(_attribute(span, "url.full", "http.url"))
     if url.hostname:
-        port = url.port or DEFAULT_PORTS.get(url.scheme)
+        port = url.port or default_port(url.scheme)
         return Destination(address_of(url.hostname, port, url.scheme), path=url.path or "/")
     if not (host := _attribute(span, "server.address", "net.peer.name")):
         return None
     system = _system(span)
-    port = read_port(_attribute(span, "server.port", "net.peer.port")) or DEFAULT_PORTS.get(system)
+    port = read_port(_attribute(span, "server.port", "net.peer.port")) or default_port(system)
     namespace = _attribute(span, "db.namespace", "db.redis.database_index", "db.name")
     # PostgreSQL's namespace may be `database|schema`.
     return Destination(address_of(host, port, system), database=namespace.partition("|")[0])

@@ -6,6 +6,7 @@ client that has the same ID as a new one, so each attempt has a random ID.
 
 import secrets
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.verdict import Verdict, ready
@@ -97,9 +98,12 @@ _PLAIN = Scheme(
     logins=("password", "client certificate"),
     causes=(Cause.AUTH_REQUIRED, *dict.fromkeys(cause for cause, _, _ in _REFUSALS.values())),
     options=(*security.LOGIN_OPTIONS, security.ON_AUTH_REFUSED),
-    port=1883,
+    port=default_port("mqtt"),
     floor=0.05,
     check=_check,
 )
 _TLS_EXAMPLE = "mqtts://mqtt.shop.svc#ca=/tls/ca.crt"
-SCHEMES = (_PLAIN, _PLAIN.over_tls("mqtts", _TLS_EXAMPLE, security.TLS_OPTIONS, port=8883))
+SCHEMES = (
+    _PLAIN,
+    _PLAIN.over_tls("mqtts", _TLS_EXAMPLE, security.TLS_OPTIONS, port=default_port("mqtts")),
+)

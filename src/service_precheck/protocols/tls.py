@@ -5,6 +5,7 @@ handshake, and closes the connection without sending a request. The handshake co
 a millisecond of CPU time.
 """
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import smtp
 from service_precheck.net.attempt import Attempt
@@ -62,7 +63,7 @@ SCHEMES = (
         example="tls://ldap.example.org:636#min-days=14",
         options=(*TLS_OPTIONS, Option("starttls", choice("smtp"), "the protocol that starts TLS")),
         notes=_notes,
-        port=443,
+        port=default_port("tls"),
         floor=0.1,
     ),
 )

@@ -1,4 +1,4 @@
-"""The scheme table: which module implements which scheme.
+"""Load the schemes that the catalogue lists, and those of other packages.
 
 A module is loaded when a target needs it. Installed packages can add schemes with an entry point in
 the group `service_precheck.schemes`. They are searched only for a scheme that is not built in.
@@ -6,10 +6,13 @@ the group `service_precheck.schemes`. They are searched only for a scheme that i
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from importlib import import_module
 from types import ModuleType
 from typing import TYPE_CHECKING
+
+from service_precheck.catalogue.services import SERVICES
 
 from . import dialects
 from .target import Scheme
@@ -18,72 +21,33 @@ if TYPE_CHECKING:
     from importlib.metadata import EntryPoint
 
 
-# Each scheme and its module under `protocols`. A module may have several schemes.
-BUILT_IN = {
-    "dns": "dns",
-    "tcp": "tcp",
-    "tls": "tls",
-    "http": "http.probe",
-    "https": "http.probe",
-    "unix": "unix",
-    "file": "file",
-    "exec": "exec",
-    "mysql": "mysql.probe",
-    "postgresql": "postgresql.probe",
-    "redis": "redis.probe",
-    "rediss": "redis.probe",
-    "mongodb": "mongodb.probe",
-    "zookeeper": "zookeeper.probe",
-    "etcd": "etcd.probe",
-    "kafka": "kafka.probe",
-    "cassandra": "cassandra.probe",
-    "amqp": "amqp.probe",
-    "amqps": "amqp.probe",
-    "nats": "nats.probe",
-    "mqtt": "mqtt",
-    "mqtts": "mqtt",
-    "elasticsearch": "elasticsearch.probe",
-    "influxdb": "http.influxdb",
-    "clickhouse": "http.clickhouse",
-    "s3": "s3.probe",
-    "s3s": "s3.probe",
-    "grpc": "grpc.probe",
-    "grpcs": "grpc.probe",
-    "temporal": "grpc.temporal",
-    "kube": "kube.probe",
-}
+def _probe_modules() -> Iterator[tuple[str, str]]:
+    for service in SERVICES:
+        if service.probe:
+            for scheme in service.schemes:
+                yield scheme, service.probe
 
-# Other common names of schemes. The output shows the scheme's own name.
-ALIASES = {
-    "postgres": "postgresql",
-    # Django, Rails and Phoenix have names of their own.
-    "ecto": "postgresql",
-    "postgis": "postgresql",
-    "mysql2": "mysql",
-    "mysqli": "mysql",
-    "mariadb": "mysql",
-    "valkey": "redis",
-    "valkeys": "rediss",
-    "ch": "clickhouse",
-    "clickhousedb": "clickhouse",
-    "opensearch": "elasticsearch",
-    # Celery calls AMQP by the names of its drivers.
-    "pyamqp": "amqp",
-    "librabbitmq": "amqp",
-}
-# Celery's library kombu has a default login for these schemes.
-OF_KOMBU = ("librabbitmq", "pyamqp")
-# The modules under `protocols` that read the URLs of drivers.
-DRIVERS = {
-    **dict.fromkeys(("amqp", "amqps", *OF_KOMBU), "amqp.urls"),
-    "clickhouse": "http.clickhouse",
-    "mongodb+srv": "mongodb.urls",
-    "mysql": "mysql.urls",
-    "nats": "nats.urls",
-    "postgresql": "postgresql.urls",
-    "redis": "redis.urls",
-    "rediss": "redis.urls",
-}
+
+def _aliases() -> Iterator[tuple[str, str]]:
+    for service in SERVICES:
+        for scheme, aliases in service.schemes.items():
+            for alias in aliases:
+                yield alias, scheme
+
+
+def _reader_modules() -> Iterator[tuple[str, str]]:
+    for service in SERVICES:
+        if service.url_reader:
+            for scheme in service.url_reader.schemes:
+                yield scheme, service.url_reader.module
+
+
+# The module under `protocols` for each scheme.
+BUILT_IN = dict(_probe_modules())
+# The scheme for each alias.
+ALIASES = dict(_aliases())
+# The module under `protocols` for each scheme in the URLs of drivers.
+DRIVERS = dict(_reader_modules())
 ENTRY_POINTS = "service_precheck.schemes"
 
 

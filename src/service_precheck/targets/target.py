@@ -336,7 +336,9 @@ class Target:
 
     @property
     def login_user(self) -> str:
-        """The user from `#user=` or from the URL. The scheme must have this option."""
+        """The user from `#user=` or from the URL."""
+        if self.scheme.option("user") is None:
+            return self.user
         return self.text("user") or self.user
 
     def has_login(self) -> bool:

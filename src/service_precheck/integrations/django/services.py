@@ -13,10 +13,14 @@ from urllib.parse import SplitResult, parse_qsl, quote, unquote, urlencode, urls
 from django.conf import settings
 from django.utils.module_loading import import_string
 
+from service_precheck.catalogue.lookup import (
+    default_port,
+    target_at,
+)
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.targets.drivers.demands import may_demand
 from service_precheck.targets.drivers.driver_urls import with_port
-from service_precheck.targets.parsing.services import WITHOUT_SCHEME
+from service_precheck.targets.schemes import canonical
 
 LOCAL_CACHES = {"LocMemCache", "DummyCache"}
 REDIS_FILES = ("ssl_ca_certs", "ssl_certfile", "ssl_keyfile")
@@ -95,7 +99,7 @@ def _broker_url(url: str) -> str:
         options |= tls if has_tls_options else {"ssl_cert_reqs": None}
         options |= _celery_setting("BROKER_TRANSPORT_OPTIONS") or {}
         return _redis_url(url, options, _host(url) if parts.scheme == "sentinel" else "")
-    if parts.scheme not in ("amqp", "amqps", "pyamqp", "librabbitmq"):
+    if canonical(parts.scheme) not in ("amqp", "amqps"):
         raise Unsupported("there are probes only for brokers with AMQP or Redis")
     if _celery_setting("BROKER_LOGIN_METHOD") not in (None, "PLAIN", "AMQPLAIN"):
         raise Unsupported("the broker's login method does not use a password")
@@ -164,8 +168,8 @@ def _reject_demands(options: Mapping[str, Any], service: str, known: Collection[
 def _memcached_url(server: str) -> str:
     if server.startswith(("unix:", "/")):
         return f"unix://{quote(server.removeprefix('unix:'))}"
-    form, port = WITHOUT_SCHEME["memcached"]
-    return form.format(with_port(server, str(port)))
+    address = with_port(server, str(default_port("memcached")))
+    return target_at("memcached", address)
 
 
 def _parts(url: str) -> SplitResult:

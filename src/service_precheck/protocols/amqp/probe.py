@@ -21,6 +21,7 @@ alarm ends, the reply to Connection.Close arrives there.
 
 from contextlib import suppress
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -196,7 +197,7 @@ _AMQP = Scheme(
     objects=("queue", "exchange"),
     options=OPTIONS,
     query=QUERY,
-    port=5672,
+    port=default_port("amqp"),
     floor=0.1,
     check=check,
     common_name=True,
@@ -210,6 +211,6 @@ SCHEMES = (
         "#key=/tls/tls.key",
         TLS_ONLY,
         logins=("PLAIN", "EXTERNAL"),
-        port=5671,
+        port=default_port("amqps"),
     ),
 )

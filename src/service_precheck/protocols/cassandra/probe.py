@@ -15,6 +15,7 @@ import math
 import re
 from functools import partial
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -284,7 +285,7 @@ SCHEMES = (
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("table",),
         options=_OPTIONS,
-        port=9042,
+        port=default_port("cassandra"),
         databases=True,
         floor=0.25,
         check=_check,

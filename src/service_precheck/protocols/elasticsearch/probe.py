@@ -19,6 +19,7 @@ The servers reply from memory, without using any shard. The probe does not send 
 servers reply to it with the status 200 even while shards are missing.
 """
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
@@ -102,7 +103,7 @@ SCHEMES = (
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("index",),
         options=OPTIONS,
-        port=9200,
+        port=default_port("elasticsearch"),
         floor=0.1,
         check=check,
     ),

@@ -9,6 +9,7 @@ the cluster logs it, and because checking the password with bcrypt takes about 0
 import shlex
 from functools import partial
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -201,7 +202,7 @@ SCHEMES = (
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("key",),
         options=_OPTIONS,
-        port=2379,
+        port=default_port("etcd"),
         floor=0.1,
         check=_check,
     ),

@@ -5,6 +5,7 @@ So if the target names one, the probe also calls DescribeNamespace and DescribeW
 See temporal/api/workflowservice/v1 in the repository temporalio/api.
 """
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
@@ -94,7 +95,7 @@ SCHEMES = (
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         looks_inside=lambda target: bool(target.path[1:]),
         options=(*(row for row in options.OPTIONS if row.name != "service"), TLS, *TLS_OPTIONS),
-        port=7233,
+        port=default_port("temporal"),
         floor=0.05,
         check=check,
     ),

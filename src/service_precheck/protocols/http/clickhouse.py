@@ -8,6 +8,7 @@ import re
 from collections.abc import Mapping
 from urllib.parse import quote
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -157,7 +158,7 @@ SCHEMES = (
             security.TLS,
             *security.TLS_OPTIONS,
         ),
-        port=8123,
+        port=default_port("clickhouse"),
         floor=0.1,
         check=check,
         databases=True,

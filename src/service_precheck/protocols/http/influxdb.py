@@ -11,6 +11,7 @@ the databases that the login can use. This request also checks a password, which
 
 from dataclasses import replace
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
@@ -122,7 +123,7 @@ SCHEMES = (
             security.TLS,
             *security.TLS_OPTIONS,
         ),
-        port=8086,
+        port=default_port("influxdb"),
         floor=0.05,
         check=check,
     ),

@@ -11,6 +11,7 @@ that the target names, even if a redirect leads to another one.
 import shlex
 from dataclasses import replace
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready
@@ -190,7 +191,7 @@ _HTTP = Scheme(
     gone=(*NOBODY, Cause.MISSING_OBJECT, Cause.UNEXPECTED_BODY),
     looks_inside=lambda target: bool(target.values("contains") or target.values("json")),
     options=OPTIONS,
-    port=80,
+    port=default_port("http"),
     floor=0.05,
     check=check,
 )
@@ -200,6 +201,6 @@ SCHEMES = (
         "https",
         "https://vault.example.org:8200/v1/sys/health#ca=/etc/vault/ca.pem",
         TLS_OPTIONS,
-        port=443,
+        port=default_port("https"),
     ),
 )

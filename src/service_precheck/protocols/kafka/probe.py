@@ -16,6 +16,7 @@ An attempt costs each of these brokers a connection and a few small requests. It
 
 from contextlib import nullcontext
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -252,7 +253,7 @@ SCHEMES = (
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("topic",),
         options=OPTIONS,
-        port=9092,
+        port=default_port("kafka"),
         floor=0.1,
         check=check,
         common_name=True,

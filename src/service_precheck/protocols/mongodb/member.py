@@ -7,10 +7,11 @@ the specifications for MongoDB drivers.
 from collections.abc import Mapping, Sequence
 from enum import StrEnum, auto
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.secrets import printable
 from service_precheck.net.addresses import is_address, is_name, read_port
 
-PORT = 27017
+PORT = default_port("mongodb")
 # The most members that a replica set can have.
 MAX_MEMBERS = 50
 _BUSY = "starting, recovering, rolling back or stepping down"

@@ -21,6 +21,7 @@ late reply before it logs in again.
 
 import secrets
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -272,7 +273,7 @@ SCHEMES = (
             *("ssl_ca", "ssl-ca", "sslca", "ssl_cert", "ssl-cert", "sslcert"),
             *("ssl_key", "ssl-key", "sslkey"),
         ),
-        port=3306,
+        port=default_port("mysql"),
         databases=True,
         floor=0.1,
         check=check,

@@ -3,6 +3,7 @@
 import re
 from functools import partial
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import keep_secret
@@ -120,7 +121,7 @@ SCHEMES = (
             Option("tls-first", FLAG, "start TLS before the server's greeting", False),
             *security.TLS_OPTIONS,
         ),
-        port=4222,
+        port=default_port("nats"),
         floor=0.05,
         attempt_timeout=3.0,
         check=_check,

@@ -16,6 +16,7 @@ its state or with a request for a password, and the probe closes the connection.
 log this (see `recv_password_packet` in its `auth.c`), but it would log a wrong password.
 """
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -210,7 +211,7 @@ SCHEMES = (
             *("sslrootcert", "sslcert", "sslkey", "channel_binding", "channelBinding"),
             *("require_auth", "gssencmode", "ssl_min_protocol_version"),
         ),
-        port=5432,
+        port=default_port("postgresql"),
         databases=True,
         floor=0.05,
         check=check,

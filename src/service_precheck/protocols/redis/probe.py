@@ -10,6 +10,7 @@ only writes, so the probe ignores it unless the target requires a primary. The p
 connection without sending QUIT, because this command is deprecated.
 """
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
@@ -188,7 +189,7 @@ _REDIS = Scheme(
         *("ssl_cert_reqs", "ssl_check_hostname", "ssl_ca_certs", "ssl_certfile", "ssl_keyfile"),
     ),
     options=OPTIONS,
-    port=6379,
+    port=default_port("redis"),
     databases=True,
     floor=0.05,
     check=check,

@@ -5,6 +5,7 @@ See `Redis.from_url` in redis-py's documentation, and "Using Redis" in Celery's.
 
 from collections.abc import Mapping
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.targets.drivers.demands import (
     TLS_SCHEMES,
     Demands,
@@ -46,7 +47,8 @@ def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) ->
         if not name:
             raise Wrong("the name of the primary is missing; write it after the host: HOST/NAME")
         address.options.append(f"sentinel={quoted(name)}")
-        address.hosts = [host if ":" in host else f"{host}:26379" for host in address.hosts]
+        port = default_port("sentinel")
+        address.hosts = [host if ":" in host else f"{host}:{port}" for host in address.hosts]
     elif driver:
         raise Wrong(f"there is no driver {scheme}+{driver}; write {scheme}://HOST")
     else:

@@ -16,6 +16,7 @@ either, servers refuse it. This proves that they answer.
 
 import re
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -288,6 +289,6 @@ SCHEMES = (
         "s3s://s3.eu-central-1.amazonaws.com/uploads#user=AKIAEXAMPLE"
         "#password-file=/run/secrets/aws",
         security.TLS_OPTIONS,
-        port=443,
+        port=default_port("s3s"),
     ),
 )

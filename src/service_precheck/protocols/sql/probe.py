@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from urllib.parse import unquote_plus
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import keep_secret, printable, redacted
@@ -25,7 +26,6 @@ from service_precheck.targets.options.security import (
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target, password_start
 from service_precheck.targets.values import LINE, TEXT, Kind, Wrong
 
-_PORTS = {"mssql": 1433, "oracle": 1521, "firebird": 3050}
 # Other packages' dialects often use one of these without installing it.
 _SHARED_DRIVERS = ("asyncpg", "fdb", "psycopg", "psycopg2", "pymysql", "pyodbc", "turbodbc")
 _LOGIN_PARAMETER = re.compile("password|pwd|token|key", re.IGNORECASE)
@@ -89,7 +89,11 @@ def _port(target: Target) -> int | None:
         return None
     # Without a database, the host may be an alias of Oracle or a data source of ODBC.
     is_host = target.path != "/" or "service_name" in names or "pymssql" in _driver(target)
-    return target.port or (_PORTS.get(target.scheme.name.partition("+")[0]) if is_host else None)
+    dialect = target.scheme.name.partition("+")[0]
+    # Other dialects may borrow a driver with another default port, as CockroachDB's does.
+    if not target.port and is_host and dialect in dialects.KNOWN:
+        return default_port(dialect)
+    return target.port
 
 
 def _url(target: Target) -> str:

@@ -13,6 +13,7 @@ because it opens a session of its own to show its ID.
 
 from collections.abc import Iterator
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
@@ -226,7 +227,7 @@ SCHEMES = (
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         looks_inside=lambda target: bool(znode(target)),
         options=_OPTIONS,
-        port=2181,
+        port=default_port("zookeeper"),
         floor=0.1,
         check=_check,
         common_name=True,

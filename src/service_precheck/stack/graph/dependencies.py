@@ -8,11 +8,12 @@ from dataclasses import dataclass
 from graphlib import TopologicalSorter
 from itertools import product
 
+from service_precheck.catalogue.rows import Category
 from service_precheck.stack.model.edges import Edge, edges
 from service_precheck.stack.model.evidence import Evidence
 from service_precheck.stack.model.graphs import components, with_edges
 from service_precheck.stack.model.objects import Object, Release, Stack, Workload
-from service_precheck.stack.model.servers import Category, server_of
+from service_precheck.stack.model.servers import server_of
 from service_precheck.stack.model.startup import Milestone, Need, Stage, Startup, stages
 
 # The objects that can start once those of the earlier waves are ready.

@@ -8,10 +8,10 @@ from collections.abc import Iterator
 from itertools import groupby
 from textwrap import TextWrapper
 
+from service_precheck.catalogue.rows import Category
 from service_precheck.core.text import escaped
 from service_precheck.stack.diagram import Arrow, Box, Diagram, Line, Shape
 from service_precheck.stack.model.objects import Object, Stack, Workload
-from service_precheck.stack.model.servers import Category
 
 from .dependencies import Dependency, dependencies, start_order
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.errors import OperatorError
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols import dns, tcp
@@ -29,7 +30,7 @@ from .names import lacking_svc, place_of, selected, service_at, stray_place
 from .objects import Stack, Workload
 from .settings import HOST_NAME, Candidate, Meaning, candidates, in_variables, port_in
 
-_DEFAULT_PORTS = {"http": "80", "https": "443"}
+_DEFAULT_PORTS = {scheme: str(default_port(scheme)) for scheme in ("http", "https")}
 # `db-${i}.db`, a pod of the Service `db`
 _SOME_POD = re.compile(r"[\w-]+-\$\{[\w?]+\}\.(([\w-]+).*)")
 # `job/migrate`, also in the path of a request to the API server

@@ -4,29 +4,23 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from enum import StrEnum
 
+from service_precheck.catalogue.lookup import (
+    default_port,
+    service_named,
+    services_in,
+    tls_schemes,
+)
+from service_precheck.catalogue.rows import Category, KnownService
+from service_precheck.catalogue.services import SERVICES
 from service_precheck.kubernetes.objects import Json, number, parts, text
-from service_precheck.targets.schemes import BUILT_IN, canonical
 
 from .edges import Edge
 from .objects import Service, Stack
 
-
-class Category(StrEnum):
-    """What a server is for."""
-
-    DATABASE = "database"
-    QUEUE = "queue"
-    CACHE = "cache"
-    COORDINATION = "coordination"
-    TELEMETRY = "telemetry"
-    SERVICE = "service"
-
-    @property
-    def is_store(self) -> bool:
-        """True for databases, queues, caches and coordination services."""
-        return self not in (Category.TELEMETRY, Category.SERVICE)
+_STORES = [known for known in SERVICES if known.category.is_store]
+_TELEMETRY = [known for known in SERVICES if known.category is Category.TELEMETRY]
+_WEB_SCHEMES = ("http", "https", "ws", "wss")
 
 
 @dataclass(frozen=True)
@@ -42,92 +36,24 @@ class Server:
     port: int | None = None
 
 
-@dataclass(frozen=True)
-class _Protocol:
-    """The words for a protocol in URLs, names and images, and its ports.
-
-    The first word is our scheme, if we have one. Unrelated servers also use the `common_ports`.
-    """
-
-    category: Category
-    words: str
-    ports: tuple[int, ...] = ()
-    common_ports: tuple[int, ...] = ()
-
-    def is_in(self, name: str) -> bool:
-        words = map(canonical, re.findall("[a-z][a-z0-9]*", name.lower()))
-        return not set(self.words.split()).isdisjoint(words)
-
-    def at(self, port: int | None) -> Server:
-        scheme = self.words.split()[0]
-        return Server(self.category, scheme if scheme in BUILT_IN else "", port)
-
-
-_TELEMETRY = _Protocol(
-    Category.TELEMETRY,
-    "alertmanager alloy apm datadog exporter fluent fluentd grafana graphite jaeger logstash loki "
-    "metrics mimir opentelemetry otel otelcol otlp prometheus pushgateway pyroscope statsd "
-    "syslog telegraf tempo thanos zipkin",
-    (4317, 4318, 6831, 6832, 8125, 8126, 9125, 9411, 14250, 14268, 24224),
-)
-_STORES = (
-    _Protocol(Category.DATABASE, "postgresql pg pgbouncer pgvector timescaledb", (5432, 6432)),
-    _Protocol(Category.DATABASE, "mysql", (3306,)),
-    _Protocol(Category.DATABASE, "mongodb mongo", (27017,)),
-    _Protocol(Category.DATABASE, "cassandra cql scylla", (9042,)),
-    _Protocol(Category.DATABASE, "elasticsearch", (), (9200,)),
-    _Protocol(Category.DATABASE, "influxdb", (), (8086,)),
-    _Protocol(Category.DATABASE, "s3 minio", (), (9000,)),
-    _Protocol(Category.DATABASE, "clickhouse", (), (8123, 9000, 8443, 9440)),
-    _Protocol(Category.DATABASE, "cockroach cockroachdb", (26257,)),
-    _Protocol(Category.DATABASE, "couchdb", (5984,)),
-    _Protocol(Category.DATABASE, "mssql sqlserver", (1433,)),
-    _Protocol(Category.DATABASE, "neo4j bolt", (7687,)),
-    _Protocol(Category.DATABASE, "oracle", (1521,)),
-    _Protocol(Category.DATABASE, "solr", (8983,)),
-    _Protocol(Category.COORDINATION, "sentinel", (26379,)),
-    _Protocol(Category.COORDINATION, "zookeeper", (2181,)),
-    _Protocol(Category.COORDINATION, "etcd", (2379,)),
-    _Protocol(Category.COORDINATION, "consul", (), (8500,)),
-    _Protocol(Category.CACHE, "redis rediss keydb", (6379,)),
-    _Protocol(Category.CACHE, "memcached memcache", (11211,)),
-    _Protocol(Category.QUEUE, "amqp amqps rabbitmq", (5672, 5671)),
-    _Protocol(Category.QUEUE, "kafka redpanda", (), (9092, 29092)),
-    _Protocol(Category.QUEUE, "activemq artemis", (61616,)),
-    _Protocol(Category.QUEUE, "mqtt mqtts emqx mosquitto vernemq", (1883, 8883)),
-    _Protocol(Category.QUEUE, "nats", (4222,)),
-    _Protocol(Category.QUEUE, "pulsar", (6650,)),
-)
-_WEB_PORTS = {"http": 80, "https": 443, "ws": 80, "wss": 443}
-_DEFAULT_PORTS = _WEB_PORTS | {"amqps": 5671, "mqtts": 8883}
-# For `clickhouse://`, `mqtt+ssl://` or `nats-leaf://`, the default port depends on the client.
-_NO_DEFAULT_PORT = re.compile(r"ch$|clickhouse|(?:mqtt|nats)\W")
-
-
 def server_of(edge: Edge, stack: Stack) -> Server:
     """Return what an edge leads to. The exporter or the web page of a store is not the store."""
-    port = edge.port or _DEFAULT_PORTS.get(edge.scheme)
+    port = _port_of(edge)
     # An application may send its traces to a queue. For a collector, this queue is a store.
-    if _TELEMETRY.is_in(edge.evidence.name) and not _TELEMETRY.is_in(edge.client.name):
-        return _TELEMETRY.at(port)
-    for store in _STORES:
-        if store.is_in(edge.scheme):
-            usual = [*store.ports, *store.common_ports]
-            if _NO_DEFAULT_PORT.match(edge.scheme):
-                usual = [p for p in store.common_ports if edge.service and p in edge.service.ports]
-            return store.at(port or next(iter(usual), None))
-    ports = (port,) if port or not edge.service else edge.service.ports
-    found = [_at_port(edge, candidate, stack) for candidate in ports or (None,)]
-    stores = [server for server in found if server.category.is_store]
-    services = [server for server in found if server.category is Category.SERVICE]
-    named = [s for s in stores if s.scheme and names_scheme(edge.evidence.name, s.scheme)]
-    likely = named or stores or services or found
-    return likely[0] if stores or len(likely) == 1 else Server(likely[0].category)
+    if _names_telemetry(edge.evidence.name) and not _names_telemetry(edge.client.name):
+        return Server(Category.TELEMETRY, port=port)
+    for known in services_in(edge.scheme):
+        if known.category.is_store:
+            return _server(known, port or _usual_port(known, edge))
+    if port or not edge.service or not edge.service.ports:
+        return _at_port(edge, port, stack)
+    servers = [_at_port(edge, offered, stack) for offered in edge.service.ports]
+    return _most_likely(servers, edge.evidence.name)
 
 
 def names_scheme(name: str, scheme: str) -> bool:
     """Return True if a name has a word for a scheme, as `MARIADB_USER` has for `mysql`."""
-    return any(store.words.startswith(scheme) and store.is_in(name) for store in _STORES)
+    return any(known.name == scheme for known in services_in(name))
 
 
 def service_port(service: Service, port: int | None) -> Json:
@@ -160,23 +86,119 @@ def listener(service: Service, port: int | None, stack: Stack) -> tuple[Json, in
     return next(iter(containers), {}), target if isinstance(target, int) else None
 
 
+def _server(known: KnownService, port: int | None) -> Server:
+    if known.probe:
+        return Server(known.category, known.name, port)
+    return Server(known.category, port=port)
+
+
+def _names_telemetry(name: str) -> bool:
+    return any(known.category is Category.TELEMETRY for known in services_in(name))
+
+
+def _port_of(edge: Edge) -> int | None:
+    """Return the port of an edge, or the one that a scheme for the web or for TLS implies."""
+    if edge.port:
+        return edge.port
+    if edge.scheme in _WEB_SCHEMES or edge.scheme in tls_schemes():
+        return default_port(edge.scheme)
+    return None
+
+
+def _usual_port(store: KnownService, edge: Edge) -> int | None:
+    """Return the port that a client probably uses for a store's URL without a port."""
+    if store.port_depends_on_driver:
+        offered = edge.service.ports if edge.service else ()
+        return next((port for port in store.shared_ports if port in offered), None)
+    # Examples are `mqtt+ssl://` and `nats-leaf://`.
+    is_variant = not edge.scheme.isalnum()
+    if store.has_other_protocols and is_variant:
+        return None
+    return store.default_port
+
+
+def _most_likely(servers: list[Server], setting: str) -> Server:
+    """Choose among the servers at the ports of a Service, for a setting that has no port."""
+    stores = [server for server in servers if server.category.is_store]
+    for store in stores:
+        if names_scheme(setting, store.scheme):
+            return store
+    if stores:
+        return stores[0]
+    likely = [server for server in servers if server.category is Category.SERVICE]
+    if not likely:
+        likely = servers
+    if len(likely) == 1:
+        return likely[0]
+    return Server(likely[0].category)
+
+
+@dataclass(frozen=True)
+class _Clues:
+    """What the manifests show about the server at one port.
+
+    name: the name of the Service, or the first label of the host.
+    label: the `appProtocol` of the Service's port, or else its name.
+    image: the name of the container's image, without the registry and the tag.
+    """
+
+    name: str
+    pod_port: int | None
+    label: str = ""
+    image: str = ""
+
+    @property
+    def names(self) -> str:
+        return f"{self.label} {self.image} {self.name}"
+
+
+def _clues(edge: Edge, port: int | None, stack: Stack) -> _Clues:
+    if not edge.service:
+        return _Clues(edge.address.partition(".")[0], port)
+    entry = service_port(edge.service, port)
+    label = text(entry, "appProtocol")
+    if not label:
+        label = text(entry, "name")
+    container, pod_port = listener(edge.service, port, stack)
+    tagged_image = text(container, "image").rpartition("/")[2]
+    image = re.split("[:@]", tagged_image)[0]
+    return _Clues(edge.service.name, pod_port, label, image)
+
+
 def _at_port(edge: Edge, port: int | None, stack: Stack) -> Server:
-    service = edge.service
-    entry = service_port(service, port) if service else {}
-    container, target = listener(service, port, stack) if service else ({}, port)
-    image = re.split("[:@]", text(container, "image").rpartition("/")[2])[0]
-    label = text(entry, "appProtocol") or text(entry, "name")
-    names = f"{label} {image} {service.name if service else edge.address.partition('.')[0]}"
-    if _TELEMETRY.is_in(f"{label} {image}") or port in _TELEMETRY.ports:
-        return _TELEMETRY.at(port)
+    clues = _clues(edge, port, stack)
+    has_telemetry_port = any(port in known.ports for known in _TELEMETRY)
+    if has_telemetry_port or _names_telemetry(f"{clues.label} {clues.image}"):
+        return Server(Category.TELEMETRY, port=port)
+    if store := _store_by_port(edge, port, clues):
+        return _server(store, port)
+    if store := _store_by_name(edge, port, clues):
+        return _server(store, port)
+    if _names_telemetry(clues.names):
+        return Server(Category.TELEMETRY, port=port)
+    return Server(Category.SERVICE, port=port)
+
+
+def _store_by_port(edge: Edge, port: int | None, clues: _Clues) -> KnownService | None:
+    """Return the store that usually has the port of the Service, or that of its pods."""
+    ports = {port, clues.pod_port}
+    named = services_in(f"{clues.names} {edge.evidence.name}")
     for store in _STORES:
-        is_named = store.is_in(f"{names} {edge.evidence.name}")
-        if {port, target} & {*store.ports, *(store.common_ports if is_named else ())}:
-            return store.at(port)
-    # On an unusual port, only a whole name counts: `mongo-express` is not a database.
-    is_only_port = service and service.ports == (port,) and edge.scheme not in _WEB_PORTS
-    for name in (label.removeprefix("tcp-"), image if is_only_port else ""):
-        for store in _STORES:
-            if canonical(name) in store.words.split():
-                return store.at(port)
-    return _TELEMETRY.at(port) if _TELEMETRY.is_in(names) else Server(Category.SERVICE, port=port)
+        if ports.intersection(store.ports):
+            return store
+        if store in named and ports.intersection(store.shared_ports):
+            return store
+    return None
+
+
+def _store_by_name(edge: Edge, port: int | None, clues: _Clues) -> KnownService | None:
+    """Return the store at an unusual port. Only a whole name counts, unlike `mongo-express`."""
+    names = [clues.label.removeprefix("tcp-")]
+    is_only_port = edge.service is not None and edge.service.ports == (port,)
+    if is_only_port and edge.scheme not in _WEB_SCHEMES:
+        names.append(clues.image)
+    for name in names:
+        known = service_named(name)
+        if known and known.category.is_store:
+            return known
+    return None

@@ -13,14 +13,29 @@ from dataclasses import dataclass, replace
 from enum import Enum, auto
 from functools import lru_cache
 
+from service_precheck.catalogue.services import SERVICES
+
+# A shorter word may be a part of an unrelated one, as `ecto` is of `vector`.
+MIN_DISTINCT_LENGTH = 5
+
+
+def _server_schemes() -> Iterator[str]:
+    """Yield a pattern for each word in a scheme whose URLs start with a server."""
+    for service in SERVICES:
+        if not service.urls_name_servers:
+            continue
+        for word in service.words:
+            if word == service.name or len(word) >= MIN_DISTINCT_LENGTH:
+                yield word
+            else:
+                yield rf"\b{word}\b"
+
+
 MAX_PORT = 65535
 MAX_KEY_LENGTH = 200
 HOST_NAME = r"[a-z0-9][a-z0-9-]*+(?:\.[a-z0-9][a-z0-9-]*+)*+"
 # Unlike `https://` and `s3://`, these never start a link or the name of a bucket.
-SERVER_SCHEME = re.compile(
-    r"postgres|mysql|mariadb|sqlserver|mssql|mongodb|redis|valkey|memcache|amqp|nats|mqtt|kafka"
-    r"|cassandra|clickhouse|oracle|bolt|neo4j|ldap|smtp|grpc|tcp"
-)
+SERVER_SCHEME = re.compile("|".join(_server_schemes()))
 _STORAGE_SCHEMES = ("file", "gs", "s3", "s3a", "sqlite", "unix")
 
 # These patterns apply to keys in snake case.

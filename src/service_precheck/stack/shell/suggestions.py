@@ -11,6 +11,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import dropwhile
 from posixpath import basename
 
+from service_precheck.catalogue.lookup import (
+    login_rules,
+)
 from service_precheck.core.errors import Mistake, OperatorError, suggestion
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.paths import full_kind
@@ -175,8 +178,8 @@ class _Advice:
         elif "=" in database:
             self.left_out.append("the other settings of the connection")
         has_user = any(option.startswith("#user=") for option, _ in wait.arguments.options)
-        if path and not has_user and wait.scheme.startswith(("mongodb", "mysql", "postgres")):
-            # Only a login can check a database.
+        rules = login_rules(wait.scheme.partition("+")[0])
+        if path and not has_user and rules.database_needs_login:
             self.left_out.append("the database")
             path = ""
         server = f"{address.host}:{address.port}" if address.port else address.host

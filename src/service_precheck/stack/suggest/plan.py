@@ -7,12 +7,13 @@ from collections.abc import Iterator
 from copy import deepcopy
 from dataclasses import dataclass
 
+from service_precheck.catalogue.rows import Category
 from service_precheck.kubernetes.objects import parts
 from service_precheck.stack.model.edges import Edge, address_edges, wait_edges
 from service_precheck.stack.model.evidence import Evidence, Origin
 from service_precheck.stack.model.names import place_of
 from service_precheck.stack.model.objects import Stack, Workload
-from service_precheck.stack.model.servers import Category, Server, server_of
+from service_precheck.stack.model.servers import Server, server_of
 from service_precheck.stack.model.settings import Meaning, key_named
 from service_precheck.stack.model.startup import Startup
 

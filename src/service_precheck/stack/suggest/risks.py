@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from service_precheck.catalogue.rows import Category
 from service_precheck.kubernetes.objects import part, text, values_at
 from service_precheck.stack.model.creators import creators_of
 from service_precheck.stack.model.edges import Edge
@@ -20,7 +21,7 @@ from service_precheck.stack.model.objects import (
     once_per_stack,
 )
 from service_precheck.stack.model.orders import ARGO_HOOK, WAVE, release_of
-from service_precheck.stack.model.servers import Category, Server, listener, server_of, service_port
+from service_precheck.stack.model.servers import Server, listener, server_of, service_port
 
 from .policies import is_allowed, namespace_labels
 

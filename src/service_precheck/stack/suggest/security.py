@@ -10,24 +10,21 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from service_precheck.catalogue.lookup import (
+    login_rules,
+)
+from service_precheck.catalogue.rows import Category
 from service_precheck.kubernetes.objects import Json, parts, text
 from service_precheck.stack.model.containers import command, environment, mounted, sources
 from service_precheck.stack.model.objects import Stack, Workload, once_per_stack
 from service_precheck.stack.model.secrets import SecretValue
-from service_precheck.stack.model.servers import Category, Server, names_scheme
+from service_precheck.stack.model.servers import Server, names_scheme
 from service_precheck.targets.drivers import libpq
-from service_precheck.targets.drivers.demands import Demands, Tls, may_demand
+from service_precheck.targets.drivers.demands import TLS_SCHEMES, Demands, Tls, may_demand
 
 from .neighbors import Neighbors, letters, stem_of
 from .variables import keys_of, mount_for, revealed, settings_of
 
-# Our scheme with TLS, for the servers that use the same port with and without it.
-TLS_SCHEMES = {
-    "mongodb": "mongodb",
-    "mysql": "mysql",
-    "postgresql": "postgresql",
-    "redis": "rediss",
-}
 # A word that marks the name of a security setting. `ACCESSLOG` does not count.
 # It includes a negation, so that `DISABLE_SSL=false` does not look like `SSL=false`.
 _SIGN = re.compile(
@@ -57,7 +54,7 @@ _MODES = {
     **dict.fromkeys(("noverify", "require", "required", "skipverify"), "require"),
     **dict.fromkeys(("1", "on", "true", "verifyfull", "verifyidentity", "yes"), "verify-full"),
 }
-_TLS_PROTOCOL = re.compile(r"(?i)\b(?:(?:amqp|http|mqtt|redis|valkey|ws)s|ssl|tls)$")
+_TLS_PROTOCOL = re.compile(rf"(?i)\b(?:{'|'.join(TLS_SCHEMES)})$")
 # A word in a text, with its value if it has one. The login of a URL matches without a word.
 _WORD = re.compile(
     r"""://[^\s/?;]*+|([\w.-]++(?: [Mm]ode)?)(?:["']? *+(?:=>?|:(?!//)) *+["']?([\w./%-]*+))?"""
@@ -188,10 +185,10 @@ class SecurityReader:
             stem = self._own_stem(setting.variable)
             if stem and not is_address and self._neighbors.share(stem):
                 yield "a security setting may belong to another server"
-        if demands.unsupported or self._server.scheme not in TLS_SCHEMES:
+        rules = login_rules(self._server.scheme)
+        if demands.unsupported or not rules.tls_on_same_port:
             yield "the gate has no exact equivalent of a security setting"
-        if demands.tls is Tls.ENCRYPTED and self._server.scheme not in ("mysql", "postgresql"):
-            # Only for these two does the mode `require` accept any certificate.
+        if demands.tls is Tls.ENCRYPTED and not rules.require_is_unverified:
             yield "the application may verify the server's certificate"
         if "sslrootcert" in parameters and parameters.get("sslmode") != "verify-full":
             yield "the application may not verify the server's name, but the gate would"

@@ -15,6 +15,14 @@ from dataclasses import dataclass, field
 from functools import cache
 from itertools import product
 
+from service_precheck.catalogue.lookup import (
+    login_rules,
+    scheme_with_tls,
+    service_named,
+    tls_schemes,
+)
+from service_precheck.catalogue.rows import Category
+from service_precheck.catalogue.services import SERVICES
 from service_precheck.core.errors import OperatorError
 from service_precheck.kubernetes.objects import Json, parts, text
 from service_precheck.stack.model.containers import VARIABLE, command, containers, mounted
@@ -22,7 +30,7 @@ from service_precheck.stack.model.edges import Edge
 from service_precheck.stack.model.evidence import Origin
 from service_precheck.stack.model.names import place_of
 from service_precheck.stack.model.objects import Stack, Workload, once_per_stack
-from service_precheck.stack.model.servers import Category, Server, listener, names_scheme
+from service_precheck.stack.model.servers import Server, listener, names_scheme
 from service_precheck.stack.model.settings import key_named
 from service_precheck.targets import schemes
 from service_precheck.targets.drivers.demands import Tls
@@ -32,27 +40,9 @@ from service_precheck.targets.parsing.variables import REFERENCE
 from service_precheck.targets.target import Target, quoted
 
 from .neighbors import letters, neighbors_of, stem_of
-from .security import TLS_SCHEMES, SecurityReader
+from .security import SecurityReader
 from .variables import Variable, mount_for, revealed, variables_of
 
-# The schemes with which we log in, and the user that each server has by default.
-_BUILT_IN_USERS = {
-    "amqp": None,
-    "clickhouse": "default",
-    "mongodb": None,
-    "mqtt": None,
-    "mysql": "root",
-    "nats": None,
-    "postgresql": "postgres",
-    "redis": "default",
-}
-# The databases that always exist. With other servers, a target may omit the database or vhost.
-_BUILT_IN_DATABASES = {"clickhouse": ("", "default"), "postgresql": ("postgres",)}
-# These can be ready without a login, even if the server requires one.
-_ANONYMOUS = ("amqp", "cassandra", "etcd", "kafka", "mongodb", "mysql", "postgresql", "zookeeper")
-_SQL = ("clickhouse", "mysql", "postgresql")
-# On other ports, these servers may expect TLS, WebSocket, a native protocol or other servers.
-_PLAIN_PORTS = {"clickhouse": 8123, "mqtt": 1883, "nats": 4222}
 _LOGIN_VARIABLE = re.compile(
     r"(?P<stem>\w{0,200}?)_*+(?:(?P<user>USER(?:_?NAME)?)|(?P<password>PASS(?:W(?:OR)?D)?|PWD)(?:_FILE)?"
     r"|(?P<database>DATABASE|DB|DBNAME|NAME|VHOST))",
@@ -68,7 +58,7 @@ _CREATE = re.compile(r"""(?i)create (user|role|database) (?:if not exists )?["'`
 _IS_ON = r"""[\w.-]{0,200}+(?!["' =:]*(?:no|false|off|0|disabled?|prefer(?:red)?)\b)"""
 # The signs of TLS in the settings of a server.
 _TLS = re.compile(
-    rf"(?i)(?:https|rediss|amqps|mqtts|wss)://|(?<![a-z])(?:tls|ssl){_IS_ON}"
+    rf"(?i)(?:{'|'.join(tls_schemes())})://|(?<![a-z])(?:tls|ssl){_IS_ON}"
     r"|\bsecure=true|_ca(?:_?(?:cert|file|path))*="
 )
 # Other reasons against a login, and their signs in the settings.
@@ -85,12 +75,9 @@ _FORMS_CLUSTER = re.compile(
     r"(?i)--cluster\s++(?:create|add-node|fix)|\bcluster\s++(?:meet|addslots)|redis-trib"
     r"|\brs\.initiate|replSetInitiate"
 )
-_NEEDS_PASSWORD = re.compile(
-    r"(?i)requirepass|aclfile|\buser default\b"  # Redis
-    r"|\B-(?:auth|pass)|\b(?:accounts|authorization|operator)\W*[:={]"  # NATS
-    r"|allow_anonymous\W+(?:false|off)|password_file|plugin\s|authentication(?:__|\s*=)"  # MQTT
-    r"|<password|<users|\busers:"  # ClickHouse
-)
+# One server may speak several protocols, so the signs of all services count.
+_PASSWORD_SIGNS = [known.login.signs for known in SERVICES if known.login]
+_NEEDS_PASSWORD = re.compile("|".join(filter(None, _PASSWORD_SIGNS)), re.IGNORECASE)
 # Most MQTT brokers refuse anonymous clients by default, or keep their users in a database.
 _OPEN_BROKER = re.compile(r"(?i)allow_anonymous\W+(?:true|on)|mosquitto-no-auth")
 _REQUIRED_PASSWORD = re.compile(r"""requirepass\s+["']?(?:\$[({]?(\w+)|([^\s"']+))""")
@@ -129,8 +116,7 @@ def strongest(edge: Edge, server: Server, workload: Workload, stack: Stack) -> C
 
 
 def _checks(client: _Client, edge: Edge, server: Server, stack: Stack) -> Iterator[Check]:
-    is_plain = _PLAIN_PORTS.get(server.scheme, server.port) == server.port
-    if not is_plain or server.scheme not in (*_BUILT_IN_USERS, *_ANONYMOUS):
+    if not _can_speak_to(server):
         yield client.check(client.address)
         return
     backend = None
@@ -151,6 +137,14 @@ def _checks(client: _Client, edge: Edge, server: Server, stack: Stack) -> Iterat
                 yield client.check(guess, strength=2 + bool(target.path.strip("/")))
         elif backend and backend.answers(target, edge, has_password=client.has_password):
             yield client.check(guess, limit if client.has_password else "", strength=1)
+
+
+def _can_speak_to(server: Server) -> bool:
+    """Return True if we know a server's login rules, and its port speaks our probe's protocol."""
+    known = service_named(server.scheme)
+    if known is None or known.login is None:
+        return False
+    return server.port == known.default_port or not known.has_other_protocols
 
 
 def _obstacle(client: _Client, backend: _Backend | None) -> str:
@@ -200,6 +194,7 @@ class _Client:
         named = {text(container, "name"): container for container, _ in containers(workload)}
         self._container, self._workload = named[edge.evidence.container], workload
         self._scheme, self._name = server.scheme, edge.evidence.name
+        self._rules = login_rules(server.scheme)
         self._variables = variables_of(self._container, workload, stack)
         # One gate serves all containers, so each name can have only one source.
         self._shared = {name for name, variable in self._variables.items() if variable.source} - {
@@ -219,8 +214,7 @@ class _Client:
         }
         roles = {role for names in self._logins.values() for role in names}
         self.has_password = "@" in self._own.value or "password" in roles
-        has_clusters = server.scheme in ("mongodb", "redis")
-        self.forms_cluster = has_clusters and _forms_cluster(workload, stack)
+        self.forms_cluster = self._rules.clients_form_cluster and _forms_cluster(workload, stack)
         self._neighbors = neighbors_of(edge, server, self._container, workload, stack)
         reader = SecurityReader(server, self._neighbors, self._container, workload, stack)
         self.security = reader.read(self._name)
@@ -258,7 +252,7 @@ class _Client:
             own |= {role: word for role, word in url.groupdict().items() if word}
         urls = self._whole_url()
         # Without a URL, other protocols may have TLS or a virtual host in settings that we miss.
-        is_sql_host = self._scheme in _SQL and "://" not in self._own.value
+        is_sql_host = self._rules.is_sql and "://" not in self._own.value
         is_clear = urls or is_sql_host or (url and self._scheme != "mongodb")
         every = (own, *logins.values())
         urls += self._built_urls(login.get("database", "") for login in (*every, {}))
@@ -304,16 +298,16 @@ class _Client:
     def _secured(self) -> tuple[str, str]:
         """Return the scheme and the options that honour the client's demands."""
         demands = self.security.demands
-        name = TLS_SCHEMES[self._scheme] if demands.tls >= Tls.ENCRYPTED else self._scheme
+        name = scheme_with_tls(self._scheme) if demands.tls >= Tls.ENCRYPTED else self._scheme
         scheme = schemes.built_in(name)
         assert scheme is not None
         return name, "".join(f"#{option}" for option in demands.options(scheme))
 
     def may_create(self, target: Target) -> bool:
         """Return True if the workload itself may create the login or the database of a target."""
-        is_admin = target.login_user in ("", _BUILT_IN_USERS.get(self._scheme))
+        is_admin = target.login_user in ("", self._rules.built_in_user)
         return bool(
-            (self._scheme in _SQL and (is_admin or not target.path.strip("/")))
+            (self._rules.is_sql and (is_admin or not target.path.strip("/")))
             or self._workload.kind == "Job"
             or self._workload.pod.get("initContainers")
             or _SETUP.search(" ".join((self.settings, *command(self._container))))
@@ -321,6 +315,8 @@ class _Client:
 
     def password(self, target: Target) -> str:
         """Return the password that the gate would send."""
+        if target.scheme.option("password-env") is None:
+            return target.password
         name, path = target.text("password-env"), target.text("password-file")
         found = (v.value for n, v in self._variables.items() if n == name or v.path == path != "")
         return next(found, target.password)
@@ -394,7 +390,8 @@ class _Backend:
         known, scheme = self._known, _protocol(target)
         if not any(known.values()):
             return is_trusted
-        users = known["user"] | {_BUILT_IN_USERS.get(scheme)}
+        rules = login_rules(scheme)
+        users = known["user"] | {rules.built_in_user}
         user, database = target.login_user, target.path.strip("/")
         # In ClickHouse's image, another user replaces the default one.
         if scheme == "redis" or (scheme == "clickhouse" and users == {"default"}):
@@ -404,10 +401,10 @@ class _Backend:
             has_database = bool(target.password) or (not database and user in known["root"])
         else:
             database = database or (user if scheme == "postgresql" else "")
-            databases = (*known["database"], *_BUILT_IN_DATABASES.get(scheme, ("", "%2F")))
+            databases = (*known["database"], *rules.built_in_databases)
             has_database = scheme == "redis" or database in databases
         has_login = user in users and (is_trusted or password in known["password"])
-        return scheme in _BUILT_IN_USERS and has_database and has_login
+        return rules.is_shared and has_database and has_login
 
     def answers(self, target: Target, edge: Edge, *, has_password: bool) -> bool:
         """Return True if a target without a login can become ready."""
@@ -416,7 +413,9 @@ class _Backend:
             return False
         if target.user or target.path.strip("/"):
             return False
-        return _protocol(target) in _ANONYMOUS or not (has_password or self._may_need_password)
+        if login_rules(_protocol(target)).is_optional:
+            return True
+        return not (has_password or self._may_need_password)
 
 
 def _is_read_by_server(name: str, scheme: str) -> bool:
@@ -433,7 +432,7 @@ def _logins_in(values: dict[str, str], script: str, scheme: str) -> defaultdict[
     known = defaultdict[str, set[str]](set)
     for names in _roles(values).values():
         for role, name in names.items():
-            if role != "database" or scheme not in ("mqtt", "nats"):
+            if role != "database" or login_rules(scheme).has_databases:
                 known[role].add(values[name])
     for kind, name in _CREATE.findall(script):
         known["database" if kind.lower() == "database" else "user"].add(name)

@@ -3,9 +3,10 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
+from service_precheck.catalogue.rows import Category
 from service_precheck.stack.model.edges import address_edges
 from service_precheck.stack.model.objects import Workload
-from service_precheck.stack.model.servers import Category, server_of
+from service_precheck.stack.model.servers import server_of
 
 from . import programs, services
 from .answer import Step, Subject

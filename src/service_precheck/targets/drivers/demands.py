@@ -9,6 +9,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from enum import IntEnum
 
+from service_precheck.catalogue.lookup import (
+    tls_schemes,
+)
 from service_precheck.targets.options.security import TLS
 from service_precheck.targets.target import Scheme, listed_parameters, quoted
 from service_precheck.targets.values import Wrong
@@ -47,7 +50,7 @@ _VERIFY_SWITCH = re.compile(
 _LEVELS = {"cert_none": "false", "cert_required": "true", "required": "true", "full": "true"}
 ON = ("1", "true", "yes", "on")
 OFF = ("0", "false", "no", "off", "none", "disable", "disabled")
-TLS_SCHEMES = ("tls", "ssl", "https", "rediss", "amqps")
+TLS_SCHEMES = ("tls", "ssl", *tls_schemes())
 
 
 class Tls(IntEnum):

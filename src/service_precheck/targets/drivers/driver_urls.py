@@ -34,6 +34,8 @@ if TYPE_CHECKING:
 SQL_SERVER = ("jdbc:sqlserver://", "sqlserver://")
 # PHP's names for its drivers.
 _PDO = {"mysql": "mysql", "pgsql": "postgresql"}
+# Celery's library kombu has a default login for these schemes.
+_OF_KOMBU = ("librabbitmq", "pyamqp")
 # Go's driver for MySQL has the network before the address: `app@tcp(db:3306)/shop`. golang-migrate
 # adds `mysql://`.
 _GO = ("tcp(", "unix(")
@@ -161,7 +163,7 @@ def _is_for_driver(url: str) -> bool:
         return True
     if name.lower() == "nats":
         return precedes_url(rest)
-    if name.lower() in schemes.OF_KOMBU or schemes.canonical(name.lower()) == "clickhouse":
+    if name.lower() in _OF_KOMBU or schemes.canonical(name.lower()) == "clickhouse":
         return "://" not in rest or ("?" in rest and not precedes_url(rest))
     if name.lower() in ("amqp", "amqps"):
         return "?" in rest and not precedes_url(rest)
@@ -254,7 +256,7 @@ def _driver(url: str) -> tuple[str, str, str]:
     if separator:
         # Celery writes `db+postgresql://` for a backend in a database.
         start = start.lower().removeprefix("db+")
-        if start in schemes.OF_KOMBU:
+        if start in _OF_KOMBU:
             return "kombu", start, f"//{rest}"
         name, _, driver = (start, "", "") if start in schemes.DRIVERS else start.partition("+")
         if name == "mysql" and any(network in rest for network in _GO):

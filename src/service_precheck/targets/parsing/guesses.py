@@ -6,6 +6,7 @@ Nothing here decides whether a text is valid. Messages repeat only words that re
 import re
 from collections.abc import Mapping
 
+from service_precheck.catalogue.services import SERVICES
 from service_precheck.core.errors import MistakeKind, closest
 from service_precheck.targets import dialects, schemes
 from service_precheck.targets.extras import INSTALL_DIALECT
@@ -15,7 +16,7 @@ from service_precheck.targets.problems import Problem
 from service_precheck.targets.target import COMMON, Form, Option, Scheme
 from service_precheck.targets.values import FLAG
 
-from . import services
+from . import foreign_schemes
 
 _FORMS = {
     Form.NAME: "NAME",
@@ -42,8 +43,8 @@ _HABITS = (
         "write a URL like SCHEME://USER@HOST:PORT/DATABASE#password-env=VARIABLE",
     ),
     (r"[\w.-]+:? \d+$", "there is a space before the port", "write HOST:PORT"),
-    (r"[^/]*:\d+/udp$", "this port is for UDP", services.SPECIAL["udp"]),
-    (r"[^/]*:\d+/sctp$", "this port is for SCTP", services.SPECIAL["sctp"]),
+    (r"[^/]*:\d+/udp$", "this port is for UDP", foreign_schemes.SPECIAL["udp"]),
+    (r"[^/]*:\d+/sctp$", "this port is for SCTP", foreign_schemes.SPECIAL["sctp"]),
     (r"(?!exec:).* |[^/]*[,;|](?!.*:2181/)", "this is not a single target", _ONE_TARGET_EACH),
 )
 # The scheme for a text with a path or a login. The first pattern that matches its start applies.
@@ -51,13 +52,12 @@ _LIKELY_SCHEMES = {
     r"/.*\.sock$": "unix",
     r"/(?!/)|\.\.?/|~/": "file",
     f"({_KINDS})s?/": "kube",
-    ".*:2181/": "zookeeper",
-    ".*:3306/": "mysql",
-    ".*:5432/": "postgresql",
-    ".*:5672/": "amqp",
-    ".*:6379/": "redis",
+    **{
+        f".*:{service.default_port}/": service.name
+        for service in SERVICES
+        if service.probe and service.ports and not service.has_pages
+    },
     "minio:9000/(?!minio/)": "s3",
-    ".*:27017/": "mongodb",
     ".*[/?].": "http",
 }
 # Our options, and their names in other tools, without hyphens.
@@ -145,16 +145,20 @@ def unknown_scheme(address: str) -> Problem:
     name = start.lower().removeprefix("jdbc:")
     is_shown = start in mask(address)
     message = f"there is no scheme {start!r}" if is_shown else "there is no such scheme"
-    if name in services.SPECIAL:
-        return Problem(message, services.SPECIAL[name])
+    if name in foreign_schemes.SPECIAL:
+        return Problem(message, foreign_schemes.SPECIAL[name])
     for service in (name, name.partition("+")[0]):
-        if service in services.WITHOUT_SCHEME:
-            return services.suggest(message, service, rest)
+        if problem := foreign_schemes.substituted(message, service, rest):
+            return problem
     if re.fullmatch(_KINDS, name):
         return Problem(message, f"write kube://{name}/NAME", corrected=f"kube://{name}/{rest}")
     names = schemes.names()
     swapped = next((known for known in names if sorted(known) == sorted(name)), "")
-    meant = services.RENAMED.get(name) or swapped or closest(name, (*names, *schemes.ALIASES), 0.78)
+    meant = (
+        foreign_schemes.our_scheme(name)
+        or swapped
+        or closest(name, (*names, *schemes.ALIASES), 0.78)
+    )
     if meant := schemes.canonical(meant) or closest(name, dialects.KNOWN, 0.9):
         return Problem(message, f"did you mean {meant}://?", corrected=f"{meant}://{rest}")
     advice = (

@@ -1,0 +1,1 @@
+"""The services that we know: their names, ports, images, categories and login rules."""

@@ -1,0 +1,72 @@
+"""Find services in the catalogue."""
+
+import re
+
+from .rows import KnownService, LoginRules, Substitute
+from .services import SERVICES
+
+_BY_WORD = {word: service for service in SERVICES for word in service.words}
+
+
+def service_named(word: str) -> KnownService | None:
+    """Return the service for a scheme, an alias or a product in lower case, or None."""
+    return _BY_WORD.get(word)
+
+
+def services_in(name: str) -> list[KnownService]:
+    """Return the services in a name such as `MARIADB_USER`, in the order of the catalogue."""
+    words = set(re.findall("[a-z][a-z0-9]*", name.lower()))
+    found = {_BY_WORD[word] for word in words if word in _BY_WORD}
+    return sorted(found, key=SERVICES.index)
+
+
+def default_port(scheme: str) -> int | None:
+    """Return the port of a URL that has none, or None if it is unknown."""
+    service = service_named(scheme)
+    if service is None:
+        return None
+    tls = service.tls
+    if tls and tls.port and scheme in (tls.name, *tls.aliases):
+        return tls.port
+    return service.default_port
+
+
+def login_rules(scheme: str) -> LoginRules:
+    """Return the login rules for a scheme, or the defaults if it has none."""
+    service = service_named(scheme)
+    if service and service.login:
+        return service.login
+    return LoginRules()
+
+
+def scheme_with_tls(scheme: str) -> str:
+    """Return `rediss` for `redis`. Return the scheme itself if there is no other one for TLS."""
+    service = service_named(scheme)
+    if service and service.tls:
+        return service.tls.name
+    return scheme
+
+
+def tls_schemes() -> list[str]:
+    """Return the schemes of services over TLS, with their aliases."""
+    names = []
+    for service in SERVICES:
+        if service.tls:
+            names += [service.tls.name, *service.tls.aliases]
+    return names
+
+
+def substitute_for(scheme: str) -> Substitute | None:
+    """Return the substitute for a scheme without a probe, or None if there is none."""
+    for service in SERVICES:
+        for substitute in service.substitutes:
+            if substitute.scheme == scheme:
+                return substitute
+    return None
+
+
+def target_at(scheme: str, address: str) -> str:
+    """Return the text of the target that proves the most about a service at `HOST:PORT`."""
+    if substitute := substitute_for(scheme):
+        return substitute.form.format(address)
+    return f"{scheme}://{address}"
