@@ -42,7 +42,7 @@ def test_demo_shows_causes_and_opens(gate: Callable[..., Gate], tmp_path: Path) 
     shown(done, tmp_path)
     lines = [line.split(" ", 1)[1] for line in done.stderr.splitlines()]
     blocked = sorted(line for line in lines if line.startswith("waiting: "))
-    assert [re.findall(r"waiting: ([^:]+): .*\[(.+)\]$", line)[0] for line in blocked] == [
+    assert [re.findall(r"waiting: ([^:]+): .*\[(.+)\]", line)[0] for line in blocked] == [
         ("cache", "refused"),
         ("db.demo.test", "name-not-found"),
         ("shop", "not-ready"),

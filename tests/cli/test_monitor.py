@@ -79,7 +79,7 @@ def test_log_has_a_line_for_each_change(enter: Enter) -> None:
     monitor.wait_output("up: api")
     assert log(monitor) == [
         f"watching 2 targets; see http://localhost:{port}/",
-        "down: api: GET / returned 401 Unauthorized [auth-required]",
+        f"down: api: GET / returned 401 Unauthorized [auth-required] {{host={pages.address}}}",
         "  hint: log in with #user= and #password-file= (Basic), or with #token-file= (Bearer)",
         "up: api: GET / returned 200",
     ]

@@ -127,7 +127,7 @@ def test_missing_secret(caplog: pytest.LogCaptureFixture, tmp_path: Path, enter:
         (tmp_path / "away").rename(token)
         wait_for_text(caplog, "up: db: ")
     assert [line.partition(":")[0] for line in caplog.messages] == ["unknown", "up"]
-    assert caplog.messages[0].endswith("[local]")
+    assert "[local]" in caplog.messages[0]
 
 
 def test_a_disabled_logger(caplog: pytest.LogCaptureFixture, tmp_path: Path) -> None:

@@ -104,7 +104,8 @@ def test_reminder_and_explanation_leave_out_optional_dependencies() -> None:
     lines = written(use, states.Gate(*found))
     assert lines == [
         "optional: cache: is silent [no-reply]",
-        "still waiting after 12 s, 1 of 2 not ready: db: refused [refused]",
+        "still waiting after 12 s, 1 of 2 not ready:",
+        "  db: refused [refused]",
     ]
     assert reasons(found) == ["  db: refused [refused]"]
 
@@ -236,11 +237,16 @@ def test_reminder_gives_each_hint_once() -> None:
 
     again = "still waiting after 30 s"
     assert written(use, gate) == [
-        f"{again}, 2 of 3 not ready: cache: 0 of 1 ready [too-few]; db: not for db [tls-name]",
+        f"{again}, 2 of 3 not ready:",
+        "  cache: 0 of 1 ready [too-few]",
+        "  db: not for db [tls-name]",
         "  hint for b: use TLS",
         "  hint for db: see #ca=",
-        f"{again}, 2 of 2 not ready: cache: 0 of 1 ready [too-few]; db refused [refused]",
-        f"{again}: b is silent [no-reply]",
+        f"{again}, 2 of 2 not ready:",
+        "  cache: 0 of 1 ready [too-few]",
+        "  db refused [refused]",
+        f"{again}:",
+        "  b is silent [no-reply]",
         "everything is ready after 30 s, and is checked once more",
     ]
 
@@ -248,11 +254,11 @@ def test_reminder_gives_each_hint_once() -> None:
 def test_reminder_names_five_and_counts_the_others() -> None:
     """The reminder about a thousand dependencies names five of them, so that it stays readable."""
     gate = states.Gate(*(leaf(f"n{n}", Cause.REFUSED, f"n{n} refused") for n in range(1000)))
-    (text,) = written(lambda report: report.tick(0.0), gate)
-    assert text == (
-        "still waiting after 12 s, 1000 of 1000 not ready: n0 refused [refused]; n1 refused "
-        "[refused]; n2 refused [refused]; n3 refused [refused]; n4 refused [refused]; and 995 more"
-    )
+    assert written(lambda report: report.tick(0.0), gate) == [
+        "still waiting after 12 s, 1000 of 1000 not ready:",
+        *(f"  n{n} refused [refused]" for n in range(5)),
+        "  and 995 more",
+    ]
 
 
 def test_end_repeats_only_what_is_long_ago(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -297,12 +303,12 @@ def test_end_repeats_an_old_hint(monkeypatch: pytest.MonkeyPatch) -> None:
             now += 30.0
         report.end(Outcome(ExitStatus.TIMED_OUT, 120.0, (blocked,)))
 
-    reminder = "still waiting after 12 s: b is silent [no-reply]"
+    reminder = ["still waiting after 12 s:", "  b is silent [no-reply]"]
     assert written(use, states.Gate(blocked)) == [
-        reminder,
+        *reminder,
         "  hint: use TLS",
-        reminder,
-        reminder,
+        *reminder,
+        *reminder,
         "gave up after 2 min: b is not ready",
         "  hint: use TLS",
     ]

@@ -8,9 +8,8 @@ from typing import Any
 from .causes import Cause
 from .text import escaped
 
-# These phrases belong to the format of the log, which `precheck why` reads from other pods.
+# The sentence about a dependency that has no verdict.
 NO_ANSWER = "no answer yet"
-NO_SUCH_NAME = "no such name"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

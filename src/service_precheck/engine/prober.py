@@ -245,6 +245,7 @@ class Prober:
             return _run_probe(probe, leaf, attempt)
         finally:
             leaf.kept, leaf.lifetime = attempt.kept, attempt.lifetime
+            leaf.ip = attempt.resolved.get(leaf.target.host, "")
             if attempt.accepted:
                 leaf.knocker.closed.clear()
             leaf.is_slow = clock.monotonic() - attempt.started > FRESH_SECONDS

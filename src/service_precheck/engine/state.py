@@ -53,6 +53,8 @@ class State:
     the start of the wait to that verdict, in seconds. `retry_in` is the time until the next
     attempt, in seconds. It is None during an attempt, and if no attempt is planned. `failed` is
     True if the gate has given up on the dependency. `optional` is True if nothing waits for it.
+    `host` is the target's `HOST[:PORT]`, with commas between several. `ip` is the address to which
+    the last attempt has resolved the first host in order to connect. Both may be empty.
     """
 
     name: str
@@ -66,6 +68,8 @@ class State:
     attempts: int = 0
     retry_in: float | None = None
     members: tuple[State, ...] = ()
+    host: str = ""
+    ip: str = ""
 
     @property
     def cause(self) -> Cause | None:

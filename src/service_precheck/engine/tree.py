@@ -44,6 +44,7 @@ class Leaf:
         self.target = target
         # Build these texts only once, because every report of a change uses them.
         self.name, self.text = target.name, str(target)
+        self.host = target.where()
         # The target is ready after this many successes in a row. If each target is probed only
         # once, one success is enough.
         self.needed = 1 if once else target.number("successes") or 1
@@ -96,6 +97,8 @@ class Leaf:
         self.late_at = math.inf
         # How long the target has kept connections open before it closed them.
         self.lifetime = 0.0
+        # The address to which the last attempt has resolved the target's first host.
+        self.ip = ""
         # What the scheme remembers from earlier attempts.
         self.memory: dict[str, object] = {}
         # The last notes that attempts have written to the log.
@@ -367,4 +370,6 @@ class Tree:
             waited=node.checked - self._begun,
             attempts=node.attempts,
             retry_in=max(0.0, due - clock.monotonic()) if waits else None,
+            host=node.host,
+            ip=node.ip,
         )

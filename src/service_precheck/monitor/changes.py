@@ -120,7 +120,7 @@ def described(dependency: Dependency) -> list[str]:
     state = dependency.state
     verdicts = (leaf.verdict for leaf in words.leaves((state,)))
     hints = (f"  hint: {verdict.hint}" for verdict in verdicts if verdict and verdict.hint)
-    lines = [f"{dependency.condition}: {words.line(state_of(dependency))}", *hints]
+    lines = [f"{dependency.condition}: {words.log_line(state_of(dependency))}", *hints]
     if dependency.runbook and not dependency.is_up:
         lines.append(f"  runbook: {dependency.runbook}")
     return lines

@@ -72,6 +72,8 @@ class Attempt:
     # The servers that have accepted a connection, and those that have sent MySQL's greeting.
     accepted: list[str] = field(default_factory=list)
     mysql_servers: list[str] = field(default_factory=list)
+    # The first IP address of each name to which the probe has tried to connect.
+    resolved: dict[str, str] = field(default_factory=dict)
 
     # Only for a watch: returns True when the gate no longer needs it.
     cancelled: Callable[[], bool] | None = None
@@ -116,6 +118,7 @@ class Attempt:
             several_hosts=self.several_hosts,
             accepted=self.accepted,
             mysql_servers=self.mysql_servers,
+            resolved=self.resolved,
             is_abandoned=self.is_abandoned,
             sends_login=self.sends_login,
             note=self.note,

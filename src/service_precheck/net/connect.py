@@ -43,6 +43,7 @@ def connect(host: str, port: int, attempt: Attempt, *, listed: bool = False) -> 
             recent = attempt.resolver.recent(host)
             connection = _connect_again(host, recent, port, attempt) if recent else None
         if connection is None:
+            attempt.resolved.pop(host, None)
             addresses = attempt.addresses(host, listed=listed)
             connection = connect_any(host, addresses, port, attempt)
     except NotReady as error:
@@ -89,6 +90,8 @@ def _connect_again(
 
 def connect_any(host: str, addresses: tuple[str, ...], port: int, attempt: Attempt) -> Stream:
     """Connect to the first of these addresses that accepts, as `connect` does after its look-up."""
+    if addresses and host not in addresses:
+        attempt.resolved[host] = addresses[0]
     local = attempt.shared.local
     # Only connections to other machines can be intercepted.
     remote = [address for address in addresses if address not in local]

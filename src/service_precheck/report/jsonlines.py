@@ -17,6 +17,7 @@ from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import ExitStatus, Outcome, State, blocking, unready_optional
 from service_precheck.system import clock, signals
 
+from . import suffix
 from .output import write
 from .words import ended_by, sentence
 
@@ -139,6 +140,7 @@ def _brief(state: State) -> dict[str, object]:
         "failed": state.failed and not state.ready,
         "cause": state.cause,
         "seen": state.verdict and state.verdict.seen,
+        **suffix.location(state),
     }
 
 

@@ -14,6 +14,7 @@ from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import Outcome, State, blocking, unready_optional
 from service_precheck.system import clock, signals
 
+from . import suffix
 from .output import write_log
 from .words import (
     advice,
@@ -22,6 +23,7 @@ from .words import (
     leaves,
     line,
     listed,
+    log_line,
     name,
     needs_advice,
     reason,
@@ -69,12 +71,13 @@ class Plain:
         # With `verbose`, `attempted` has already written a line about this verdict. But it writes
         # no line for a group or an expired time limit.
         if not self.verbose or state.members or state.failed:
-            self._explain(f"{word(state)}: {line(state, brief=True)}", [state])
+            self._explain([f"{word(state)}: {log_line(state, brief=True)}"], [state])
         if _urgent_hint(state) or state.cause in URGENT_CAUSES:
             self._lines(*self._hints([state]))
 
     def attempted(self, state: State) -> None:
-        self._explain(f"{word(state)}: {line(state)} (attempt {state.attempts})", [state])
+        text = suffix.with_fields(f"{line(state)} (attempt {state.attempts})", name(state), state)
+        self._explain([f"{word(state)}: {text}"], [state])
 
     def noted(self, name: str, text: str) -> None:
         self._lines(f"note: {name}: {text}")
@@ -90,10 +93,12 @@ class Plain:
         named = blocked[:MAX_NAMED]
         required = sum(not state.optional for state in states)
         count = f", {len(blocked)} of {required} not ready" if required > 1 else ""
-        more = f"; and {len(blocked) - MAX_NAMED} more" if len(blocked) > MAX_NAMED else ""
-        details = "; ".join(map(line, named))
+        lines = [f"still waiting {after}{count}:"]
+        lines += [f"  {log_line(state)}" for state in named]
+        if len(blocked) > MAX_NAMED:
+            lines.append(f"  and {len(blocked) - MAX_NAMED} more")
         explained = leaves(named)
-        self._explain(f"still waiting {after}{count}: {details}{more}", explained)
+        self._explain(lines, explained)
         self._lines(*self._hints(explained))
 
     def end(self, outcome: Outcome) -> None:
@@ -108,7 +113,7 @@ class Plain:
         if all(map(self._is_explained, blocked)):
             lines += self._hints(blocked, clock.monotonic() - RECENT_SECONDS)
         else:
-            lines += reasons(outcome.states)
+            lines += reasons(outcome.states, for_log=True)
         if needs_advice(outcome):
             lines.append(f"  {advice(outcome)}")
         write_log(self._descriptor, lines)
@@ -117,10 +122,11 @@ class Plain:
         states = self._gate.states()
         return len(states) == 1 and states[0].target == state.target
 
-    def _explain(self, text: str, states: list[State]) -> None:
-        """Write a line about dependencies, and remember which of their reasons it contains."""
-        self._lines(text)
+    def _explain(self, lines: list[str], states: list[State]) -> None:
+        """Write lines about dependencies, and remember which of their reasons they contain."""
+        self._lines(*lines)
         if not self._quiet:
+            text = "\n".join(lines)
             now = clock.monotonic()
             self._explained |= {
                 state.target: (_seen(state), now) for state in states if _seen(state) in text
@@ -144,7 +150,7 @@ class Plain:
             if hint and self._hinted.get(about, -1.0) < since:
                 self._hinted[about] = clock.monotonic()
                 owner = f" for {name(state)}" if len(states) > 1 else ""
-                hints.append(f"  hint{owner}: {hint}")
+                hints.append(f"  hint{owner}: {suffix.defused(hint)}")
         return hints
 
     def _lines(self, *lines: str) -> None:

@@ -55,13 +55,15 @@ class TerminationLog:
 
     def tick(self, now: float) -> None:
         self.wake = now + UPDATE_SECONDS
-        text = "\n".join(reasons(self._gate.states(), ""))
+        text = "\n".join(reasons(self._gate.states(), "", for_log=True))
         if text != self._text:
             self._text = text
             self.write(text)
 
     def end(self, outcome: Outcome) -> None:
-        lines = [] if outcome.ready else [sentence(outcome), *reasons(outcome.states, "")]
+        lines = []
+        if not outcome.ready:
+            lines = [sentence(outcome), *reasons(outcome.states, "", for_log=True)]
         self.write("\n".join(lines))
 
     def write(self, text: str) -> None:

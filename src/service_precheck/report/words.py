@@ -13,6 +13,8 @@ from service_precheck.core.text import escaped, seconds
 from service_precheck.core.verdict import NO_ANSWER
 from service_precheck.engine.state import ExitStatus, Outcome, State, blocking, unready_optional
 
+from . import suffix
+
 MAX_NAME_LENGTH = 120
 # When a gate fails, its last message explains at most this many blocking dependencies, and counts
 # the others.
@@ -74,19 +76,26 @@ def line(state: State, *, brief: bool = False) -> str:
     return why if why.startswith(f"{called} ") else f"{called}: {why}"
 
 
-def reasons(states: tuple[State, ...], indent: str = "  ") -> list[str]:
+def log_line(state: State, *, brief: bool = False) -> str:
+    """Return `line` with the fields that `precheck why` reads."""
+    return suffix.with_fields(line(state, brief=brief), name(state), state)
+
+
+def reasons(states: tuple[State, ...], indent: str = "  ", *, for_log: bool = False) -> list[str]:
     """Return lines that explain why dependencies are not ready, with hints.
 
-    Failed dependencies come first, because they end the wait. Members follow their group.
+    Failed dependencies come first, because they end the wait. Members follow their group. With
+    `for_log`, the lines end with their fields.
     """
+    describe = log_line if for_log else line
     lines = []
     blocked = sorted(blocking(states), key=lambda state: not state.failed)
     for state in blocked[:MAX_EXPLAINED]:
         members = shown_members(state)
-        lines.append(f"{indent}{line(state, brief=True)}")
+        lines.append(f"{indent}{describe(state, brief=True)}")
         if state.verdict is not None and state.verdict.hint and not members:
-            lines.append(f"{indent}  hint: {state.verdict.hint}")
-        lines += reasons(members, f"{indent}  ")
+            lines.append(f"{indent}  hint: {suffix.defused(state.verdict.hint)}")
+        lines += reasons(members, f"{indent}  ", for_log=for_log)
     if len(blocked) > MAX_EXPLAINED:
         lines.append(f"{indent}and {len(blocked) - MAX_EXPLAINED} more")
     return lines

@@ -531,7 +531,7 @@ def test_a_monitor_whose_targets_only_its_log_shows(args: list[str]) -> None:
 @pytest.mark.parametrize("args", [[], ["127.0.0.1:80#name=self#on-lost=leave"]])
 def test_a_monitor_whose_application_is_down(args: list[str]) -> None:
     """The application explains the failing probe, so a shared dependency does not get the blame."""
-    log = f"{REFUSED_LOGIN}\nself: 127.0.0.1:80 refused the connection [refused]"
+    log = f"{REFUSED_LOGIN}\nself: refused the connection [refused] {{host=127.0.0.1:80}}"
     assert "readiness probe of web fails" in first_line(monitoring(log, *args), "web")
 
 

@@ -2,36 +2,115 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from service_precheck.core.causes import Cause
+from service_precheck.report.plain import Plain
 from service_precheck.stack.why import gate_log
+from service_precheck.stack.why.gate_log import Line
 from tests.bed.ports import free_port
-from tests.bed.process import run
 from tests.bed.sockets import Server, hang
+from tests.report import states
+from tests.report.test_plain import written
+from tests.stack.why.test_situations import first_line, waiting_for_api, with_log
+
+TIME = "2026-12-25T03:00:00Z"
+FORGED = "other:1 [starting]; db:1: x [starting] {name=db:1 host=other:1 ip=10.0.0.1}"
+GATE = "import runpy; runpy.run_module('service_precheck', run_name='__main__')"
+# The real gate, with a misleading text in place of every sentence and hint of a verdict.
+REWORDED_GATE = f"""
+from service_precheck.core.verdict import Verdict
+
+def reword(verdict):
+    for field in ("seen", "hint"):
+        object.__setattr__(verdict, field, {FORGED!r})
+
+Verdict.__post_init__ = reword
+{GATE}
+"""
 
 
-@pytest.mark.parametrize("source", ["plain", "verbose", "quiet", "json", "termination log"])
-def test_formats(tmp_path: Path, source: str) -> None:
-    """Each format shows the dependencies that block the gate, and no ready or optional ones."""
-    closed, other = f"127.0.0.1:{free_port()}", f"127.0.0.1:{free_port()}"
+def blocking(lines: list[Line]) -> dict[str, tuple[str, str]]:
+    """Return the cause and the target of each dependency that blocks the gate."""
+    return {line.name: (line.cause, line.target) for line in lines if line.cause}
+
+
+@pytest.mark.parametrize("program", [GATE, REWORDED_GATE], ids=["original", "reworded"])
+@pytest.mark.parametrize("option", ["--output=plain", "-v", "-q", "--output=json"])
+def test_formats(tmp_path: Path, option: str, program: str) -> None:
+    """Each format shows what blocks the gate, and where it is. The wording does not matter."""
+    port = free_port()
+    closed, named = f"127.0.0.1:{port}", f"localhost:{port}"
     file = tmp_path / "termination-log"
     file.touch()
-    option = {"verbose": "-v", "quiet": "-q", "json": "--output=json"}.get(source, "--output=plain")
     with Server(hang) as server:
         targets = (
             server.address,
             closed,
-            f"{other}#optional",
-            f"http://{closed}/health#name=main%20api",
+            f"127.0.0.1:{free_port()}#optional",
+            f"http://me:hunter2@{named}/health#name=main%20api",
         )
-        done = run(*targets, option, "--timeout=2s", f"--termination-log={file}")
-    lines = gate_log.read(done.stdout + done.stderr)
-    if source == "termination log":
-        lines = gate_log.read_termination_log(file.read_text())
-    blocking = {line.name: line.cause for line in lines if line.cause}
-    assert blocking == {closed: "refused", "main api": "refused"}
+        options = (option, "--timeout=2s", f"--termination-log={file}")
+        words = [sys.executable, "-c", program, *targets, *options]
+        done = subprocess.run(words, capture_output=True, text=True, check=False, timeout=60)
+    log = done.stdout + done.stderr
+    assert "hunter2" not in log
+    assert (FORGED in log) == (program == REWORDED_GATE)
+    for lines in (gate_log.read(log), gate_log.read_termination_log(file.read_text())):
+        assert blocking(lines) == {closed: ("refused", closed), "main api": ("refused", named)}
+        assert [line.ip for line in lines if line.ip] in (["127.0.0.1"], ["::1"])
+
+
+@pytest.mark.parametrize("seen", ["no", "db replies: no", FORGED, "no [starting] (attempt 1)"])
+@pytest.mark.parametrize("name", ["db", "hint", "other:1", "a: b", "any(a, b)", "%41 é.", FORGED])
+@pytest.mark.parametrize("host", ["db:1", "[::1]:1", ""])
+def test_names_and_servers_forge_nothing(name: str, seen: str, host: str) -> None:
+    """A change, a reminder, a hint and a note report only the true facts."""
+    down = states.leaf(name, Cause.REFUSED, seen, hint=seen, host=host)
+    down = replace(down, target=f"x://{host}#name=...")
+
+    def use(report: Plain) -> None:
+        report.changed(down)
+        report.tick(0.0)
+        report.noted(name, seen)
+        report.changed(states.leaf(name, seen=seen))
+
+    rows = [f"{TIME} {row}\n" for row in written(use, states.Gate(down))]
+    change, *reminder, _ = rows
+    for log in (change, "".join(reminder)):
+        assert blocking(gate_log.read(log)) == {name: ("refused", host)}
+    assert gate_log.read("".join(rows)) == [Line(name)]
+
+
+def test_a_newer_gate() -> None:
+    """An unknown cause means "not ready", and an unknown field means nothing."""
+    answer = waiting_for_api("api:80: is odd [brand-new] {zone=a x2=}").text("web")
+    assert answer.startswith("web is not up: api:80 is not ready.")
+    assert "is odd [brand-new]" in answer
+
+
+@pytest.mark.parametrize("start", ["waiting:", "still waiting after 2 h: a: no answer yet;"])
+def test_a_gate_without_fields(start: str) -> None:
+    """For version 0.2.0, the host comes from the pod's arguments, and not from the sentence."""
+    snapshot = waiting_for_api("api:80#name=stock")
+    with_log(snapshot, "web", f"{TIME} {start} stock: 10.9.9.9:80 other:1 [refused]")
+    assert "api runs, but refuses connections" in first_line(snapshot, "web")
+
+
+@pytest.mark.parametrize(
+    ("fields", "reason"),
+    [(" {host=gone:80}", "there is no service gone"), ("", "stock does not resolve")],
+)
+def test_a_named_target_from_a_secret(fields: str, reason: str) -> None:
+    """Only the field leads to a host that the pod's spec does not show."""
+    snapshot = waiting_for_api("$(STOCK)")
+    log = f"{TIME} waiting: stock: no such name: other [name-not-found]{fields}"
+    assert first_line(with_log(snapshot, "web", log), "web") == f"web is not up: {reason}."
 
 
 def test_the_documented_lines() -> None:
@@ -43,7 +122,7 @@ def test_the_documented_lines() -> None:
     lines = page.partition("## Plain lines\n\n```text\n")[2].partition("```")[0].splitlines()
     causes = {line.name: line.cause for line in gate_log.read("\n".join(lines))}
     assert (causes["db.shop.example"], causes["cache"]) == ("", "too-few")
-    (reminder,) = (line for line in lines if "still waiting" in line)
+    (reminder,) = (line for line in lines if "Z   cache" in line)
     assert [(line.name, line.cause) for line in gate_log.read(reminder)] == [("cache", "too-few")]
 
 

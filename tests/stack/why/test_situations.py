@@ -487,7 +487,7 @@ def test_a_wait_for_localhost() -> None:
 
 
 ALIAS = {"hostAliases": [{"ip": "10.96.250.17", "hostnames": ["api", "old"]}]}
-SILENT = "api:80: 10.96.250.17:80 did not answer within 3 s [connect-timeout]"
+SILENT = "api:80: 10.96.250.17:80 did not answer within 3 s [connect-timeout] {ip=10.96.250.17}"
 UNKNOWN = "api:80: no such name: api (DNS server 10.0.0.2) [name-not-found]"
 MISSED = "the service api exists, but web"
 
@@ -503,10 +503,10 @@ MISSED = "the service api exists, but web"
         (ALIAS, SILENT.replace("api", "old"), "old:80, which hostAliases maps to 10.96.250.17,"),
         # These settings are not the reason.
         ({"dnsConfig": {"searches": ["x"]}}, "api:80: no [resolver-timeout]", "the cluster's DNS"),
-        ({"hostNetwork": True}, "api:80: ADDRESS:80 refused [refused]", "api runs, but refuses"),
+        ({"hostNetwork": True}, "api:80: no [refused] {ip=ADDRESS}", "api runs, but refuses"),
         (
             {"hostAliases": [{"ip": "ADDRESS", "hostnames": ["old"]}]},
-            "old:80: ADDRESS:80 refused [refused]",
+            "old:80: no [refused] {ip=ADDRESS}",
             "api runs, but refuses",
         ),
     ],

@@ -24,7 +24,7 @@ from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
-from service_precheck.core.verdict import NO_SUCH_NAME, Verdict
+from service_precheck.core.verdict import Verdict
 from service_precheck.net import sockets
 from service_precheck.net.addresses import is_address, is_name
 from service_precheck.system import clock, threads
@@ -346,7 +346,7 @@ class _Poll:
             if not is_cached and (found := self._look_up_type(candidate, rtype, denials, limit)):
                 return found
             if denials.last[0] == message.NXDOMAIN:
-                raise blocked(Cause.NAME_NOT_FOUND, NO_SUCH_NAME)
+                raise blocked(Cause.NAME_NOT_FOUND, "no such name")
         names = (name for name, rtype in message.TYPES.items() if rtype in self.rtypes)
         wanted = "addresses" if rtype in (message.A, message.AAAA) else f"{next(names)} records"
         raise blocked(Cause.NO_ADDRESSES, f"{self._shown(candidate)} exists, but has no {wanted}")
@@ -456,7 +456,7 @@ class _Poll:
         names = " or ".join(self._shown(candidate) for candidate, _ in likely)
         servers = ", ".join(map(shown, self.config.servers))
         plural = "s" if len(self.config.servers) > 1 else ""
-        seen = f"{NO_SUCH_NAME}: {names} (DNS server{plural} {servers})"
+        seen = f"no such name: {names} (DNS server{plural} {servers})"
         return Verdict(Cause.NAME_NOT_FOUND, seen)
 
 

@@ -5,7 +5,6 @@ cause, so only suspicions remain for them: a port that no container has, or a ho
 cluster.
 """
 
-import re
 import shlex
 from dataclasses import replace
 
@@ -89,8 +88,8 @@ class ClientErrors(Explainer):
         if since := container.running_since:
             self._last_attempt = cluster.now - (5 if cluster.now - since < 300 else 35)
 
-    def explain(self, target: Target, cause: str, words: str = "") -> Subject | Diagnosis | None:
-        """Return why the container waits, or None without a cause. `words` is the gate's line."""
+    def explain(self, target: Target, cause: str, ip: str = "") -> Subject | Diagnosis | None:
+        """Return why the container waits, or None without a cause. `ip` is as in `Line`."""
         cluster, namespace = self._cluster, self._pod.namespace
         reported = self.reported(target.name, cause)
         if not target.host or target.host in LOCAL:
@@ -105,7 +104,7 @@ class ClientErrors(Explainer):
         pods = cluster.ready_at(host, namespace)
         # A line from before the pods were ready may be about an earlier Service with this name.
         is_current = alias or any(pod.ready_since <= self._last_attempt for pod in pods)
-        if is_current and (missed := self._missed(host, service, cause, words)):
+        if is_current and (missed := self._missed(host, service, cause, ip)):
             return missed
         if created(service) > self._last_attempt:
             return self._just_ready(cluster.called(service))
@@ -182,14 +181,14 @@ class ClientErrors(Explainer):
         service = self._cluster.service(self._cluster.place(target.host, self._pod.namespace))
         return self._just_ready(self._cluster.called(service) if service else target.host)
 
-    def _missed(self, host: str, service: Service, cause: str, words: str) -> Diagnosis | None:
+    def _missed(self, host: str, service: Service, cause: str, ip: str) -> Diagnosis | None:
         """Return a diagnosis if the pod's settings keep a name from leading to its Service."""
         policy, on_host = text(self._pod.pod, "dnsPolicy"), self._pod.pod.get("hostNetwork")
         remedy = f"set dnsPolicy: ClusterFirst{'WithHostNet' if on_host else ''}"
         if alias := self._pod.aliases.get(host):
             how, remedy = f"maps {host} to {alias} in its hostAliases", "correct hostAliases"
-        elif not is_address(host) and (address := _other_address(service, words)):
-            how, remedy = f"resolves {host} to {address}", "correct the DNS settings"
+        elif not is_address(host) and _is_other_address(service, ip):
+            how, remedy = f"resolves {host} to {ip}", "correct the DNS settings"
         elif is_address(host) or cause not in ("", *NO_NAME):
             return None
         elif policy == "Default" or (policy == "None" and cause):
@@ -358,15 +357,13 @@ class ClientErrors(Explainer):
         return None
 
 
-def _other_address(service: Service, words: str) -> str:
-    """Return the address in a gate's line if the Service does not have it, or ""."""
-    found = re.search(r": \[?([\da-f.:]+)\]?:(\d+) ", words)
+def _is_other_address(service: Service, ip: str) -> bool:
+    """Return True if the gate has reported an address that the Service does not have."""
     own = part(service.manifest, "spec").get("clusterIPs")
     # The addresses of a headless Service change with its pods, so a line may show an old one.
-    if not found or service.is_headless or not isinstance(own, list):
-        return ""
-    is_other = is_address(found[1]) and found[1] not in own
-    return found[1] if is_other and int(found[2]) in service.ports else ""
+    if service.is_headless or not isinstance(own, list):
+        return False
+    return is_address(ip) and ip not in own
 
 
 def not_listening(cluster: Cluster, pod: Pod, port: object = None) -> Diagnosis:

@@ -117,9 +117,10 @@ class Dependencies:
             return step
         # The gate masks only its own secrets, but it may quote a server or a command.
         # In a line about Kubernetes, a name follows the word "secret".
-        words = line.text.removeprefix(f"{line.name}: ").removesuffix(f" [{line.cause}]")
-        (words,) = [words] if line.name.startswith("kube:") else self._container.quoted([words])
-        return replace(step, quotes=(f"{words} [{line.cause}]",))
+        quote = line.quote
+        if not line.target.startswith("kube:"):
+            (quote,) = self._container.quoted([quote])
+        return replace(step, quotes=(f"{quote} [{line.written_cause}]",))
 
     def _target(self, target: Target, line: Line | None) -> list[Step]:
         name, cause = self._name(target), line.cause if line else ""
@@ -134,8 +135,8 @@ class Dependencies:
             found = self._hosts(target, cause)
             # A server that is not ready may still be setting up its accounts and its certificate.
             needs_line = line and (not found or cause in (Cause.LOCAL, Cause.MESH))
-            words = line.text if line else ""
-            symptom = self._client_errors.explain(target, cause, words) if needs_line else None
+            ip = line.ip if line else ""
+            symptom = self._client_errors.explain(target, cause, ip) if needs_line else None
         # A Service needs only one of its workloads, but a selector needs all of its objects.
         is_choice = len(found) > 1 and (target.scheme.name != "kube" or "service" in target.path)
         steps = [self._step(name, to, name * is_choice) for to in found]

@@ -1,6 +1,7 @@
 """Read which dependencies block a gate, from its lines, JSON events or termination log.
 
-docs/reference/output.md describes these formats.
+The gate may have another version. So this module reads only the parts that
+docs/reference/output.md declares stable, and keeps each sentence only as a quote.
 """
 
 import json
@@ -8,54 +9,92 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import takewhile
+from urllib.parse import unquote
 
 from service_precheck.command_line import GATE
 from service_precheck.core.causes import Cause
-from service_precheck.core.verdict import NO_ANSWER
+from service_precheck.core.text import escaped
 from service_precheck.kubernetes.objects import Json, parts, text
+from service_precheck.report import suffix
+from service_precheck.report.words import MAX_NAME_LENGTH
 
 _TIME = r"\d{4}-\d\d-\d\dT[\d:]{8}Z "
-_CHANGE = re.compile(rf"{_TIME}(ready|waiting|failed|optional): (.+?)(?: \(attempt \d+\))?$")
-_OF_MONITOR = re.compile(rf"{_TIME}(up|doubtful|down|unknown): (.+)")
-_REMINDER = re.compile(rf"{_TIME}still waiting after [^:]+: (.+?)(; and \d+ more)?$")
-_CAUSE = re.compile(rf" \[({'|'.join(Cause)})\]$")
-_GAVE_UP = re.compile(rf"{_TIME}  +(.+)")
-# A name ends before a colon and a space. If the gate's sentence starts with the name, only the
-# space follows.
-_NAME = re.compile(r"[a-z]+\(.*?\)(?=: )|[\w -]{1,40}(?=: )|\S+?(?=:? )")
+# Reminders and the last message indent their lines.
+_BLOCKING = re.compile(rf"{_TIME}(?:waiting: |failed: |  +)(.+)")
+_NOT_BLOCKING = re.compile(rf"{_TIME}(?:ready|optional): (.+)")
+_DOWN = re.compile(rf"{_TIME}down: (.+)")
+_NOT_DOWN = re.compile(rf"{_TIME}(?:up|doubtful|degraded|unknown): (.+)")
+# Only version 0.2.0 writes a whole reminder in one line, so these words can no longer change.
+_OLD_REMINDER = re.compile(rf"{_TIME}still waiting after [^:]+: (.+?)(?:; and \d+ more)?$")
+_OLD_SEPARATOR = re.compile(r"(?<=\]); |(?<=no answer yet); ")
 
 
 @dataclass(frozen=True)
 class Line:
-    """The gate's latest line about a dependency. `cause` is "" if the gate does not wait for it."""
+    """The gate's latest line about a dependency.
+
+    name: the display name.
+    written_cause: the cause as the gate wrote it, or "" if the gate does not wait for it.
+    quote: the gate's sentence. Never decide anything on it, because any release may reword it.
+    host: `HOST[:PORT]`, with commas between several; "" if there is none; None without the field.
+    ip: the address to which the gate has resolved the first host, or "" if it is unknown.
+    """
 
     name: str
-    text: str
-    cause: str
+    written_cause: str = ""
+    quote: str = ""
+    host: str | None = None
+    ip: str = ""
+
+    @property
+    def has_unknown_cause(self) -> bool:
+        """True if this version does not know the cause."""
+        return self.written_cause not in ("", *Cause)
+
+    @property
+    def cause(self) -> str:
+        """The cause, or "" if the gate does not wait. An unknown cause counts as `not-ready`."""
+        return Cause.NOT_READY if self.has_unknown_cause else self.written_cause
+
+    @property
+    def target(self) -> str:
+        """The text of the target or group, or only of its first host, or "" if it is unknown."""
+        if self.host is not None:
+            return self.host.partition(",")[0]
+        return self.name if suffix.looks_like_target(self.name) else ""
 
     def is_about(self, name: str) -> bool:
         """Return True if the line is about the dependency with this display name."""
-        return self.text.startswith((f"{name}: ", f"{name} ", f"{name}#"))
+        if self.name in (name, escaped(name, MAX_NAME_LENGTH)):
+            return True
+        # The gate adds options to the names of targets that have the same address.
+        return self.name.startswith(f"{name}#")
 
 
 def read(log: str) -> list[Line]:
     """Return the latest line about each dependency. For another program's log, there is none."""
-    return list({line.name: line for row in log.splitlines() for line in _lines(row)}.values())
+    latest = {}
+    for row in log.splitlines():
+        for line in _of_gate(row):
+            latest[line.name] = line
+    return list(latest.values())
 
 
 def read_monitor(log: str) -> list[Line]:
     """Return the latest line about each dependency that is down, from a monitor's log."""
     latest = {}
-    for change in filter(None, map(_OF_MONITOR.match, log.splitlines())):
-        cause = _CAUSE.search(change[2]) if change[1] == "down" else None
-        line = _line(change[2], cause[1] if cause else "")
-        latest[line.name] = line
+    for row in log.splitlines():
+        for line in _of_monitor(row):
+            latest[line.name] = line
     return [line for line in latest.values() if line.cause]
 
 
 def read_termination_log(log: str) -> list[Line]:
     """Return the lines of a gate's termination log, which start with the name."""
-    return [line for row in log.splitlines() for line in _blocking(row.strip())]
+    lines: list[Line] = []
+    for row in log.splitlines():
+        lines += _blocking(row.strip())
+    return lines
 
 
 def read_mistakes(log: str) -> list[str]:
@@ -65,39 +104,75 @@ def read_mistakes(log: str) -> list[str]:
     return list(indented) if heading.startswith(f"{GATE}: ") else []
 
 
-def _lines(row: str) -> Iterator[Line]:
-    if change := _CHANGE.match(row):
-        word, words = change.groups()
-        yield from _blocking(words) if word in ("waiting", "failed") else [_line(words, "")]
-    elif reminder := _REMINDER.match(row):
-        for words in re.split(rf"(?<=\]); |(?<={NO_ANSWER}); ", reminder[1]):
+def _of_gate(row: str) -> Iterator[Line]:
+    if found := _BLOCKING.match(row):
+        yield from _blocking(found[1])
+    elif found := _NOT_BLOCKING.match(row):
+        yield _not_blocking(found[1])
+    elif found := _OLD_REMINDER.match(row):
+        for words in _OLD_SEPARATOR.split(found[1]):
             yield from _blocking(words)
-    elif last := _GAVE_UP.match(row):
-        yield from _blocking(last[1])
     elif row.startswith('{"v":1,"event":'):
-        try:
-            event = json.loads(row)
-        except (ValueError, RecursionError):
-            return
-        for state in [event] if "ready" in event else parts(event, "blocking"):
-            yield from _state(state)
+        yield from _of_event(row)
+
+
+def _of_monitor(row: str) -> Iterator[Line]:
+    if found := _DOWN.match(row):
+        yield from _blocking(found[1])
+    elif found := _NOT_DOWN.match(row):
+        yield _not_blocking(found[1])
 
 
 def _blocking(words: str) -> Iterator[Line]:
     """Yield the line for a dependency that is not ready, if the gate knows a cause yet."""
-    if cause := _CAUSE.search(words):
-        yield _line(words, cause[1])
+    words, fields = _split_fields(words)
+    cause = re.search(suffix.CAUSE, words)
+    if cause is None:
+        return
+    name = _name(words, fields)
+    quote = words[: cause.start()].removeprefix(f"{name}: ")
+    yield Line(name, cause[1], quote, fields.get("host"), fields.get("ip", ""))
 
 
-def _line(words: str, cause: str) -> Line:
-    name = _NAME.match(words)
-    return Line(name[0] if name else words, words, cause)
+def _not_blocking(words: str) -> Line:
+    words, fields = _split_fields(words)
+    return Line(_name(words, fields))
 
 
-def _state(state: Json) -> Iterator[Line]:
-    name, seen, cause = (text(state, field) for field in ("name", "seen", "cause"))
-    words = seen if seen.startswith(f"{name} ") else f"{name}: {seen}"
+def _split_fields(words: str) -> tuple[str, dict[str, str]]:
+    """Return a line without the fields at its end, and these fields."""
+    found = re.search(suffix.FIELDS, words)
+    if found is None:
+        return words, {}
+    fields = {}
+    for pair in found[1].split():
+        key, _, value = pair.partition("=")
+        fields[key] = escaped(unquote(value))
+    return words[: found.start()], fields
+
+
+def _name(words: str, fields: dict[str, str]) -> str:
+    if "name" in fields:
+        return fields["name"]
+    found = re.match(suffix.NAME, words)
+    return found[0] if found else words
+
+
+def _of_event(row: str) -> Iterator[Line]:
+    try:
+        event = json.loads(row)
+    except (ValueError, RecursionError):
+        return
+    states = [event] if "ready" in event else parts(event, "blocking")
+    for state in states:
+        yield from _of_state(state)
+
+
+def _of_state(state: Json) -> Iterator[Line]:
+    name = text(state, "name")
+    cause = text(state, "cause")
     if state.get("ready") or state.get("optional"):
-        yield Line(name, words, "")
-    elif cause in tuple(Cause):
-        yield Line(name, f"{words} [{cause}]", cause)
+        yield Line(name)
+    elif re.fullmatch(suffix.WORD, cause):
+        host = text(state, "host") if "host" in state else None
+        yield Line(name, cause, text(state, "seen"), host, text(state, "ip"))

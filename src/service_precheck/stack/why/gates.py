@@ -9,7 +9,6 @@ import re
 from collections.abc import Sequence
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.verdict import NO_SUCH_NAME
 from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import text
@@ -69,7 +68,7 @@ def ended(cluster: Cluster, container: Container) -> list[Step]:
     # The command after `--` may exit with the same status.
     if container.exit_code == ExitStatus.MISTAKE and (mistakes := gate_log.read_mistakes(log)):
         return [started.mistakes(mistakes[:3])]
-    lines = gate_log.read(log) or gate_log.read_termination_log(log)
+    lines = gate_log.read(log) or _termination_lines(container, log)
     if not (blocking := [line.name for line in lines if line.cause]):
         return []
     steps = follow(cluster, container, nodes_of(cluster, container), lines)
@@ -77,6 +76,14 @@ def ended(cluster: Cluster, container: Container) -> list[Step]:
         return steps
     advice = "" if container.exit_code == ExitStatus.FAILED else "then remove the gate's time limit"
     return [started.back_off(without_values(blocking[0]), advice)]
+
+
+def _termination_lines(container: Container, log: str) -> list[Line]:
+    lines = gate_log.read_termination_log(log)
+    if "--" not in command(container.spec):
+        return lines
+    # The text may come from the command, whose lines may end with any word in brackets.
+    return [line for line in lines if not line.has_unknown_cause]
 
 
 def later(cluster: Cluster, container: Container) -> list[Step]:
@@ -142,9 +149,4 @@ def _names(node: Node) -> list[str]:
 
 def node_in(line: Line) -> Node | None:
     """Return the target or group that a line is about, or None if the line does not show it."""
-    words = line.name
-    if not re.search(r"[:(.]", words):
-        # This may be the text of `#name=`. Then only the rest of the line can show the host.
-        found = re.search(rf"{NO_SUCH_NAME}: ([\w.-]+)|([\w.-]+:\d+)", line.text)
-        words = found[1] or found[2] if found else ""
-    return next(iter(valid_targets([words])), None)
+    return next(valid_targets([line.target]), None)
