@@ -14,8 +14,9 @@ from collections import Counter
 from pathlib import Path
 
 from service_precheck.stack.inputs.repository import read_stacks
-from service_precheck.stack.model.edges import edges
-from service_precheck.stack.model.objects import Stack
+from service_precheck.stack.model.needs.edges import needs
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.routing.selectors import selects
 
 from . import store
 from .results import Row
@@ -36,8 +37,8 @@ def pairs(stack: Stack) -> set[tuple[str, str]]:
     return {
         (str(workload), edge.service.name)
         for workload in stack.workloads
-        for edge in edges(workload, stack)
-        if edge.service and workload not in stack.behind(edge.service)
+        for edge in needs(workload, stack)
+        if edge.service and not selects(edge.service, workload)
     }
 
 

@@ -32,7 +32,7 @@ import yaml
 from service_precheck.cli import check, demo, explain, graph, lint, monitor, rbac, suggest, why
 from service_precheck.command_line import GATE_OPTIONS, VERBS, spellings, variable
 from service_precheck.stack.lint.findings import DESCRIPTIONS
-from service_precheck.stack.why.answer import KINDS
+from service_precheck.stack.why.answer.troubles import TROUBLES
 from service_precheck.targets.values import FLAG
 from tools import docs_api, scheme_tables
 
@@ -185,4 +185,4 @@ def verbs() -> str:
 
 
 def kinds() -> str:
-    return table(("kind", "meaning"), ((code(kind), meaning) for kind, meaning in KINDS.items()))
+    return table(("kind", "meaning"), ((code(kind), meaning) for kind, meaning in TROUBLES.items()))

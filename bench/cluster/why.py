@@ -16,7 +16,7 @@ from pathlib import Path
 from bench.launch import Failed
 from bench.results import Goal, Row
 from bench.rivals import Field
-from service_precheck.stack.why.requests import KINDS
+from service_precheck.stack.why.reading.requests import KINDS
 from tests.cluster.bed import IMAGES, Namespace, Object, until
 from tools.cluster.settings import BIN, STATE, kubeconfig
 

@@ -19,7 +19,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck.stack.why.requests import KINDS
+from service_precheck.stack.why.reading.requests import KINDS
 from tests.bed.process import TOOLBOX, Finished, run
 from tests.cluster.bed import IMAGES, Cluster, Namespace, Object
 from tests.stack.broken import IN_CLUSTER, Broken
@@ -244,8 +244,8 @@ def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
         for event in cluster.audit(":viewer")
         if re.search(r":(viewer|why)-[\w-]+:viewer$", event["user"].get("username", ""))
         and "objectRef" in event
-        # Whether kubectl knows Flux's kinds depends on the tests before this one.
-        and not event["objectRef"].get("apiGroup", "").endswith(".fluxcd.io")
+        # Whether kubectl knows the kinds of Flux and Argo depends on the tests before this one.
+        and not event["objectRef"].get("apiGroup", "").endswith((".fluxcd.io", "argoproj.io"))
     }
     assert requests == {
         ("get", "pods"),

@@ -5,15 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from service_precheck.stack.model.objects import RELEASES, Stack, classified
-from service_precheck.stack.model.startup import Startup
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.objects.base import RELEASES
+from service_precheck.stack.model.objects.parsing import parse_object
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.start.startup import Startup
 
 Json = dict[str, Any]
 
 
 def graph_of(*manifests: Json) -> Startup:
     """Return who waits for whom among these objects."""
-    return Startup(Stack(classified(manifest, "default") for manifest in manifests))
+    return Startup(Stack(parse_object(Document(manifest, "default")) for manifest in manifests))
 
 
 def workload(name: str, *targets: str, kind: str = "Deployment", **spec: object) -> Json:

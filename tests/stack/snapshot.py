@@ -18,7 +18,7 @@ from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 # The program `kubectl` imports this module for each request, and must not load all of `why`.
 # ruff: noqa: PLC0415
 if TYPE_CHECKING:
-    from service_precheck.stack.why.answer import Answer
+    from service_precheck.stack.why.answer.answer import Answer
 
 Json = dict[str, Any]
 STACKS = Path(__file__).parent / "stacks"
@@ -129,8 +129,8 @@ class Snapshot:
         return Reply(json.dumps({"items": items}))
 
     def answer(self, question: str = "", *, logs: bool = True) -> Answer:
-        from service_precheck.stack.why.cluster import Cluster
-        from service_precheck.stack.why.search import why
+        from service_precheck.stack.why.reading.cluster import Cluster
+        from service_precheck.stack.why.search.search import why
 
         snapshot = self
 
@@ -141,12 +141,12 @@ class Snapshot:
         return why(Cluster(Replay(), "", self.now, logs=logs), question)
 
     def text(self, question: str = "", *, logs: bool = True) -> str:
-        from service_precheck.stack.why import show
+        from service_precheck.stack.why.answer import show
 
         return "".join(f"{line}\n" for line in show.text(self.answer(question, logs=logs)))
 
     def document(self, question: str = "") -> Json:
-        from service_precheck.stack.why import show
+        from service_precheck.stack.why.answer import show
 
         found: Json = json.loads("".join(show.as_json(self.answer(question))))
         return found

@@ -10,12 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.kubernetes.objects import Json, parts
-from service_precheck.stack.model.edges import Edge, address_edges, edges, wait_edges
-from service_precheck.stack.model.gates import gate
-from service_precheck.stack.model.objects import Stack, classified
-from service_precheck.stack.model.waits import waits
-from tests.stack.builders import service, shell, with_pod, workload
+from service_precheck.kubernetes.objects import Json
+from service_precheck.stack.model.containers.gates import gate
+from service_precheck.stack.model.containers.resolved import resolved_container
+from service_precheck.stack.model.needs.edges import Edge, address_edges, needs, wait_edges
+from service_precheck.stack.model.needs.waits import waits
+from service_precheck.stack.model.objects.stack import Stack
+from tests.stack.builders import graph_of, service, shell, with_pod, workload
 
 FROM_SECRET: Json = {"envFrom": [{"secretRef": {"name": "settings"}}]}
 MOUNT: Json = {"volumeMounts": [{"name": "settings", "mountPath": "/etc"}]}
@@ -28,12 +29,17 @@ def settings(kind: str, **fields: object) -> Json:
 
 
 def stack_of(container: Json, *others: Json, **pod: object) -> Stack:
+    """Return the parsed form of `manifests_of`."""
+    return graph_of(*manifests_of(container, *others, **pod)).stack
+
+
+def manifests_of(container: Json, *others: Json, **pod: object) -> list[Json]:
     """Return a stack whose first workload has this container, with the servers db and mq."""
     sources = [{"configMap": {"name": "settings"}}, {"secret": {"name": "settings"}}]
     pod.setdefault("volumes", [{"name": "settings", "projected": {"sources": sources}}])
     shop = with_pod(workload("shop"), containers=[{"name": "shop", **container}], **pod)
     servers = (workload("db"), workload("mq"), service("db", ports=[{"port": 5432}]), service("mq"))
-    return Stack(classified(manifest, "default") for manifest in (shop, *servers, *others))
+    return [shop, *servers, *others]
 
 
 def found_in(container: Json, *others: Json, **pod: object) -> list[Edge]:
@@ -80,6 +86,7 @@ def shown(found: list[Edge]) -> str:
 def test_variables(variables: dict[str, str], expected: str) -> None:
     """Variables name servers in many notations. Other words and the own names do not count."""
     ingress = settings("Ingress", spec={"rules": [{"host": "shop.example"}]})
+    ingress["apiVersion"] = "networking.k8s.io/v1"
     assert shown(found_in(shell("run", **variables), ingress)) == expected
 
 
@@ -189,7 +196,7 @@ def test_waits_see_secrets(container: Json) -> None:
     assert "mq" not in repr(waits(shop, stack))
 
 
-def hostile_stack() -> Stack:
+def hostile_stack() -> list[Json]:
     """Return a stack in which each secret part of a Secret contains `hush` or 4242."""
     passwords = (
         "hush.example:4242",
@@ -230,17 +237,17 @@ def hostile_stack() -> Stack:
             )
         )
     db = service("db", ports=[{"port": port} for port in (5432, 5433, 6379)])
-    return stack_of(FROM_SECRET | MOUNT, secret, db, *ungated, initContainers=first)
+    return manifests_of(FROM_SECRET | MOUNT, secret, db, *ungated, initContainers=first)
 
 
 def test_model_has_no_secret() -> None:
     """Edges, waits and the mistakes of gates contain only the addresses from a Secret."""
-    stack = hostile_stack()
+    stack = graph_of(*hostile_stack()).stack
     shop = stack.workloads[0]
     known = [
-        *edges(shop, stack),
+        *needs(shop, stack),
         *waits(shop, stack),
-        gate(parts(shop.pod, "initContainers")[0], shop, stack),
+        gate(resolved_container("gate", shop, stack), stack),
     ]
     assert "5433" in repr(known)
     assert not [text for text in map(repr, known) if "hush" in text or "4242" in text]
@@ -249,9 +256,7 @@ def test_model_has_no_secret() -> None:
 @pytest.mark.parametrize("verb", ["lint", "graph", "suggest"])
 def test_output_has_no_secret(verb: str) -> None:
     """No verb prints a user, a password or a path from a Secret."""
-    manifests = "\n---\n".join(
-        json.dumps(resource.manifest) for resource in hostile_stack().objects
-    )
+    manifests = "\n---\n".join(map(json.dumps, hostile_stack()))
     program = Path(sys.executable).with_name("precheck")
     result = subprocess.run(
         [program, verb, "-"], input=manifests, capture_output=True, text=True, check=False

@@ -19,7 +19,7 @@ from service_precheck.kubernetes import locate
 from service_precheck.stack.inputs.repository import read_stacks
 from service_precheck.stack.lint.findings import Finding
 from service_precheck.stack.lint.rules import findings
-from service_precheck.stack.model.startup import Startup
+from service_precheck.stack.model.start.startup import Startup
 from tests.bed.process import TOOLBOX, Finished, run
 from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
@@ -403,7 +403,7 @@ def serving(port: str) -> Json:
         ([workload("a", "shop-prod-db:80"), service("shop-prod-web")], "warning: create it"),
         ([workload("a", "postgresql:80"), service("postgresql-ui", "a")], "warning: create it"),
         ([workload("a", "kubernetes.default.svc:443")], ""),
-        ([with_pod(workload("a", "b:80"), hostAliases=[{"hostnames": ["b"]}])], ""),
+        ([with_pod(workload("a", "b:80"), hostAliases=[{"ip": "::1", "hostnames": ["b"]}])], ""),
         # The job has the labels of the server.
         ([workload("a", "a:80"), job("a"), A], "error: remove this wait"),
     ],

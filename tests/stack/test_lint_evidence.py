@@ -7,8 +7,10 @@ import cProfile
 import pytest
 
 from service_precheck.stack.lint.rules import findings
-from service_precheck.stack.model.objects import Stack, classified
-from service_precheck.stack.model.startup import Startup
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.objects.parsing import parse_object
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.start.startup import Startup
 from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 STORE = service("store", ports=[{"port": 6432}]), workload("store")
@@ -139,7 +141,7 @@ def test_the_service_of_an_operator() -> None:
 def test_unseen_parts_soften_an_error(host: str, level: str) -> None:
     """A remote base may contain a related Service, but hardly a misspelt one."""
     manifests = workload("web", f"{host}:80"), service("store-rw")
-    objects = (classified(manifest, "default") for manifest in manifests)
+    objects = (parse_object(Document(manifest, "default")) for manifest in manifests)
     (finding,) = findings(Startup(Stack(objects, has_unseen_parts=True)))
     assert finding.level == level
 
@@ -280,5 +282,7 @@ def test_depends_on_with_unseen_parts(source: str, levels: list[str]) -> None:
     """Most clusters have a remote resource. Only a fragment may lack its dependencies."""
     spec = {"dependsOn": [{"name": "db"}], "sourceRef": {"kind": "GitRepository", "name": "home"}}
     manifests = resource(KUSTOMIZATION, "web", spec=spec), resource("x.io/v1 GitRepository", source)
-    stack = Stack((classified(item, "default") for item in manifests), has_unseen_parts=True)
+    stack = Stack(
+        (parse_object(Document(item, "default")) for item in manifests), has_unseen_parts=True
+    )
     assert [finding.level for finding in findings(Startup(stack))] == levels

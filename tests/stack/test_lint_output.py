@@ -11,29 +11,35 @@ import yaml
 from service_precheck.cli import lint
 from service_precheck.stack.inputs.gaps import BrokenFile, Unseen
 from service_precheck.stack.inputs.repository import Inputs
-from service_precheck.stack.lint import show
 from service_precheck.stack.lint.findings import Rule
-from service_precheck.stack.lint.rules import Report
-from service_precheck.stack.lint.show import sarif
-from service_precheck.stack.model.objects import Stack, classified
+from service_precheck.stack.lint.output import show
+from service_precheck.stack.lint.output.report import LintReport
+from service_precheck.stack.lint.output.sarif import sarif
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.objects.parsing import parse_object
+from service_precheck.stack.model.objects.stack import Stack
 from tests.stack.builders import service, workload
 
 ROOT = Path(__file__).parents[2]
 
 
 @pytest.fixture
-def report() -> Report:
+def report() -> LintReport:
     """Return the report on two overlays. Both lack a Service, and one has a wrong port."""
     stacks = []
     for name, port in (("test", 80), ("live", 81)):
-        client = classified(workload("a", "gone:80", "b:80"), name, f"{Path.cwd()}/my app/a.yaml:7")
-        server = classified(service("b", selector={}, ports=[{"port": port}]), name, "b.yaml:1")
+        client = parse_object(
+            Document(workload("a", "gone:80", "b:80"), name, f"{Path.cwd()}/my app/a.yaml:7")
+        )
+        server = parse_object(
+            Document(service("b", selector={}, ports=[{"port": port}]), name, "b.yaml:1")
+        )
         stacks.append(Stack([client, server], name))
     broken = [BrokenFile("c.yaml", 3, "this is not valid YAML")]
-    return Report.of(Inputs(stacks, broken, {Unseen.TEMPLATE: ["d.yaml", "e.yaml"]}), "1.0")
+    return LintReport.of(Inputs(stacks, broken, {Unseen.TEMPLATE: ["d.yaml", "e.yaml"]}), "1.0")
 
 
-def test_text_names_a_stack_only_if_others_differ(report: Report) -> None:
+def test_text_names_a_stack_only_if_others_differ(report: LintReport) -> None:
     """A mistake in a base appears once."""
     error, warning, summary = show.text(report)
     assert ": error: deployment/a in live: " in error
@@ -41,7 +47,7 @@ def test_text_names_a_stack_only_if_others_differ(report: Report) -> None:
     assert summary.endswith("in 2 stacks: 2 errors, 1 warning, 2 unseen parts")
 
 
-def test_json(report: Report) -> None:
+def test_json(report: LintReport) -> None:
     """A program can tell that the check was incomplete."""
     fields = json.loads(*show.as_json(report))
     assert [finding["stacks"] for finding in fields["findings"]] == [["live"], ["test", "live"]]
@@ -49,7 +55,7 @@ def test_json(report: Report) -> None:
     assert fields["unseen"] == {"template": 2}
 
 
-def test_sarif(report: Report) -> None:
+def test_sarif(report: LintReport) -> None:
     """GitHub needs a known rule, a relative URI and a line for each result."""
     (run,) = json.loads(*sarif(report))["runs"]
     assert [rule["id"] for rule in run["tool"]["driver"]["rules"]] == list(Rule)

@@ -7,8 +7,9 @@ import pytest
 from service_precheck.stack.inputs.flux import Variables
 from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.lint.rules import findings
-from service_precheck.stack.model.containers import commands_run
-from service_precheck.stack.model.objects import classified
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.containers.commands import commands_run
+from service_precheck.stack.model.containers.resolved import resolved_container
 from tests.stack.builders import Json, applied, graph_of, release, with_pod, workload
 
 SECRET = {
@@ -41,7 +42,7 @@ def test_warning(program: list[str], target: str, post_build: Json, exposed: lis
     gate["envFrom"] = [{"secretRef": {"name": name}} for name in ("keys", "sealed")]
     apps = release("apps", postBuild=post_build)
     shop = with_pod(workload("shop"), initContainers=[gate])
-    shop = Variables(classified(apps), {}).substitute(shop)
+    shop = Variables(Document(apps), {}).substitute(shop)
     found = list(findings(graph_of(SECRET, apps, *applied("apps", shop))))
     remedies = [finding.remedy for finding in found if finding.rule is Rule.COMMAND_LINE]
     assert len(remedies) == len(exposed)
@@ -61,5 +62,5 @@ def test_long_arguments(target: str) -> None:
     graph = graph_of(with_pod(workload("shop"), initContainers=[gate]))
     assert Rule.TARGET in {finding.rule for finding in findings(graph)}
     (shop,) = graph.stack.workloads
-    (call,) = commands_run(gate, shop, graph.stack)
+    (call,) = commands_run(resolved_container("gate", shop, graph.stack))
     assert len("".join(call.arguments)) < 1_000_000

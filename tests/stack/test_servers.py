@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.model.edges import Edge
-from service_precheck.stack.model.evidence import Evidence, Origin
-from service_precheck.stack.model.objects import Service, Stack, Workload
-from service_precheck.stack.model.servers import server_of
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.needs.edges import Edge
+from service_precheck.stack.model.needs.evidence import Evidence, Origin
+from service_precheck.stack.model.needs.servers import server_of
+from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Workload
 
 
 @pytest.mark.parametrize(
@@ -38,11 +41,14 @@ def test_server(
     """The URL's scheme, the port, its name and the image show what a server is."""
     metadata = {"name": "far", "labels": {"app": "far"}}
     pod = Workload(
-        {"kind": "Pod", "metadata": metadata, "spec": {"containers": [{"image": image}]}}
+        Document(
+            {"kind": "Pod", "metadata": metadata, "spec": {"containers": [{"image": image}]}},
+            "default",
+        )
     )
     entries = [{"name": name, "port": port} for name, port in ports.items()]
     spec = {"selector": {"app": "far"}, "ports": entries}
-    service = Service({"kind": "Service", "metadata": metadata, "spec": spec})
+    service = Service(Document({"kind": "Service", "metadata": metadata, "spec": spec}, "default"))
     edge = Edge(pod, "far", service, Evidence(Origin.VARIABLE), scheme=used[0], port=used[1])
     server = server_of(edge, Stack([pod, service]))
     assert f"{server.category} {server.scheme} {server.port}" == expected

@@ -10,7 +10,7 @@ import yaml
 
 from service_precheck.cli import verbs
 from service_precheck.stack.lint.cycles import check_cycles
-from service_precheck.stack.model.objects import INJECTION
+from service_precheck.stack.model.objects.workloads import INJECTION
 from tests.stack.builders import Json, applied, graph_of, large_stack, release, service, workload
 
 

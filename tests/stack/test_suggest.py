@@ -13,7 +13,6 @@ import pytest
 import yaml
 
 from service_precheck.cli import lint, suggest
-from service_precheck.stack.model.objects import Workload, classified
 from tests.bed.process import need_cached
 
 Object = dict[str, Any]
@@ -22,11 +21,17 @@ FROM_SECRET = {"secretKeyRef": {"name": "keys", "key": "password"}}
 LOGIN: Object = {"DB_HOST": "db", "DB_USER": "app", "DB_NAME": "shop", "DB_PASSWORD": FROM_SECRET}
 FULL = "postgresql://db:5432/shop#user=app#password-env=DB_PASSWORD"
 ANONYMOUS = "postgresql://db:5432"
+API_VERSIONS = {
+    "ExternalSecret": "external-secrets.io/v1",
+    "NetworkPolicy": "networking.k8s.io/v1",
+    "SealedSecret": "bitnami.com/v1alpha1",
+}
 
 
 def new(kind: str, name: str, **fields: object) -> Object:
     """Return an object."""
-    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, **fields}
+    version = API_VERSIONS.get(kind, "v1")
+    return {"apiVersion": version, "kind": kind, "metadata": {"name": name}, **fields}
 
 
 def pod(name: str, env: Object, image: str = "shop", **metadata: object) -> Object:
@@ -201,7 +206,15 @@ def test_absent_secret(tmp_path: Path) -> None:
     assert gates(suggested(tmp_path, objects)) == {"shop": gate}
 
 
-@pytest.mark.parametrize("mode", [{}, {"defaultMode": 0o400}])
+@pytest.mark.parametrize(
+    "mode",
+    [
+        {},
+        {"defaultMode": 0o400},
+        {"defaultMode": "${MODE}"},
+        {"items": [{"key": "password", "path": "password", "mode": 0o400}]},
+    ],
+)
 def test_password_file(tmp_path: Path, mode: Object) -> None:
     """The gate mounts a password only if its own user may read it."""
     shop = pod("shop", {"A_HOST": "locked", "A_PASSWORD_FILE": "/keys/password"})
@@ -252,6 +265,26 @@ def test_left_out(tmp_path: Path, address: object, annotations: Object, reason: 
     """A risky or needless target is listed with its reason."""
     shop = pod("shop", {"A_URL": address}, annotations=annotations)
     output = suggested(tmp_path, [*SERVERS, shop])
+    assert gates(output) == {}
+    assert reason in output
+
+
+@pytest.mark.parametrize(
+    ("spec", "reason"),
+    [
+        ({"ports": [{"port": 6379, "protocol": "UDP"}]}, "no TCP port 6379"),
+        ({"ports": [{"port": 6379, "targetPort": "redis"}]}, "no port that the server declares"),
+        ({"ports": [{"port": 6379, "targetPort": 6380}]}, "no port that the server declares"),
+        ({"selector": {}}, "no running pods"),
+        ({"externalName": "cache.default.svc.cluster.local"}, "does not show this server"),
+    ],
+)
+def test_doubtful_route(tmp_path: Path, spec: Object, reason: str) -> None:
+    """A Service gets no target unless it clearly leads to a port of its own pods."""
+    service, far = server("far", "redis", 6379)
+    service["spec"] |= spec
+    far["spec"]["containers"][0]["ports"] = [{"containerPort": 6379}]
+    output = suggested(tmp_path, [*SERVERS, service, far, pod("shop", {"A_URL": "redis://far"})])
     assert gates(output) == {}
     assert reason in output
 
@@ -394,12 +427,12 @@ def test_component_in_an_overlay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     (tmp_path / "precheck").mkdir()
     (tmp_path / "precheck/kustomization.yaml").write_text(run(tmp_path))
     write_overlay("changed", "precheck")
-    built = map(classified, yaml.safe_load_all(check_output([kustomize, "build", tmp_path])))
-    pods: Object = {found.name: found.pod for found in built if isinstance(found, Workload)}
-    for name in ("prod-shop", "prod-report"):
-        first, gate, last = pods[name]["initContainers"]
+    rendered = yaml.safe_load_all(check_output([kustomize, "build", tmp_path]))
+    built = {found["kind"]: found for found in rendered if found["metadata"]["name"] != "prod-db"}
+    for patched in (built["Pod"], built["CronJob"]["spec"]["jobTemplate"]["spec"]["template"]):
+        first, gate, last = patched["spec"]["initContainers"]
         assert [first, last] == shop["spec"]["initContainers"]
-        assert gate["env"] == pods[name]["containers"][0]["env"][-1:]
+        assert gate["env"] == patched["spec"]["containers"][0]["env"][-1:]
     assert gates(run(tmp_path)) == {}
     assert lint.run([str(tmp_path)], {}) == 0
 

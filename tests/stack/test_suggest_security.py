@@ -211,3 +211,21 @@ def test_two_passwords_at_one_path(tmp_path: Path) -> None:
         shop["spec"]["volumes"].append({"name": name, "secret": {"secretName": name}})
         objects.append(new("Secret", name, stringData={"password": f"hunter2{name}"}))
     assert logins(suggested(tmp_path, objects)) == []
+
+
+def test_password_that_an_operator_may_add(tmp_path: Path) -> None:
+    """The gate does not require a key without which the application would start."""
+    env = {"DB_HOST": "a.example.org:5432", "DB_USER": "app", "DB_NAME": "shop"}
+    source = new("ExternalSecret", "all", spec={"data": [{"secretKey": "DB_PASSWORD"}]})
+    assert logins(output_for(tmp_path, env, source, envFrom=[{"secretRef": {"name": "all"}}])) == []
+
+
+def test_references_are_copied_exactly(tmp_path: Path) -> None:
+    """The gate keeps `optional` and `subPath`. It drops a propagation that needs privileges."""
+    optional = {"secretKeyRef": {"name": "keys", "key": "password", "optional": True}}
+    mount = {"name": "ca", "mountPath": CA, "subPath": "root.crt"}
+    env = LOGIN | VERIFY | {"DB_PASSWORD": optional}
+    output = output_for(tmp_path, env, volumeMounts=[mount | {"mountPropagation": "Bidirectional"}])
+    gate = gates(output)["shop"]
+    assert gate["env"] == [{"name": "DB_PASSWORD", "valueFrom": optional}]
+    assert gate["volumeMounts"] == [mount | {"readOnly": True}]

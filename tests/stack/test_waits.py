@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.stack.lint.rules import findings
-from service_precheck.stack.model.gates import is_gate
+from service_precheck.stack.model.api.containers import Container
+from service_precheck.stack.model.containers.gates import is_gate
 from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 OTHERS = (workload("db"), service("db"), service("my-db", "db"), workload("seed", kind="Job"))
@@ -316,6 +317,6 @@ def test_the_first_pod_may_skip_its_wait() -> None:
 
 def test_a_container_that_prints_the_version_is_not_a_gate() -> None:
     """With targets, `--version` is a mistake of a gate, or it belongs to the command."""
-    assert not is_gate({"command": ["service-precheck", "--version"]})
-    assert is_gate({"command": ["service-precheck", "db:80", "node", "--version"]})
-    assert is_gate({"command": ["service-precheck", "db:80", "--", "node", "--version"]})
+    assert not is_gate(Container(command=("service-precheck", "--version")))
+    assert is_gate(Container(command=("service-precheck", "db:80", "node", "--version")))
+    assert is_gate(Container(command=("service-precheck", "db:80", "--", "node", "--version")))

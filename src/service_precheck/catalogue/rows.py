@@ -56,27 +56,58 @@ class LoginRules(NamedTuple):
     is_shared: True if a server's settings can confirm the application's login for the gate.
     is_optional: True if the probe can be ready without a login, even if the server requires one.
     signs: a pattern for the settings with which a server requires a login.
+    open_signs: if servers require a login by default, a pattern for the settings that end this.
+    open_images: the images that require none despite this default, unless they mount a file.
+    logins_in_config_file: False if a configuration file that we cannot see rarely has a login.
+    password_directive: the option or directive whose value replaces all other passwords.
+    one_session_settings: a pattern for the names of settings that allow each user one session.
+
     built_in_user: the user that every server has.
+    user_is_optional: True if a password without a user is for the built-in user.
+    users_replace_built_in: True if the usual image removes that user when it creates another.
+    users_belong_to_databases: True if a login must name the database that defines its user.
+
     built_in_databases: the paths that every server accepts, without the slash.
     has_databases: False if the server has neither databases nor virtual hosts.
+    databases_are_numbered: True if nobody needs to create a database.
+    database_defaults_to_user: True if a login without a database uses the one with its name.
     database_needs_login: True if only a probe with a user can check a database.
     is_sql: True if applications often create their users and databases with SQL.
+
     tls_on_same_port: True if a server uses the same port with and without TLS.
     require_is_unverified: True if drivers accept any certificate in the TLS mode `require`.
-    clients_form_cluster: True if a cluster is not ready until a client has formed it.
+
+    cluster_settings: a pattern for the names of settings with which a server is not ready until
+        a client has formed its cluster.
+    cluster_commands: a pattern for the commands that form or repair such a cluster.
     """
 
     is_shared: bool = False
     is_optional: bool = False
     signs: str = ""
+    open_signs: str = ""
+    open_images: tuple[str, ...] = ()
+    logins_in_config_file: bool = True
+    password_directive: str = ""
+    one_session_settings: str = ""
+
     built_in_user: str | None = None
+    user_is_optional: bool = False
+    users_replace_built_in: bool = False
+    users_belong_to_databases: bool = False
+
     built_in_databases: tuple[str, ...] = ("",)
     has_databases: bool = True
+    databases_are_numbered: bool = False
+    database_defaults_to_user: bool = False
     database_needs_login: bool = False
     is_sql: bool = False
+
     tls_on_same_port: bool = False
     require_is_unverified: bool = False
-    clients_form_cluster: bool = False
+
+    cluster_settings: str = ""
+    cluster_commands: str = ""
 
 
 class KnownService(NamedTuple):

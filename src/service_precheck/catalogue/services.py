@@ -53,6 +53,7 @@ SERVICES = (
             is_optional=True,
             built_in_user="postgres",
             built_in_databases=("postgres",),
+            database_defaults_to_user=True,
             database_needs_login=True,
             is_sql=True,
             tls_on_same_port=True,
@@ -73,9 +74,15 @@ SERVICES = (
         login=LoginRules(
             is_shared=True,
             signs=r"requirepass|aclfile|\buser default\b",
+            logins_in_config_file=False,
+            password_directive="requirepass",  # noqa: S106
             built_in_user="default",
+            user_is_optional=True,
+            databases_are_numbered=True,
             tls_on_same_port=True,
-            clients_form_cluster=True,
+            cluster_settings="cluster[-_]enabled|(?:redis|valkey)_nodes",
+            cluster_commands=r"--cluster\s++(?:create|add-node|fix)|redis-trib"
+            r"|\bcluster\s++(?:meet|addslots)",
         ),
     ),
     KnownService(
@@ -95,9 +102,11 @@ SERVICES = (
         login=LoginRules(
             is_shared=True,
             is_optional=True,
+            users_belong_to_databases=True,
             database_needs_login=True,
             tls_on_same_port=True,
-            clients_form_cluster=True,
+            cluster_settings="repl(?:ica_)?set",
+            cluster_commands=r"\brs\.initiate|replSetInitiate",
         ),
     ),
     KnownService(
@@ -172,6 +181,9 @@ SERVICES = (
             is_shared=True,
             signs=r"allow_anonymous\W+(?:false|off)|password_file|plugin\s"
             r"|authentication(?:__|\s*=)",
+            open_signs=r"allow_anonymous\W+(?:true|on)|mosquitto-no-auth",
+            open_images=("eclipse-mosquitto",),
+            one_session_settings="use_username_as_client_?id",
             has_databases=False,
         ),
     ),
@@ -213,6 +225,8 @@ SERVICES = (
             is_shared=True,
             signs=r"<password|<users|\busers:",
             built_in_user="default",
+            user_is_optional=True,
+            users_replace_built_in=True,
             built_in_databases=("", "default"),
             is_sql=True,
         ),

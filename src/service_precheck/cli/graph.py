@@ -11,7 +11,7 @@ from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.graph import show
 from service_precheck.stack.graph.namespace import with_likely_namespace
 from service_precheck.stack.inputs.kubectl import Kubectl, read_cluster
-from service_precheck.stack.model.objects import Stack
+from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG, PATH, TEXT, choice
 

@@ -7,9 +7,11 @@ from collections.abc import Mapping
 from service_precheck.core.errors import OperatorError
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.boundary import write_named
-from service_precheck.stack.lint import show
 from service_precheck.stack.lint.findings import Level
-from service_precheck.stack.lint.rules import MAX_LINE_LENGTH, Report
+from service_precheck.stack.lint.output import show
+from service_precheck.stack.lint.output.report import MAX_LINE_LENGTH, LintReport
+from service_precheck.stack.lint.output.sarif import sarif
+from service_precheck.stack.lint.output.skipped import skip_notes
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import PATH, choice
 
@@ -18,7 +20,7 @@ from .printing import print_error
 from .stacks import INPUT_OPTIONS, read_inputs
 from .syntax import Syntax
 
-FORMATS = {"text": show.text, "json": show.as_json, "sarif": show.sarif}
+FORMATS = {"text": show.text, "json": show.as_json, "sarif": sarif}
 OPTIONS = (
     Option("output", choice(*FORMATS), "the format of the results", "text"),
     Option("sarif-file", PATH, "also write the results to this file, as SARIF"),
@@ -45,10 +47,12 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         # If this run fails, CI must not upload a report that the repository has supplied.
         write_named(sarif_file, b"")
     inputs = read_inputs(SYNTAX.program, parsed)
-    report = Report.of(inputs, VERSION)
+    report = LintReport.of(inputs, VERSION)
     if sarif_file:
-        write_named(sarif_file, "".join(show.sarif(report)).encode())
-    for note in show.notes(inputs.stacks):
+        write_named(sarif_file, "".join(sarif(report)).encode())
+    for note in skip_notes(inputs.stacks):
         print_error(f"precheck lint: {escaped(note, MAX_LINE_LENGTH)}\n")
     print(*FORMATS[parsed.options["output"]](report), sep="\n")
-    return OperatorError.exit_status if inputs.broken else int(report.count(Level.ERROR) > 0)
+    if inputs.broken:
+        return OperatorError.exit_status
+    return 1 if report.count(Level.ERROR) else 0

@@ -12,7 +12,7 @@ from service_precheck.core.errors import Masked, Mistake, OperatorError
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import Inputs, read_stacks
-from service_precheck.stack.model.objects import Stack
+from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG, TEXT

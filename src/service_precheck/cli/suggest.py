@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.stack.suggest import show
+from service_precheck.stack.suggest.output.component import component
+from service_precheck.stack.suggest.output.helm import init_containers
 from service_precheck.stack.suggest.plan import plan
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG, TEXT, choice
@@ -13,7 +14,7 @@ from service_precheck.targets.values import FLAG, TEXT, choice
 from .stacks import INPUT_OPTIONS, read_inputs
 from .syntax import Syntax
 
-FORMATS = {"component": show.component, "helm": show.init_containers}
+FORMATS = {"component": component, "helm": init_containers}
 OPTIONS = (
     Option("output", choice(*FORMATS), "helm prints plain initContainers", "component"),
     Option("image", TEXT, "the image of the gates", "service-precheck"),

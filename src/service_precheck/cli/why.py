@@ -9,11 +9,11 @@ from collections.abc import Mapping
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.stack.inputs.kubectl import Kubectl
-from service_precheck.stack.why import show
-from service_precheck.stack.why.answer import Status
-from service_precheck.stack.why.cluster import Cluster
-from service_precheck.stack.why.question import RELEASE_KINDS
-from service_precheck.stack.why.search import why
+from service_precheck.stack.why.answer import show
+from service_precheck.stack.why.answer.answer import Conclusion
+from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.search.question import RELEASE_KINDS
+from service_precheck.stack.why.search.search import why
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG, PATH, TEXT, Kind, Wrong, choice
 
@@ -28,7 +28,12 @@ def _namespace(text: str) -> str:
 
 
 FORMATS = {"text": show.text, "json": show.as_json, "mermaid": show.mermaid}
-EXIT_STATUSES = {Status.UP: 0, Status.STARTING: 1, Status.BROKEN: 1, Status.UNKNOWN: 2}
+EXIT_STATUSES = {
+    Conclusion.UP: 0,
+    Conclusion.STARTING: 1,
+    Conclusion.BROKEN: 1,
+    Conclusion.UNKNOWN: 2,
+}
 OPTIONS = (
     Option(
         "namespace", Kind("NAME", _namespace), "the namespace (default: that of kubectl's context)"

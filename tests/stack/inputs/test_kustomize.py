@@ -13,7 +13,6 @@ import pytest
 import yaml
 
 from service_precheck.cli import graph, lint, suggest
-from service_precheck.kubernetes.objects import values_at
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import read_stacks
 from tests.bed.process import need_cached
@@ -177,8 +176,8 @@ def test_our_component_in_two_folders() -> None:
             "configMapGenerator": [{"name": "precheck", "files": ["targets"]}],
         }
     (stack,) = read(files).stacks
-    found = [values_at(item.pod, "initContainers.*.env.*.value") for item in stack.workloads]
-    assert found == [[files["a/targets"]], [files["b/targets"]]]
+    found = [item.pod.init_containers[0].env[0].value for item in stack.workloads]
+    assert found == [files["a/targets"], files["b/targets"]]
 
 
 def test_the_example_is_clean() -> None:
@@ -293,7 +292,7 @@ def test_copies_of_secrets(fields: dict[str, object], capsys: pytest.CaptureFixt
         "plugin.yaml": manifest("ReplacementTransformer", "x", "builtin", replacements=[copy()]),
     }
     (found,) = read(files).stacks[0].workloads
-    assert values_at(found.pod, "containers.*.env.*.value") == ["$(MASKED)"]
+    assert [variable.value for variable in found.pod.containers[0].env] == ["$(MASKED)"]
     assert [verb.run(["."], {}) for verb in (lint, graph, suggest)] == [0, 0, 0]
     assert "secret99" not in "".join(capsys.readouterr())
 

@@ -8,8 +8,10 @@ import pytest
 import yaml
 
 from service_precheck.cli import lint, suggest
+from service_precheck.stack.inputs.documents import load_values
 from service_precheck.stack.inputs.gaps import Unseen
-from service_precheck.stack.model.containers import MAX_VARIABLE_LENGTH, as_started
+from service_precheck.stack.model.containers.resolved import MAX_VARIABLE_LENGTH, as_started
+from service_precheck.stack.model.objects.configs import Secret
 from tests.stack.builders import service, shell, with_pod, workload
 from tests.stack.inputs.trees import flux, manifest, read, services, write
 
@@ -53,8 +55,7 @@ def test_hostile_yaml(text: str, message: str) -> None:
 )
 def test_values(text: str, value: object) -> None:
     """kubectl accepts more than PyYAML does by default."""
-    (found,) = read({"a.yaml": f"{HEAD}data: {text}"}).stacks[0].objects
-    assert found.manifest["data"] == value
+    assert load_values(f"data: {text}") == [{"data": value}]
 
 
 def test_other_files_are_skipped() -> None:
@@ -96,7 +97,7 @@ def test_an_encrypted_secret() -> None:
     """Its keys exist, but its ciphertext is not a value."""
     values = {"url": "ENC[AES256_GCM,data:x]", "user": "shop"}
     inputs = read({"a.yaml": manifest("Secret", "db", stringData=values)})
-    assert inputs.stacks[0].objects[0].manifest["stringData"] == {"url": None, "user": "shop"}
+    assert inputs.stacks[0].all(Secret)[0].reveal() == {"url": None, "user": "shop"}
     assert inputs.unseen == {Unseen.ENCRYPTED: ["a.yaml:1"]}
 
 

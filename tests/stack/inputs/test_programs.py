@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from service_precheck.stack.model.objects.configs import ConfigMap
 from service_precheck.system import programs
 from tests.bed.process import TOOLBOX, Gate
 from tests.stack.inputs.trees import read, write
@@ -70,8 +71,9 @@ def test_the_variables_of_kustomize(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     """Old versions copy them into a ConfigMap, if a line in an env file has no value."""
     monkeypatch.setenv("GITHUB_TOKEN", "secret99")
     install(tmp_path / "kustomize", "print({'kind': 'ConfigMap', 'data': dict(os.environ)})")
-    (found,) = read(OVERLAY).stacks[0].objects
-    assert "secret99" not in str(found.manifest)
+    (found,) = read(OVERLAY).stacks[0].all(ConfigMap)
+    assert "PATH" in found.values
+    assert "secret99" not in str(found.values)
 
 
 def test_a_program_in_the_repository(monkeypatch: pytest.MonkeyPatch) -> None:

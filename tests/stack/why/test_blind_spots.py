@@ -4,7 +4,7 @@ import pytest
 
 from service_precheck.cli import why
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
-from service_precheck.stack.why.requests import FLUX_KINDS, MAX_NAMESPACES
+from service_precheck.stack.why.reading.requests import FLUX_KINDS, MAX_NAMESPACES
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.test_calls import calling
 from tests.stack.why.test_flux import add, apply, causes, kustomization
@@ -86,6 +86,7 @@ def test_the_class_of_an_ingress(snapshot: Snapshot) -> None:
     addresses: list[dict[str, str]] = []
     snapshot.objects.append(
         {
+            "apiVersion": "networking.k8s.io/v1",
             "kind": "Ingress",
             "metadata": {"name": "front", "namespace": "shop"},
             "spec": {"ingressClassName": "nginx"},

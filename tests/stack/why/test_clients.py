@@ -234,9 +234,9 @@ def test_other_lines_about_a_service_that_is_down(log: str) -> None:
 
 def test_an_application_in_back_off() -> None:
     """Deleting the pod ends the wait. It may hold files, so the command itself still only reads."""
-    (finding,) = with_ready_server(NC, 1).answer("worker").findings
-    assert finding.cause.command.startswith("kubectl get pod --watch worker-")
-    assert str(finding.cause.advice).startswith("kubectl delete pod worker-")
+    (explanation,) = with_ready_server(NC, 1).answer("worker").explanations
+    assert explanation.cause.command.startswith("kubectl get pod --watch worker-")
+    assert str(explanation.cause.advice).startswith("kubectl delete pod worker-")
 
 
 @pytest.mark.parametrize(
@@ -272,7 +272,9 @@ def test_a_refusal_just_after_the_server_became_ready(delay: int, kind: str) -> 
     snapshot.manifest("Pod", "worker")["status"]["containerStatuses"][0].update(
         state={"waiting": {"reason": "CrashLoopBackOff"}}, lastState={"terminated": end}
     )
-    assert [finding.cause.kind for finding in snapshot.answer("worker").findings] == [kind]
+    assert [explanation.cause.kind for explanation in snapshot.answer("worker").explanations] == [
+        kind
+    ]
 
 
 @pytest.mark.parametrize("is_ready", [False, True])
@@ -305,7 +307,9 @@ def test_a_probe_just_after_the_server_became_ready(log: str, seconds: int, kind
     pod["status"]["containerStatuses"][0].update(
         state={"running": {"startedAt": ago(snapshot, 900)}}, lastState={}, started=True
     )
-    assert [finding.cause.kind for finding in snapshot.answer("worker").findings] == [kind]
+    assert [explanation.cause.kind for explanation in snapshot.answer("worker").explanations] == [
+        kind
+    ]
 
 
 @pytest.mark.parametrize(
@@ -328,7 +332,7 @@ def test_a_loop_that_cannot_resolve_a_ready_service(
     snapshot.logs[key] = "wget: bad address 'api:80'\nwaiting for api\n" * 3
     if not is_recent:
         snapshot.logs[f"{key} --since-time"] = "waiting for api\n"
-    assert snapshot.answer("web").findings[0].cause.kind == kind
+    assert snapshot.answer("web").explanations[0].cause.kind == kind
     assert "wget: bad address 'api:80'" in snapshot.text("web")
 
 
@@ -398,13 +402,15 @@ def test_a_port_that_is_only_undeclared(output: str, age: int, ready: int) -> No
     """A container may listen on a port that it does not declare, so only a current refusal counts
     against it."""
     snapshot = probing(output, age=age, ready=ready)
-    assert [finding.cause.kind for finding in snapshot.answer("worker").findings] == ["probe"]
+    assert [explanation.cause.kind for explanation in snapshot.answer("worker").explanations] == [
+        "probe"
+    ]
     assert first_line(snapshot, "service/mq") == "mq is up."
 
 
 def test_a_failing_probe_blames_nobody() -> None:
     """A failing probe does not prove that the application or the probe needs a change."""
-    advice = Snapshot.of("65").answer("web").findings[0].cause.advice
+    advice = Snapshot.of("65").answer("web").explanations[0].cause.advice
     assert str(advice).startswith(
         "look for the reason there; if the application works, check the probe"
     )
@@ -564,9 +570,9 @@ def test_a_monitor_whose_application_has_no_probe(line: str, reason: str) -> Non
     it."""
     snapshot = beside_a_monitor(line)
     assert first_line(snapshot, "web") == f"web is not up: {reason}."
-    (finding,) = snapshot.answer("web").findings
-    assert " -c app" in finding.cause.command
-    assert ("configmap/settings" in str(finding.cause.advice)) == (line == REFUSED_LOCALLY)
+    (explanation,) = snapshot.answer("web").explanations
+    assert " -c app" in explanation.cause.command
+    assert ("configmap/settings" in str(explanation.cause.advice)) == (line == REFUSED_LOCALLY)
 
 
 def test_a_monitor_whose_application_is_not_ready() -> None:

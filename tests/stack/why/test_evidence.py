@@ -61,7 +61,9 @@ def test_a_broken_route_without_workloads() -> None:
     """A namespace with only a Service still gets an answer."""
     snapshot = Snapshot.of("95")
     snapshot.objects = [snapshot.manifest("Service", "prices")]
-    assert [finding.cause.kind for finding in snapshot.answer().findings] == ["selector"]
+    assert [explanation.cause.kind for explanation in snapshot.answer().explanations] == [
+        "selector"
+    ]
 
 
 def test_a_route_to_a_workload_that_is_switched_off() -> None:

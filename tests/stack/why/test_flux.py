@@ -8,8 +8,8 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.stack.model.objects import RELEASES
-from service_precheck.stack.why.requests import FLUX_KINDS
+from service_precheck.stack.model.objects.base import RELEASES
+from service_precheck.stack.why.reading.requests import FLUX_KINDS
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.test_situations import ago
 from tests.stack.why.test_stacks import ROOT
@@ -74,7 +74,7 @@ def chain(snapshot: Snapshot, target: str = "shop") -> Json:
 
 def causes(snapshot: Snapshot, question: str = "") -> list[str]:
     """Return the kind and the objects of each cause."""
-    found = (finding.cause for finding in snapshot.answer(question).findings)
+    found = (explanation.cause for explanation in snapshot.answer(question).explanations)
     return [" ".join((cause.kind, *sorted(map(str, cause.objects)))) for cause in found]
 
 

@@ -11,8 +11,8 @@ import pytest
 
 from service_precheck.core.causes import Cause
 from service_precheck.report.plain import Plain
-from service_precheck.stack.why import gate_log
-from service_precheck.stack.why.gate_log import Line
+from service_precheck.stack.why.logs import gate_log
+from service_precheck.stack.why.logs.gate_log import GateLine
 from tests.bed.ports import free_port
 from tests.bed.sockets import Server, hang
 from tests.report import states
@@ -35,7 +35,7 @@ Verdict.__post_init__ = reword
 """
 
 
-def blocking(lines: list[Line]) -> dict[str, tuple[str, str]]:
+def blocking(lines: list[GateLine]) -> dict[str, tuple[str, str]]:
     """Return the cause and the target of each dependency that blocks the gate."""
     return {line.name: (line.cause, line.target) for line in lines if line.cause}
 
@@ -84,7 +84,7 @@ def test_names_and_servers_forge_nothing(name: str, seen: str, host: str) -> Non
     change, *reminder, _ = rows
     for log in (change, "".join(reminder)):
         assert blocking(gate_log.read(log)) == {name: ("refused", host)}
-    assert gate_log.read("".join(rows)) == [Line(name)]
+    assert gate_log.read("".join(rows)) == [GateLine(name)]
 
 
 def test_a_newer_gate() -> None:

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from service_precheck.kubernetes.masking import masked
-from service_precheck.stack.why.quotes import last_words
+from service_precheck.stack.why.logs.quotes import last_words
 
 
 @pytest.mark.parametrize(

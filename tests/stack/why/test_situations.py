@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 import pytest
 
 from service_precheck.stack.inputs.kubectl import Reply
-from service_precheck.stack.why.answer import Kind
+from service_precheck.stack.why.answer.troubles import Trouble
 from tests.stack.snapshot import Json, Snapshot
 
 
@@ -99,7 +99,8 @@ def test_network_policy(app: str, blamed: bool) -> None:
     snapshot = waiting_for_api("api:80: did not answer [connect-timeout]")
     spec = {"podSelector": {"matchLabels": {"app": app}}, "policyTypes": ["Ingress"]}
     metadata = {"name": "deny", "namespace": "shop"}
-    snapshot.objects.append({"kind": "NetworkPolicy", "metadata": metadata, "spec": spec})
+    kind = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy"}
+    snapshot.objects.append({**kind, "metadata": metadata, "spec": spec})
     reason = ", probably because of the network policy deny" * blamed
     assert first_line(snapshot, "web") == f"web is not up: api:80 does not answer{reason}."
 
@@ -238,7 +239,7 @@ def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
     many(snapshot, name, 98)
     text = snapshot.text()
     verbs = sorted(request.split()[0] for request in snapshot.requests)
-    lists = 6 if "configMap" in snapshot.lines() else 5
+    lists = 7 if "configMap" in snapshot.lines() else 6
     assert verbs == ["get"] * lists + ["logs"] * logs
     assert " of 100 workloads are not up, for one reason: " in text
     assert all(f"copy{number}" in text for number in range(98))
@@ -267,8 +268,8 @@ def test_hostile_logs(log: str) -> None:
     snapshot = with_log(Snapshot.of("41"), "cart", log)
     snapshot.manifest("Pod", "cart")["spec"]["initContainers"][0]["command"] = ["/setup"]
     assert "hunter2" not in snapshot.text("cart") + str(snapshot.document("cart"))
-    assert "evil" not in snapshot.answer("cart").findings[0].cause.command
-    assert len(set(snapshot.requests)) < 50
+    assert "evil" not in snapshot.answer("cart").explanations[0].cause.command
+    assert len(set(snapshot.requests)) < 70
 
 
 def test_secrets_in_events() -> None:
@@ -408,7 +409,7 @@ def test_a_log_that_is_gone() -> None:
     snapshot = Snapshot.of("53")
     many(snapshot, "shop", 2)
     snapshot.logs = {key: log for key, log in snapshot.logs.items() if "/shop-" not in key}
-    assert {str(workload) for workload in snapshot.answer().findings[0].workloads} >= {
+    assert {str(workload) for workload in snapshot.answer().explanations[0].resources} >= {
         "deployment/copy0",
         "deployment/copy1",
     }
@@ -437,7 +438,7 @@ def test_a_pod_with_the_old_template() -> None:
 
 
 def kinds(snapshot: Snapshot, question: str) -> list[str]:
-    return [finding.cause.kind for finding in snapshot.answer(question).findings]
+    return [explanation.cause.kind for explanation in snapshot.answer(question).explanations]
 
 
 @pytest.mark.parametrize(("has_claim", "kind"), [(True, "storage"), (False, "scheduling")])
@@ -751,9 +752,9 @@ def test_objects_outrank_an_old_line(target: str, cause: str, kind: str) -> None
 
     But objects cannot disprove every line.
     """
-    assert [finding.cause.kind for finding in gave_up(target, cause).answer("shop").findings] == [
-        kind
-    ]
+    assert [
+        explanation.cause.kind for explanation in gave_up(target, cause).answer("shop").explanations
+    ] == [kind]
 
 
 def with_gate_line(stack: str, line: str) -> Snapshot:
@@ -776,8 +777,8 @@ def test_a_missing_permission_in_each_state_of_a_job(stack: str, count: int) -> 
     """A gate that may not read a Job would wait even if the Job were complete, so this is a cause
     of its own."""
     snapshot = with_gate_line(stack, "kube://job/migrate: 403 Forbidden [forbidden]")
-    kinds = [finding.cause.kind for finding in snapshot.answer("shop").findings]
-    assert (kinds.count(Kind.PERMISSION), len(kinds)) == (1, count)
+    kinds = [explanation.cause.kind for explanation in snapshot.answer("shop").explanations]
+    assert (kinds.count(Trouble.PERMISSION), len(kinds)) == (1, count)
 
 
 @pytest.mark.parametrize("cause", ["auth-refused", "tls-untrusted", "connect-timeout", "local"])
@@ -800,7 +801,7 @@ def test_an_obstacle_besides_a_broken_server(cause: str, count: int) -> None:
     snapshot = waiting_for_api(f"api:80: no [{cause}]")
     snapshot.objects.remove(snapshot.manifest("Pod", "api"))
     snapshot.manifest("Deployment", "api")["spec"]["replicas"] = 0
-    assert len(snapshot.answer("web").findings) == count
+    assert len(snapshot.answer("web").explanations) == count
 
 
 def test_many_gates_do_not_displace_a_quote() -> None:
@@ -820,7 +821,9 @@ def test_a_service_that_is_younger_than_the_line() -> None:
     """The pods have long been ready, but their Service came only after the gate had given up."""
     snapshot = gave_up("orders:80", "name-not-found")
     snapshot.manifest("Service", "orders")["metadata"]["creationTimestamp"] = ago(snapshot, 30)
-    assert [finding.cause.kind for finding in snapshot.answer("shop").findings] == ["back-off"]
+    assert [explanation.cause.kind for explanation in snapshot.answer("shop").explanations] == [
+        "back-off"
+    ]
 
 
 @pytest.mark.parametrize("namespace", ["data", "shop"])
@@ -957,7 +960,7 @@ def test_crashes_are_the_same_only_with_the_same_error(
     for key in snapshot.logs:
         if "/search" in key or "/twin" in key:
             snapshot.logs[key] = second if "/twin" in key else first
-    assert len(snapshot.answer().findings) == reasons
+    assert len(snapshot.answer().explanations) == reasons
 
 
 def with_loop(snapshot: Snapshot, pod: str, script: str, log: str) -> Snapshot:
@@ -1058,7 +1061,11 @@ def test_immutable_workloads(kind: str) -> None:
     )
     if kind == "Job":
         workload |= {"kind": kind, "apiVersion": "batch/v1", "status": {"active": 1}}
-        pod["metadata"]["ownerReferences"][0] |= {"kind": kind, "name": "consumer"}
+        pod["metadata"]["ownerReferences"][0] |= {
+            "apiVersion": "batch/v1",
+            "kind": kind,
+            "name": "consumer",
+        }
     else:
         snapshot.objects.remove(workload)
         pod["metadata"] |= {"name": "consumer", "ownerReferences": []}
@@ -1116,7 +1123,7 @@ def test_a_wrong_answer_from_an_old_pod(updated: int, reason: str) -> None:
     api["status"]["updatedReplicas"] = updated
     assert first_line(snapshot, "web") == f"web is not up: {reason}."
     assert "GET /v2 returned 404" in snapshot.text("web")
-    assert len(snapshot.answer().findings) == 1
+    assert len(snapshot.answer().explanations) == 1
 
 
 @pytest.mark.parametrize(
@@ -1654,7 +1661,7 @@ def test_a_wrong_port_of_a_service_without_a_selector() -> None:
     for resource in snapshot.objects:
         if resource["kind"] == "Service":
             del resource["spec"]["selector"]
-    assert [finding.cause.kind for finding in snapshot.answer().findings] == ["port"]
+    assert [explanation.cause.kind for explanation in snapshot.answer().explanations] == ["port"]
 
 
 def test_a_likely_backend_without_labels() -> None:
@@ -1802,7 +1809,10 @@ def test_a_wrong_answer_from_a_pod_that_stays_old(
     owner["kind"], owner["spec"]["updateStrategy"] = "StatefulSet", strategy
     owner["status"]["updateRevision"] = "api-2"
     pod.update(
-        name="api-0", ownerReferences=[{"kind": "StatefulSet", "name": "api", "controller": True}]
+        name="api-0",
+        ownerReferences=[
+            {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "api", "controller": True}
+        ],
     )
     del pod["labels"]["pod-template-hash"]
     pod["labels"]["controller-revision-hash"] = "api-1" if is_old else "api-2"

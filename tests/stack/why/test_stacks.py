@@ -9,8 +9,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from service_precheck.stack.why import show
-from service_precheck.stack.why.answer import KINDS
+from service_precheck.stack.why.answer import show
+from service_precheck.stack.why.answer.troubles import TROUBLES
 from tests.stack.broken import IN_CLUSTER, Broken
 from tests.stack.snapshot import Snapshot
 
@@ -36,16 +36,16 @@ def test_answer(stack: Broken) -> None:
     assert stack.problems(text, document) == [], text
     jsonschema.validate(document, SCHEMA)
     assert document["answer"] == text.partition("\n")[0]
-    assert {cause["kind"] for cause in document["causes"]} <= KINDS.keys()
+    assert {cause["kind"] for cause in document["causes"]} <= TROUBLES.keys()
     assert text.count("\nNext: ") == len(document["causes"])
 
 
 @every_stack
 def test_the_next_command_only_reads(stack: Broken) -> None:
     """People paste this command, so it must not start a job or delete a pod."""
-    for finding in Snapshot.of(str(stack)).answer(stack.question).findings:
+    for explanation in Snapshot.of(str(stack)).answer(stack.question).explanations:
         reads = r"kubectl (get|describe|logs|precheck why) |precheck (causes|check|rbac) "
-        assert re.match(reads, finding.cause.command)
+        assert re.match(reads, explanation.cause.command)
 
 
 def test_the_command_that_resumes_a_job() -> None:
@@ -59,7 +59,7 @@ def test_the_whole_namespace(stack: Broken) -> None:
     """The answer for a whole namespace contains the causes of each of its workloads."""
     snapshot = Snapshot.of(str(stack))
     causes, whole = (
-        {f.cause for f in snapshot.answer(name).findings} for name in (stack.question, "")
+        {f.cause for f in snapshot.answer(name).explanations} for name in (stack.question, "")
     )
     assert causes <= whole
 
@@ -74,7 +74,10 @@ def test_without_logs(stack: Broken) -> None:
     blind = snapshot.answer(stack.question, logs=False)
     assert [request for request in snapshot.requests if request.startswith("logs")] == []
     seeing = snapshot.answer(stack.question)
-    objects = [[finding.cause.objects for finding in answer.findings] for answer in (blind, seeing)]
+    objects = [
+        [explanation.cause.objects for explanation in answer.explanations]
+        for answer in (blind, seeing)
+    ]
     assert blind.verdict == seeing.verdict
     assert objects[0] == objects[1] or str(stack).startswith(NEED_LOGS)
 

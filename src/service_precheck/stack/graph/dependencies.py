@@ -9,12 +9,16 @@ from graphlib import TopologicalSorter
 from itertools import product
 
 from service_precheck.catalogue.rows import Category
-from service_precheck.stack.model.edges import Edge, edges
-from service_precheck.stack.model.evidence import Evidence
 from service_precheck.stack.model.graphs import components, with_edges
-from service_precheck.stack.model.objects import Object, Release, Stack, Workload
-from service_precheck.stack.model.servers import server_of
-from service_precheck.stack.model.startup import Milestone, Need, Stage, Startup, stages
+from service_precheck.stack.model.needs.edges import Edge, needs
+from service_precheck.stack.model.needs.evidence import Evidence
+from service_precheck.stack.model.needs.servers import server_of
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.routing.selectors import servers
+from service_precheck.stack.model.start.startup import Milestone, Need, Stage, Startup, stages
 
 # The objects that can start once those of the earlier waves are ready.
 Wave = list[Object]
@@ -46,7 +50,7 @@ def dependencies(stack: Stack) -> list[Dependency]:
 
 
 def _of_client(client: Workload | Release, stack: Stack) -> Iterator[Dependency]:
-    found = list(edges(client, stack))
+    found = list(needs(client, stack))
     ports = {edge.server or edge.address: edge.port for edge in found if edge.port}
     alike = defaultdict[tuple[Object | str, int | None], list[Edge]](list)
     for edge in found:
@@ -55,7 +59,7 @@ def _of_client(client: Workload | Release, stack: Stack) -> Iterator[Dependency]
     for (_, port), group in alike.items():
         edge = max(group, key=lambda edge: (edge.waits, edge.is_sure))
         kind = server_of(max(group, key=lambda edge: (bool(edge.port), bool(edge.scheme))), stack)
-        backends = stack.servers(edge.service) if edge.service else filter(None, [edge.server])
+        backends = servers(edge.service, stack) if edge.service else filter(None, [edge.server])
         evidence = tuple(dict.fromkeys(edge.evidence for edge in group))
         yield Dependency(edge, port or kind.port, kind.category, tuple(backends), evidence)
 
@@ -95,4 +99,6 @@ def _takes_a_wave(node: Need | Stage) -> bool:
     if isinstance(node, Need) or node.milestone is not Milestone.STARTED:
         return False
     subject = node.subject
-    return isinstance(subject, Release) or not (subject.is_ordered and node.pod in subject.pods[1:])
+    return isinstance(subject, Release) or not (
+        subject.is_ordered and node.pod in subject.pod_names[1:]
+    )

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 from collections import Counter
 
-from service_precheck.kubernetes.objects import text
-from service_precheck.stack.model.edges import Edge, edges
-from service_precheck.stack.model.names import place_of
-from service_precheck.stack.model.objects import Stack, classified
+from service_precheck.stack.model.names.hosts import place_of
+from service_precheck.stack.model.needs.edges import Edge, needs
+from service_precheck.stack.model.objects.stack import Stack
 
 
 def with_likely_namespace(stack: Stack) -> tuple[Stack, str]:
     """Return the stack in a namespace where more addresses resolve, or else unchanged with ""."""
-    if all(text(workload.manifest, "metadata", "namespace") for workload in stack.workloads):
+    if all(workload.metadata.namespace for workload in stack.workloads):
         return stack, ""
     homes = {name: namespace for namespace, name in stack.services}
     found, votes = _edges(stack), Counter[str]()
@@ -23,13 +22,13 @@ def with_likely_namespace(stack: Stack) -> tuple[Stack, str]:
     if not votes:
         return stack, ""
     namespace = max(sorted(votes), key=votes.__getitem__)
-    objects = (classified(item.manifest, namespace, item.source) for item in stack.objects)
+    objects = (item.with_default_namespace(namespace) for item in stack.objects)
     moved = Stack(objects, stack.name, has_unseen_parts=stack.has_unseen_parts)
     return (moved, namespace) if _resolved(_edges(moved)) > _resolved(found) else (stack, "")
 
 
 def _edges(stack: Stack) -> list[Edge]:
-    return [edge for workload in stack.workloads for edge in edges(workload, stack)]
+    return [edge for workload in stack.workloads for edge in needs(workload, stack)]
 
 
 def _resolved(found: list[Edge]) -> int:

@@ -11,7 +11,9 @@ from textwrap import TextWrapper
 from service_precheck.catalogue.rows import Category
 from service_precheck.core.text import escaped
 from service_precheck.stack.diagram import Arrow, Box, Diagram, Line, Shape
-from service_precheck.stack.model.objects import Object, Stack, Workload
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Workload
 
 from .dependencies import Dependency, dependencies, start_order
 

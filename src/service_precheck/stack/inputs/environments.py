@@ -8,7 +8,12 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from service_precheck.stack.model.objects import Object, Release, Service, Workload
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.parsing import class_for
+from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.workloads import Workload
 
 from .boundary import STDIN
 from .manifests import Content
@@ -36,7 +41,7 @@ def environments(contents: Mapping[Path, Content]) -> Iterator[Environment]:
     variants. Variants with the same name belong together, and all environments share the rest.
     """
     variants: set[Path] = set()
-    contested: set[Object] = set()
+    contested: set[Reference] = set()
     for resource, first, second in _conflicts(contents):
         contested.add(resource)
         for path, other in ((first, second), (second, first)):
@@ -53,21 +58,21 @@ def environments(contents: Mapping[Path, Content]) -> Iterator[Environment]:
     for key in sorted(leaves if may_share else groups):
         lengths = range(0 if may_share else len(key), len(key) + 1)
         paths = [path for length in lengths for path in groups.get(key[:length], [])]
-        present = {resource for path in paths for resource in contents[path].objects}
+        present = {resource.reference for path in paths for resource in contents[path].objects}
         first = min(groups[key])
         common = Path(os.path.commonpath([path for path in paths if path != STDIN] or paths))
         top = next((step for step in (first, *first.parents) if step in variants), common)
         yield Environment(paths, top, not (may_share and contested <= present))
 
 
-def _conflicts(contents: Mapping[Path, Content]) -> Iterator[tuple[Object, Path, Path]]:
-    last: dict[Object, tuple[Path, Object]] = {}
+def _conflicts(contents: Mapping[Path, Content]) -> Iterator[tuple[Reference, Path, Path]]:
+    last: dict[Reference, tuple[Path, Document]] = {}
     for path in sorted(contents):
         for resource in contents[path].objects:
-            other_path, other = last.get(resource, (path, resource))
-            last[resource] = path, resource
+            other_path, other = last.get(resource.reference, (path, resource))
+            last[resource.reference] = path, resource
             # The applications of one environment often repeat a Namespace or a ConfigMap.
             differs = resource.manifest.get("data") != other.manifest.get("data")
-            is_unique = isinstance(resource, (Release, Service, Workload))
+            is_unique = issubclass(class_for(resource.reference), (Release, Service, Workload))
             if other_path != path and (differs or is_unique):
-                yield resource, other_path, path
+                yield resource.reference, other_path, path

@@ -11,7 +11,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path, PurePosixPath
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
-from service_precheck.stack.model.objects import RELEASES, Object, Reference, Release, classified
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.base import RELEASES
 
 from .boundary import STDIN, Boundary, git_root
 from .documents import listed
@@ -27,18 +29,19 @@ _SETTINGS = {"targetNamespace": "namespace"} | {
     name: name.lower() for name in ("components", "images", "namePrefix", "nameSuffix", "patches")
 }
 _VARIABLE = re.compile(r"\$(\$)|\$\{(\w+)(?::?[-=]([^${}]*))?\}")
+_KUSTOMIZATION = "kustomization.kustomize.toolkit.fluxcd.io"
 _SWITCH = "kustomize.toolkit.fluxcd.io/substitute"
 # The variables of one Kustomization may insert this many characters.
 MAX_INSERTED = 5_000_000
 _NUMBERS = ("containerPort", "number", "port", "replicas", "targetPort")
 
 
-def kustomizations(objects: Iterable[Object]) -> list[Release]:
+def kustomizations(objects: Iterable[Document]) -> list[Document]:
     """Return Flux's Kustomizations among some objects."""
-    return [item for item in objects if isinstance(item, Release) and item.kind == "Kustomization"]
+    return [item for item in objects if item.reference.full_kind == _KUSTOMIZATION]
 
 
-def is_source(resource: Object) -> bool:
+def is_source(resource: Document) -> bool:
     """Return True if an object helps to find the path of a Kustomization."""
     return resource.kind in ("ArtifactGenerator", "GitRepository")
 
@@ -74,7 +77,7 @@ def find_folder(path: PurePosixPath, entry: Path, boundary: Boundary) -> Path | 
     return None
 
 
-def path_of(release: Release) -> PurePosixPath:
+def path_of(release: Document) -> PurePosixPath:
     """Return the path of a Kustomization within its source."""
     return PurePosixPath(text(release.manifest, "spec", "path").lstrip("/"))
 
@@ -86,11 +89,11 @@ class Cluster:
         self._entry, self._layers, self._kustomize = entry, layers, kustomize
         self._boundary = layers.files.boundary
         self._content = Content()
-        self._objects: dict[Reference, Object] = {}
+        self._objects: dict[Reference, Document] = {}
         self._artifacts: dict[str, Json] = {}
         self._home: Reference | None = None
 
-    def learn(self, objects: list[Object]) -> None:
+    def learn(self, objects: list[Document]) -> None:
         """Add objects without following them."""
         for resource in objects:
             self._objects[resource.reference] = resource
@@ -101,7 +104,7 @@ class Cluster:
     def follow(self, start: Content) -> Content:
         """Return some content together with all that its Kustomizations apply."""
         pending = self._add(start)
-        chains: dict[Release, set[str]] = {}
+        chains: dict[Document, set[str]] = {}
         while pending:
             # One Kustomization may apply the variables of another.
             ready = [item for item in pending if Variables(item, self._objects).is_complete]
@@ -118,7 +121,7 @@ class Cluster:
                         pending.append(child)
         return Content(list(self._objects.values()), self._content.paths, self._content.gaps)
 
-    def _add(self, content: Content) -> list[Release]:
+    def _add(self, content: Content) -> list[Document]:
         """Add some content, and return its new Kustomizations."""
         new = [r for r in kustomizations(content.objects) if r.reference not in self._objects]
         self._content.add(content)
@@ -126,7 +129,7 @@ class Cluster:
         self._home = self._home or self._likely_home(new)
         return new
 
-    def _likely_home(self, releases: list[Release]) -> Reference | None:
+    def _likely_home(self, releases: list[Document]) -> Reference | None:
         """Return the source for this repository: Flux's own, or that with the most paths here."""
         counts = Counter[Reference]()
         for release in releases:
@@ -137,7 +140,7 @@ class Cluster:
                 counts[source] += 1
         return max(counts, key=counts.__getitem__, default=None)
 
-    def _layer(self, release: Release) -> Layer | None:
+    def _layer(self, release: Document) -> Layer | None:
         spec = part(release.manifest, "spec")
         path = self._own_path(release)
         folder = path and find_folder(path, self._entry, self._boundary)
@@ -156,7 +159,7 @@ class Cluster:
             settings["components"] = [n for n in names if self._boundary.is_folder(folder / n)]
         return self._layers.load(folder, settings)
 
-    def _is_mistyped(self, release: Release) -> bool:
+    def _is_mistyped(self, release: Document) -> bool:
         """Return True if we see all of the source in which we have not found a release's path."""
         source, path = _source(release), path_of(release)
         if self._entry == STDIN or not path.parts or has_placeholder(str(path)):
@@ -196,7 +199,7 @@ class Cluster:
         cluster = cluster_folder(self._entry, self._boundary)
         return cluster.parent.parent if cluster else None
 
-    def _own_path(self, release: Release) -> PurePosixPath | None:
+    def _own_path(self, release: Document) -> PurePosixPath | None:
         """Return the path of a Kustomization, unless its source seems to be another repository."""
         source, path = _source(release), path_of(release)
         if source.kind == "externalartifact":
@@ -216,7 +219,7 @@ class Cluster:
         spec = part(self._objects[source].manifest, "spec")
         return re.split("[:/]", text(spec, "url").removesuffix(".git"))[-2:], spec.get("ref")
 
-    def _applied(self, release: Release, content: Content) -> Content:
+    def _applied(self, release: Document, content: Content) -> Content:
         variables = Variables(release, self._objects)
         group = RELEASES[release.kind]
         labels: Json = {f"{group}/name": release.name, f"{group}/namespace": release.namespace}
@@ -226,7 +229,7 @@ class Cluster:
             manifest = variables.substitute(resource.manifest)
             manifest = with_metadata(manifest, "labels", part(common, "labels") | labels)
             manifest = with_metadata(manifest, "annotations", part(common, "annotations"))
-            objects.append(classified(manifest, resource.namespace, resource.source))
+            objects.append(Document(manifest, resource.namespace, resource.source))
         if variables.inserted > MAX_INSERTED:
             problem = f"the variables of {release} repeat too much text"
             broken = BrokenFile.at(release.source, problem, "shorten their values")
@@ -241,13 +244,15 @@ class Variables:
     quote the field that gets them. `inserted` counts the characters that `substitute` has added.
     """
 
-    def __init__(self, release: Object, objects: Mapping[Reference, Object]) -> None:
+    def __init__(self, release: Document, objects: Mapping[Reference, Document]) -> None:
         self._settings = part(release.manifest, "spec", "postBuild")
         self._values: Json = {}
         self.is_complete = True
         self.inserted = 0
         for item in parts(self._settings, "substituteFrom"):
-            found = objects.get(Reference.of(item, release.namespace, text(item, "name")))
+            found = objects.get(
+                Reference.of("v1", text(item, "kind"), release.namespace, text(item, "name"))
+            )
             if found is None:
                 self.is_complete = False
                 continue
@@ -281,7 +286,7 @@ class Variables:
         return str(value) or default or ""
 
 
-def _source(release: Release) -> Reference:
+def _source(release: Document) -> Reference:
     source = part(release.manifest, "spec", "sourceRef")
     namespace = text(source, "namespace") or release.namespace
     kind = text(source, "kind").lower()

@@ -7,11 +7,17 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import chain
 
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.masking import without_values
-from service_precheck.kubernetes.objects import Json, parts
-from service_precheck.stack.model.objects import RELEASES, TEMPLATES, Stack, classified
+from service_precheck.kubernetes.objects import parts
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.objects.base import RELEASES, Object
+from service_precheck.stack.model.objects.parsing import parse_object
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workload_kinds import WORKLOAD_KINDS, workload_kind
+from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.system import programs
 
 # A login may need a browser, so requests for objects get a long time. A node that is down never
@@ -19,8 +25,13 @@ from service_precheck.system import programs
 TIMEOUT_SECONDS = {"get": 60, "logs": 5}
 MAX_MEMORY_BYTES = 4096 * programs.MIB
 MAX_OUTPUT_BYTES = 512 * programs.MIB
-_REQUIRED = "deployments,statefulsets,daemonsets,cronjobs,jobs,replicationcontrollers,pods,services"
-_OPTIONAL = ("configmaps", *(f"{kind.lower()}s.{group}" for kind, group in RELEASES.items()))
+_LISTED = [kind for kind in WORKLOAD_KINDS if not kind.is_part]
+_REQUIRED = ",".join((*(kind.resource for kind in _LISTED if not kind.is_custom), "services"))
+_OPTIONAL = (
+    "configmaps",
+    *(kind.resource for kind in _LISTED if kind.is_custom),
+    *(f"{kind.lower()}s.{group}" for kind, group in RELEASES.items()),
+)
 
 
 @dataclass(frozen=True)
@@ -43,12 +54,13 @@ class Reply:
         return any(phrase in self.error for phrase in phrases)
 
     @cached_property
-    def items(self) -> list[Json]:
+    def objects(self) -> list[Object]:
         """The objects in the output of `kubectl get`."""
         try:
-            return parts(json.loads(self.output), "items")
+            manifests = parts(json.loads(self.output), "items")
         except ValueError:
             return []
+        return [parse_object(Document(manifest)) for manifest in manifests]
 
 
 @dataclass(frozen=True)
@@ -79,6 +91,11 @@ class Kubectl:
         return Reply(error=lines[-1])
 
 
+def _is_part_of_workload(resource: Object) -> bool:
+    """A Deployment stands for its pods, and a CronJob for its jobs."""
+    return isinstance(resource, Workload) and any(map(workload_kind, resource.owners))
+
+
 def read_cluster(kubectl: Kubectl) -> tuple[Stack, list[str]]:
     """Return the stack without Secrets, and the kinds that are unreadable. Raises OperatorError."""
     with ThreadPoolExecutor() as pool:
@@ -88,14 +105,7 @@ def read_cluster(kubectl: Kubectl) -> tuple[Stack, list[str]]:
         problem = f"kubectl failed: {without_values(required.error)}"
         remedy = "check that kubectl get pods works, and that you have the role view"
         raise OperatorError((Mistake("", problem, remedy),))
-    objects = [classified(item) for reply in replies for item in reply.items]
-    # A Deployment stands for its pods, and a CronJob for its jobs.
-    controllers = set(map(str.lower, TEMPLATES))
-    stack = Stack(
-        resource
-        for resource in objects
-        if resource.kind not in TEMPLATES
-        or controllers.isdisjoint(owner.kind for owner in resource.owners)
-    )
+    objects = chain.from_iterable(reply.objects for reply in replies)
+    stack = Stack(resource for resource in objects if not _is_part_of_workload(resource))
     failed = zip(_OPTIONAL, optional, strict=True)
     return stack, [kind for kind, reply in failed if reply.error and not reply.lacks_kind]

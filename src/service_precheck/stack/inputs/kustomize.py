@@ -12,7 +12,9 @@ from pathlib import PurePath
 
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.objects import Json, part, parts, text
-from service_precheck.stack.model.objects import PATCH_NAME, TEMPLATES, Object, classified
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.objects.base import PATCH_NAME
+from service_precheck.stack.model.objects.workload_kinds import workload_kind
 from service_precheck.system import programs
 
 from .boundary import scratch
@@ -118,20 +120,20 @@ class Kustomize:
             environment = self._environment | _ENVIRONMENT | {"TMPDIR": str(folder)}
             return programs.run([*command, str(folder / "top")], environment, self._limits)
 
-    def _objects(self, output: str, layer: Layer) -> Iterator[Object]:
+    def _objects(self, output: str, layer: Layer) -> Iterator[Document]:
         sources = {resource.source for resource in layer.raw.objects}
         for manifest, line in load(output):
             source = str(part(manifest, "metadata", "annotations").pop(_SOURCE, ""))
             if source and source not in sources:
                 raise InvalidYaml(f"it sets the reserved annotation {_SOURCE}", line)
             name = text(manifest, "metadata", "name")
-            if text(manifest, "kind") in TEMPLATES:
+            if workload_kind(Document(manifest).reference):
                 known = _without_affixes(name, layer)
             else:
                 known = name if source else _HASH.sub("", name)
             if known != name:
                 manifest = with_metadata(manifest, "annotations", {PATCH_NAME: known})
-            yield classified(manifest, self._namespace, source or f"{layer.source}:1")
+            yield Document(manifest, self._namespace, source or f"{layer.source}:1")
 
 
 def _is_our_fault(fault: Fault, layer: Layer) -> bool:

@@ -10,9 +10,11 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from service_precheck.kubernetes.objects import part, parts, text
-from service_precheck.stack.model.containers import MAX_VARIABLE_LENGTH, command, containers
-from service_precheck.stack.model.objects import Object, Release, Service, Workload, classified
+from service_precheck.kubernetes.objects import part, text
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.containers.resolved import MAX_VARIABLE_LENGTH
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.workloads import Workload
 
 from .boundary import STDIN, Boundary, Outside
 from .documents import InvalidYaml, load
@@ -26,16 +28,13 @@ _MANIFEST = re.compile(r'^(apiVersion|kind):|^ {0,4}(\{ *"?|\t?")apiVersion"? *:
 _MARKUP = re.compile(r"\{[{%#]|<%|%\{|^ *\$", re.MULTILINE)
 # How a value from SOPS starts, as text and in base64.
 _CIPHERTEXT = ("ENC[AES256_GCM,", "RU5DW0FFUzI1Nl9HQ00s")
-# A variable, a template or a directive such as `$patch` may take the place of a list.
-_PLACEHOLDER = re.compile(r"\W*(\$|\{\{)")
-_LISTS = {"containers", "dependsOn", "env", "envFrom", "initContainers", "ports", "volumes"}
 
 
 @dataclass
 class Content:
     """Objects, the files and folders that they come from, and the parts that are missing."""
 
-    objects: list[Object] = field(default_factory=list)
+    objects: list[Document] = field(default_factory=list)
     paths: set[Path] = field(default_factory=set)
     gaps: Gaps = field(default_factory=set)
 
@@ -135,17 +134,13 @@ class Files:
         flaws = self.flaws.setdefault(path, [])
         try:
             for manifest, line in load(source, flaws):
-                resource = classified(manifest, self.namespace, f"{name}:{line}")
+                resource = Document(manifest, self.namespace, f"{name}:{line}")
                 if resource.kind.startswith(_CIPHERTEXT):
                     content.gaps.add(Gap(Unseen.ENCRYPTED, resource.source))
                 elif "{{" in resource.name + resource.namespace:
                     content.gaps.add(Gap(Unseen.TEMPLATE, name))
                 elif resource.kind and text(manifest, "apiVersion"):
                     content.objects.append(resource)
-                    for key in _mistyped(resource):
-                        problem = f"the field {key} of {resource} is not a list of mappings"
-                        remedy = "start each item with a dash and a key, as in - name: NAME"
-                        content.gaps.add(BrokenFile(name, line, problem, remedy))
                 elif manifest.keys() >= {"apiVersion", "metadata", "spec"}:
                     problem = "the object lacks its kind or apiVersion"
                     content.gaps.add(BrokenFile(name, line, problem, "add it"))
@@ -153,20 +148,6 @@ class Files:
                     flaws.append(InvalidYaml("this resource has no kind", line))
         except InvalidYaml as error:
             content.gaps.add(self.broken(path, error, source))
-
-
-def _mistyped(resource: Object) -> Iterator[str]:
-    """Yield the fields that the model would ignore, because they are not lists of mappings."""
-    owners = [part(resource.manifest, "spec")] if isinstance(resource, (Release, Service)) else []
-    if isinstance(resource, Workload):
-        pod = resource.pod
-        owners = [pod, *parts(pod, "initContainers"), *parts(pod, "containers")]
-    for owner in owners:
-        for key in _LISTS.intersection(owner):
-            value = owner[key] or []
-            fits = isinstance(value, list) and all(isinstance(item or {}, dict) for item in value)
-            if not fits and not _PLACEHOLDER.match(str(value)):
-                yield key
 
 
 def _is_chart(path: Path, source: str) -> bool:
@@ -192,7 +173,7 @@ def decoded(data: bytes) -> str:
     return data.decode(encoding, "replace").replace("\r\n", "\n")
 
 
-def without_ciphertext(resource: Object) -> Object:
+def without_ciphertext(resource: Document) -> Document:
     """Return an object with None for each value that SOPS has encrypted, or else itself."""
     manifest = resource.manifest
     for name in ("data", "stringData"):
@@ -201,10 +182,10 @@ def without_ciphertext(resource: Object) -> Object:
             manifest = manifest | {name: values | dict.fromkeys(keys)}
     if manifest is resource.manifest:
         return resource
-    return classified(manifest, resource.namespace, resource.source)
+    return Document(manifest, resource.namespace, resource.source)
 
 
-def opaque(objects: Iterable[Object]) -> Iterator[Gap]:
+def opaque(objects: Iterable[Document]) -> Iterator[Gap]:
     """Yield a gap for each object whose content only the cluster can see."""
     for resource in objects:
         if resource.kind == "HelmRelease":
@@ -217,9 +198,9 @@ def oversized(resource: Object) -> BrokenFile | None:
     """Return an error for a workload with an argument or a variable that Linux rejects."""
     if not isinstance(resource, Workload):
         return None
-    for container, _ in containers(resource):
-        variables = (text(item, "name") + text(item, "value") for item in parts(container, "env"))
-        if any(len(word) > MAX_VARIABLE_LENGTH for word in (*command(container), *variables)):
+    for container in resource.containers:
+        variables = (item.name + item.value for item in container.env if item.value)
+        if any(len(word) > MAX_VARIABLE_LENGTH for word in (*container.words, *variables)):
             problem = f"an argument or a variable exceeds Linux's {MAX_VARIABLE_LENGTH >> 10} KiB"
             return BrokenFile.at(resource.source, problem, "move the value to a file")
     return None

@@ -10,7 +10,7 @@ import json
 import re
 
 from service_precheck.kubernetes.objects import Json, part, text
-from service_precheck.stack.model.containers import MASKED
+from service_precheck.stack.model.containers.resolved import MASKED
 
 from .documents import lowered
 

@@ -9,7 +9,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from service_precheck.core.errors import Mistake, OperatorError
-from service_precheck.stack.model.objects import Object, Service, Stack, Workload
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.parsing import class_for, parse_object
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Workload
 
 from .boundary import STDIN, Boundary
 from .environments import Environment, environments
@@ -69,7 +73,11 @@ def _neighbourhood(folder: Path, content: Content) -> Hashable:
     """Return one key for sibling folders with the same namespaces. An overlay gets its own."""
     if content.gaps or not all(path.is_relative_to(folder) for path in content.paths):
         return folder
-    members = (item for item in content.objects if isinstance(item, (Service, Workload)))
+    members = (
+        item
+        for item in content.objects
+        if issubclass(class_for(item.reference), (Service, Workload))
+    )
     return folder.parent, frozenset(member.namespace for member in members)
 
 
@@ -159,7 +167,7 @@ class _Repository:
             for r in releases[path]
         }
         # These files may define the sources of an entry.
-        neighbours = defaultdict[Path, list[Object]](list)
+        neighbours = defaultdict[Path, list[Document]](list)
         for path in entries:
             neighbours[path.parent] += filter(is_source, self._raw[path].objects)
         found: dict[Path, Content] = {}
@@ -186,14 +194,15 @@ class _Repository:
         if kustomizations(content.objects):
             content = Cluster(environment.paths[-1], self._layers, self._kustomize).follow(content)
         objects = []
-        for resource in content.objects:
+        for document in content.objects:
+            resource = parse_object(without_ciphertext(document))
             if broken := oversized(resource):
                 content.gaps.add(broken)
             else:
                 objects.append(resource)
-        self.gaps.update(content.gaps, opaque(objects))
+        self.gaps.update(content.gaps, opaque(content.objects))
         return Stack(
-            map(without_ciphertext, objects),
+            objects,
             name,
             has_unseen_parts=environment.is_partial or bool(content.gaps),
         )

@@ -2,10 +2,10 @@
 
 | module | what it knows |
 |---|---|
-| `findings`, `rules` | which rules exist, and how to apply them to stacks |
-| `gates`, `sources` | whether a gate has valid arguments, programs and ConfigMaps |
-| `uses`, `hosts`, `services` | whether each host leads to a Service, a port and a pod |
-| `objects`, `rights` | whether awaited objects and releases exist, and a gate may read them |
+| `findings`, `rules` | which rules exist, and how to apply them to a stack |
+| `gates` | whether a gate has valid arguments, programs, ConfigMaps and permissions |
+| `connections` | whether each host leads to a Service, a port and a pod |
+| `objects`, `replicas` | whether awaited objects and releases exist, and start pods |
 | `cycles` | how to explain a deadlock |
-| `show` | how to print the findings as text, JSON or SARIF |
+| `output` | how to print the findings of all stacks, and what lint has skipped |
 """

@@ -4,81 +4,102 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from service_precheck.kubernetes.objects import text
-from service_precheck.stack.model.containers import PROBES, Where
-from service_precheck.stack.model.names import place_of
-from service_precheck.stack.model.objects import Stack, Workload
-from service_precheck.stack.model.startup import Startup, Step
-from service_precheck.stack.model.waits import ContainerWait, late_listener, waits
-from service_precheck.targets.groups import leaves
-from service_precheck.targets.target import Target
+from service_precheck.stack.lint.connections.lookups import is_connection
+from service_precheck.stack.model.names.hosts import LOCAL
+from service_precheck.stack.model.needs.edges import Edge, wait_edges
+from service_precheck.stack.model.needs.waits import ContainerWait, required_targets
+from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import PROBES, Where, Workload
+from service_precheck.stack.model.routing.localhost import late_listener
+from service_precheck.stack.model.start.startup import Link, Startup
 
-from .findings import Finding, Level, Rule
+from .findings import Finding, Level, Rule, short_form
 
 
 def check_cycles(startup: Startup) -> Iterator[Finding]:
     """Yield a finding for each deadlock."""
-    return (_cycle(cycle, startup.stack) for cycle in startup.cycles())
+    for cycle in startup.cycles():
+        yield _deadlock(_from_first_wait(cycle), startup.stack)
 
 
-def check_local(workload: Workload, target: Target, wait: ContainerWait) -> Iterator[Finding]:
+def check_local(workload: Workload, stack: Stack) -> Iterator[Finding]:
     """Yield the finding that an init container waits for a later container of its pod."""
     # In the node's network, another pod may have the port.
-    is_needed = not target.flag("optional") and not workload.pod.get("hostNetwork")
-    if is_needed and (late := late_listener(workload, wait.container, target.port)):
-        yield Finding(Level.ERROR, Rule.CYCLE, workload, *late)
+    if workload.pod.host_network:
+        return
+    for wait, target in required_targets(workload, stack):
+        if target.host not in LOCAL or target.flag("optional"):
+            continue
+        if late := late_listener(workload, wait.container, target.port):
+            problem, remedy = late
+            yield Finding(Level.ERROR, Rule.CYCLE, workload, problem, remedy)
 
 
-def _cycle(cycle: list[Step], stack: Stack) -> Finding:
+def _from_first_wait(cycle: list[Link]) -> list[Link]:
+    """Rotate a cycle so that it starts with a container's wait, if it has one."""
+    for start, link in enumerate(cycle):
+        if isinstance(link.reason, ContainerWait):
+            return cycle[start:] + cycle[:start]
+    return cycle
+
+
+def _deadlock(cycle: list[Link], stack: Stack) -> Finding:
     """Return the finding that workloads or releases wait for each other."""
-    # Start with a container's wait, if there is one.
-    start = next((at for at, step in enumerate(cycle) if isinstance(step.reason, ContainerWait)), 0)
-    cycle = cycle[start:] + cycle[:start]
     subject = cycle[0].subject
-    *others, last = dict.fromkeys(step.subject for step in cycle)
-    reasons = "; ".join(map(_reason, cycle))
-    remedy = next((step.remedy for step in cycle if step.remedy), "")
+    *others, last = dict.fromkeys(link.subject for link in cycle)
+    remedies = (link.remedy for link in cycle if link.remedy)
     if others:
-        names = f"{', '.join(other.name for other in others)} and {last.name}"
-        problem, remedy = f"{names} wait for each other", remedy or "remove one of these waits"
-    elif isinstance(subject, Workload) and (remedy := _for_peers(subject, stack)):
+        names = ", ".join(other.name for other in others)
+        problem = f"{names} and {last.name} wait for each other"
+        remedy = next(remedies, "remove one of these waits")
+    elif changes := list(_changes_for_peers(subject, stack)):
         problem = "it waits for its own pods"
+        remedy = ", and ".join(changes)
     else:
-        problem, remedy = "it waits for itself", remedy or "remove this wait"
+        problem = "it waits for itself"
+        remedy = next(remedies, "remove this wait")
+    reasons = "; ".join(map(_reason, cycle))
     return Finding(Level.ERROR, Rule.CYCLE, subject, f"{problem}: {reasons}", remedy)
 
 
-def _reason(step: Step) -> str:
-    """Return one step of a cycle."""
-    if isinstance(reason := step.reason, str):
-        return reason
-    name, node = step.subject.name, reason.node
-    what = (isinstance(node, Target) and node.where()) or node
-    if reason.where in PROBES:
-        return f"the {reason.where} of {name} needs {what}"
-    place = "" if reason.is_gate else f" (container {reason.container})"
-    return f"{name} waits for {what}{place}"
+def _reason(link: Link) -> str:
+    if isinstance(link.reason, str):
+        return link.reason
+    name, wait = link.subject.name, link.reason
+    what = short_form(wait.node)
+    if wait.where in PROBES:
+        return f"the {wait.where} of {name} needs {what}"
+    if wait.is_gate:
+        return f"{name} waits for {what}"
+    return f"{name} waits for {what} (container {wait.container})"
 
 
-def _for_peers(workload: Workload, stack: Stack) -> str:
-    """Return the changes that let the pods of a StatefulSet wait for each other, or ""."""
-    name = text(workload.manifest, "spec", "serviceName")
-    service = stack.services.get((workload.namespace, name))
-    if service is None or not service.is_headless or len(workload.pods) < 2:
-        return ""
-    pods, connects = set(), False
-    for wait in waits(workload, stack):
-        for target in leaves(wait.node):
-            place = place_of(target.host, workload.namespace, stack)
-            if wait.is_sure and place and place.service == name:
-                pods.add(place.pod)
-                connects |= wait.where != Where.READINESS_PROBE and (
-                    wait.connects or target.scheme.name != "dns"
-                )
-    needs_later_pod = not pods.isdisjoint(workload.pods[1:])
-    changes = {
-        "wait only for their names, without a port": connects,
-        "set podManagementPolicy: Parallel": workload.is_ordered and needs_later_pod,
-        f"set publishNotReadyAddresses: true in {service}": not service.publishes_early,
-    }
-    return ", and ".join(change for change, is_needed in changes.items() if is_needed and pods)
+def _changes_for_peers(subject: Workload | Release, stack: Stack) -> Iterator[str]:
+    """Yield the changes that let the pods of a StatefulSet wait for each other."""
+    if isinstance(subject, Release) or len(subject.pod_names) < 2:
+        return
+    service = stack.services.get((subject.namespace, subject.spec.service_name))
+    if service is None or not service.is_headless:
+        return
+    edges = [edge for edge in wait_edges(subject, stack) if _is_for_peer(edge, service)]
+    if not edges:
+        return
+    if any(map(_connects_before_start, edges)):
+        yield "wait only for their names, without a port"
+    pods = {edge.address.partition(".")[0] for edge in edges}
+    if subject.is_ordered and pods.intersection(subject.pod_names[1:]):
+        yield "set podManagementPolicy: Parallel"
+    if not service.publishes_early:
+        yield f"set publishNotReadyAddresses: true in {service}"
+
+
+def _is_for_peer(edge: Edge, service: Service) -> bool:
+    return edge.is_sure and edge.server == service and not edge.names_object
+
+
+def _connects_before_start(edge: Edge) -> bool:
+    if edge.wait and edge.wait.where is Where.READINESS_PROBE:
+        return False
+    return is_connection(edge)

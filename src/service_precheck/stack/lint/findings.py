@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 
-from service_precheck.stack.model.objects import Object
+from service_precheck.stack.model.needs.edges import Edge
+from service_precheck.stack.model.needs.evidence import Origin
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.targets.groups import Node
+from service_precheck.targets.target import Target
 
 
 class Level(StrEnum):
@@ -81,7 +86,36 @@ def missing(client: Object, action: str, what: str, near: list[str], *, is_sure:
     """
     remedy = "create it, unless it is already in the cluster"
     if near:
-        remedy = f"did you mean {' or '.join(near)}?"
-    level = Level.of(is_sure=is_sure and bool(near))
-    lack = "there is" if level is Level.ERROR else "the files have"
-    return Finding(level, Rule.MISSING, client, f"it {action}, but {lack} no {what}", remedy, what)
+        remedy = f"did you mean {either(near)}?"
+    if near and is_sure:
+        problem = f"it {action}, but there is no {what}"
+        return Finding(Level.ERROR, Rule.MISSING, client, problem, remedy, what)
+    problem = f"it {action}, but the files have no {what}"
+    return Finding(Level.WARNING, Rule.MISSING, client, problem, remedy, what)
+
+
+def either(choices: Iterable[str | int]) -> str:
+    """Return a phrase such as `80 or 443`, with each choice once."""
+    return " or ".join(map(str, dict.fromkeys(choices)))
+
+
+def action_of(edge: Edge) -> str:
+    """Return the words after the client in a message, such as `waits for db:5432`."""
+    if edge.target and edge.names_object:
+        return f"waits for {edge.target.address()}"
+    address = edge.address
+    # A password of digits may look like a port.
+    if edge.port and edge.evidence.origin is not Origin.SECRET:
+        address += f":{edge.port}"
+    if edge.wait is None:
+        return f"uses {address} ({edge.evidence})"
+    if edge.is_sure:
+        return f"waits for {address}"
+    return f"uses {address} (container {edge.wait.container})"
+
+
+def short_form(node: Node) -> str:
+    """Return the host and port of a target that has them, and else the whole target or group."""
+    if isinstance(node, Target) and node.where():
+        return node.where()
+    return str(node)

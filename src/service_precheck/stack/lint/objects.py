@@ -1,133 +1,170 @@
-"""Find mistakes in dependencies on objects other than Services."""
+"""Find mistakes in dependencies on objects: `kube:` targets and `dependsOn`."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 from service_precheck.core.errors import similar
-from service_precheck.kubernetes.kinds import built_in
-from service_precheck.kubernetes.objects import part, text
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.stack.model.creators import has_creator, may_appear, may_be_unseen
-from service_precheck.stack.model.names import name_of, object_of
-from service_precheck.stack.model.objects import (
-    Object,
-    Release,
-    Service,
-    Stack,
-    Workload,
-    once_per_stack,
+from service_precheck.stack.lint.connections.pods import MAX_PODS, no_pods
+from service_precheck.stack.lint.gates.rights import check_rights, names_cluster
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.names.hosts import Place
+from service_precheck.stack.model.names.spelling import WORKLOAD, lookalikes, namesakes
+from service_precheck.stack.model.names.targets import name_of
+from service_precheck.stack.model.needs.edges import Edge
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.model.objects.workload_kinds import (
+    Lifetime,
+    workload_kind,
+    workload_kind_named,
 )
-from service_precheck.stack.model.roles import rbac_command
-from service_precheck.stack.model.spelling import WORKLOAD, lookalikes, namesakes
-from service_precheck.stack.model.waits import ContainerWait
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.producers.creators import has_creator, may_appear, may_be_unseen
+from service_precheck.stack.model.routing.faults import NoPods
+from service_precheck.stack.model.routing.route import Route, route
 from service_precheck.targets.target import Target
 
-from .findings import Finding, Level, Rule, missing
-from .hosts import is_placed
-from .rights import lacks_token, missing_right
-from .services import most_pods, no_pods, off
-from .uses import Use
-
-# The kinds that usually come with the manifests. Others, such as secrets and pods, are often
-# created later.
-_EXPECTED = ("daemonset", "deployment", "job", "service", "statefulset")
+from .findings import Finding, Level, Rule, action_of, missing
+from .replicas import has_fixed_replicas, inactive, inactive_servers
 
 
-def check_object(
-    workload: Workload, target: Target, wait: ContainerWait, stack: Stack
-) -> Iterator[Finding]:
+def check_object(workload: Workload, edge: Edge, stack: Stack) -> Iterator[Finding]:
     """Yield the findings about a `kube:` target's object and permissions."""
-    if wait.is_gate and _includes_own_pod(target, workload):
-        problem = f"it waits for {target}, but its own pod is one of these"
-        remedy = "choose the other pods with #selector="
-        yield Finding(Level.ERROR, Rule.TARGET, workload, problem, remedy)
+    wait, target = edge.wait, edge.target
+    if wait is None or target is None or not edge.blocks:
         return
-    if wait.is_gate and lacks_token(workload, wait.container):
-        problem = f"it waits for {target}, but its pod gets no token of a service account"
-        remedy = "set automountServiceAccountToken: true"
-        yield Finding(Level.WARNING, Rule.ROLE, workload, problem, remedy)
-    if wait.is_gate and (needed := missing_right(workload, target, stack)):
-        what = needed.resource or f"this kind of the API group {needed.group}"
-        problem = f"it waits for {target}, but no role lets it list and watch {what}"
-        remedy = f"create one with {rbac_command(workload, target, stack)}"
-        yield Finding(Level.WARNING, Rule.ROLE, workload, problem, remedy)
-    yield from filter(None, [_named_object(workload, target, wait, stack)])
-
-
-def _named_object(
-    workload: Workload, target: Target, wait: ContainerWait, stack: Stack
-) -> Finding | None:
-    """Return the finding that the object of a `kube:` target will never be ready."""
-    named = name_of(target, workload)
-    if named is None:
-        return None
-    kind, namespace, name = named
-    found, action = object_of(target, workload, stack), f"waits for {target.address()}"
-    if isinstance(found, Workload) and found.is_off:
-        return off(found, workload, action)
-    if isinstance(found, Workload) and kind == "pod" and name not in (found.pods or (name,)):
-        is_sure = most_pods([found], stack) > 0 and not may_appear(kind, namespace, [name], stack)
-        problem = f"it {action}, but {found} has no pod {name}"
-        remedy = f"use {', '.join(found.pods[:5])}, or add replicas"
-        return Finding(Level.of(is_sure=is_sure), Rule.POD, workload, problem, remedy)
-    if isinstance(found, Service) and not found.is_external:
-        return no_pods(Use(workload, name, None, action, blocks=True), found, stack)
-    if found or kind not in _EXPECTED:
-        return None
-    # Other programs often list the objects of other charts, and optional ones.
-    return _absent(workload, action, named, stack, is_expected=wait.is_gate)
-
-
-def check_release(release: Release, stack: Stack) -> Iterator[Finding]:
-    """Yield a finding for each entry of `dependsOn` that names no release."""
-    for needed in release.depends_on:
-        named = needed.kind, needed.namespace, needed.name
-        if stack.named(*named) or "$" in needed.namespace + needed.name:
-            continue
-        action = f"depends on {needed.name}"
-        is_expected = not stack.has_unseen_parts or _is_cluster(stack)
-        if finding := _absent(release, action, named, stack, is_expected=is_expected):
+    if wait.is_gate:
+        if _includes_own_pod(target, workload):
+            problem = f"it waits for {target}, but its own pod is one of these"
+            remedy = "choose the other pods with #selector="
+            yield Finding(Level.ERROR, Rule.TARGET, workload, problem, remedy)
+            return
+        yield from check_rights(workload, wait.container, target, stack)
+    wanted = name_of(target, workload)
+    if wanted is None:
+        return
+    if edge.server:
+        if finding := _never_ready(edge, wanted, stack):
             yield finding
-
-
-@once_per_stack
-def _is_cluster(stack: Stack) -> bool:
-    """Return True if a stack has the sources of most Kustomizations, unlike leftover folders."""
-    sources = (part(release.manifest, "spec", "sourceRef") for release in stack.releases)
-    names = [(text(source, "kind").lower(), text(source, "name")) for source in sources if source]
-    return sum(bool(namesakes(*name, stack)) for name in names) > len(names) / 2
-
-
-def _absent(
-    client: Object, action: str, named: tuple[str, str, str], stack: Stack, *, is_expected: bool
-) -> Finding | None:
-    """Return the finding for an absent object, if it is expected or if another one fits."""
-    kind, namespace, name = named
-    # Charts and operators rarely create releases.
-    is_created = isinstance(client, Workload) and has_creator(kind, namespace, [name], stack)
-    is_known = namespace in stack.namespaces
-    twins = [twin for twin in namesakes(kind, name, stack) if twin != client and is_placed(twin)]
-    if twins and not is_created:
-        near = [f"the one in {twin.namespace}" for twin in twins]
-        what = f"{kind} {name} in the namespace {namespace}"
-        is_sure = is_known and is_placed(client) and not stack.has_unseen_parts
-        return missing(client, action, what, near, is_sure=is_sure)
-    family = WORKLOAD if isinstance(client, Workload) and kind != "service" else kind
-    others = [other for other in lookalikes(family, namespace, name, stack) if other != client]
-    near = [str(other) for other in others if other.name == name] or similar(
-        name, (other.name for other in others if other.kind.lower() == kind)
-    )
-    if near or (is_expected and not is_created and (is_known or isinstance(client, Release))):
-        is_sure = not is_created and not may_be_unseen(name, near, stack)
-        return missing(client, action, f"{kind} {name}", near, is_sure=is_sure)
-    return None
+    elif _comes_with_manifests(wanted):
+        # Other programs often list the objects of other charts, and optional ones.
+        yield from _absent(workload, action_of(edge), wanted, stack, is_expected=wait.is_gate)
 
 
 def _includes_own_pod(target: Target, workload: Workload) -> bool:
     """Return True if a `kube:` target is about all pods in the gate's own namespace."""
     spec = Spec.from_target(target)
-    kind = built_in(spec.kind)
-    if spec.name or spec.selector or target.text("kubeconfig") or target.text("context"):
+    if spec.name or spec.selector or names_cluster(target):
         return False
-    return kind is not None and kind.name == "pod" and spec.namespace in ("", workload.namespace)
+    if spec.namespace not in ("", workload.namespace):
+        return False
+    kind = workload_kind_named(spec.kind)
+    return kind is not None and kind.lifetime is Lifetime.POD
+
+
+def _comes_with_manifests(wanted: Reference) -> bool:
+    """Return False for kinds such as Secrets and pods, which something often creates later."""
+    kind = workload_kind(wanted)
+    if kind is None:
+        return wanted.kind == "service"
+    return kind.lifetime in (Lifetime.ENDLESS, Lifetime.TASK) and not kind.is_part
+
+
+def _never_ready(edge: Edge, wanted: Reference, stack: Stack) -> Finding | None:
+    match edge.server:
+        case Workload() as server if server.inactivity:
+            return inactive(edge, server)
+        case Workload() as server if wanted.kind == "pod":
+            return _beyond_replicas(edge, wanted.name, server, stack)
+        case Service():
+            return _without_backends(edge, Place(wanted.name, wanted.namespace), stack)
+        case _:
+            return None
+
+
+def _beyond_replicas(edge: Edge, pod: str, owner: Workload, stack: Stack) -> Finding | None:
+    if not owner.pod_names or pod in owner.pod_names:
+        return None
+    may_exist = may_appear("pod", owner.namespace, [pod], stack)
+    level = Level.of(is_sure=has_fixed_replicas(owner, stack) and not may_exist)
+    problem = f"it {action_of(edge)}, but {owner} has no pod {pod}"
+    remedy = f"use {', '.join(owner.pod_names[:MAX_PODS])}, or add replicas"
+    return Finding(level, Rule.POD, edge.client, problem, remedy)
+
+
+def _without_backends(edge: Edge, place: Place, stack: Stack) -> Finding | None:
+    match route(edge.client, place.host, None, stack):
+        case NoPods(service):
+            return no_pods(edge, service, stack)
+        case Route(service=service):
+            return inactive_servers(edge, service, stack)
+        case _:
+            return None
+
+
+def check_release(release: Release, stack: Stack) -> Iterator[Finding]:
+    """Yield a finding for each entry of `dependsOn` that names no release."""
+    for needed in release.depends_on:
+        if stack.release(needed) or "$" in needed.namespace + needed.name:
+            continue
+        action = f"depends on {needed.name}"
+        is_expected = not stack.has_unseen_parts or _is_cluster(stack)
+        yield from _absent(release, action, needed, stack, is_expected=is_expected)
+
+
+@once_per_stack
+def _is_cluster(stack: Stack) -> bool:
+    """Return True if a stack has the sources of most Kustomizations, unlike leftover folders."""
+    sources = [release.spec.source_ref for release in stack.releases if release.spec.source_ref]
+    present = [source for source in sources if namesakes(source.kind.lower(), source.name, stack)]
+    return len(present) > len(sources) / 2
+
+
+def _absent(
+    client: Object, action: str, wanted: Reference, stack: Stack, *, is_expected: bool
+) -> Iterator[Finding]:
+    """Yield the finding for an absent object, if it is expected or if another one fits."""
+    what = f"{wanted.kind} {wanted.name}"
+    near = _similar_objects(client, wanted, stack)
+    has_namespace = wanted.namespace in stack.namespaces
+    # Charts and operators rarely create releases, and a cluster's files have all of them.
+    if not isinstance(client, Release):
+        if has_creator(wanted.kind, wanted.namespace, [wanted.name], stack):
+            if near:
+                yield missing(client, action, what, near, is_sure=False)
+            return
+        if not has_namespace:
+            is_expected = False
+
+    twins = list(_in_other_namespaces(client, wanted, stack))
+    if twins:
+        what += f" in the namespace {wanted.namespace}"
+        is_sure = has_namespace and client.has_chosen_namespace and not stack.has_unseen_parts
+        yield missing(client, action, what, twins, is_sure=is_sure)
+    elif near or is_expected:
+        is_sure = not may_be_unseen(wanted.name, near, stack)
+        yield missing(client, action, what, near, is_sure=is_sure)
+
+
+def _in_other_namespaces(client: Object, wanted: Reference, stack: Stack) -> Iterator[str]:
+    for twin in namesakes(wanted.kind, wanted.name, stack):
+        if twin != client and twin.has_chosen_namespace:
+            yield f"the one in {twin.namespace}"
+
+
+def _similar_objects(client: Object, wanted: Reference, stack: Stack) -> list[str]:
+    """Return the workloads with the right name, or else the similar names of the right kind."""
+    family = WORKLOAD if workload_kind(wanted) else wanted.kind
+    same_name, same_kind = [], []
+    for other in lookalikes(family, wanted.namespace, wanted.name, stack):
+        if other == client:
+            continue
+        if other.name == wanted.name:
+            same_name.append(str(other))
+        elif other.reference.kind == wanted.kind:
+            same_kind.append(other.name)
+    return same_name or similar(wanted.name, same_kind)

@@ -1,19 +1,15 @@
-"""The model of a stack: its objects, and the dependencies between them. It does no I/O.
+"""The model of a stack: its typed objects, and three questions about them. It does no I/O.
 
-| module | what it knows |
+| folder | what it knows |
 |---|---|
-| `objects` | which workloads, Services and releases a stack has, and which belong together |
-| `names` | which objects a host name, a `kube:` target or a selector means |
-| `spelling`, `creators` | which object a wrong name means, and who may create a missing one |
+| `start` | in which order pods start, and which are in a deadlock |
+| `needs` | `needs(client)`: what a workload uses or waits for, with the evidence |
+| `routing` | `route(client, host, port)`: the backends of a connection, or its fault |
+| `producers` | `producer(reference)`: what produces or applies an object |
 | `containers` | which command, variables and files a container gets |
-| `gates` | which targets a gate has, and which mistakes |
-| `mentions`, `waits` | what the containers of a workload wait for |
-| `settings`, `secrets` | which words of a text or a Secret may be addresses |
-| `addresses` | which servers the settings of a workload name |
-| `evidence`, `edges` | who needs whom, and how we know |
-| `servers` | whether an edge leads to a database, a queue, telemetry or another service |
-| `orders` | in which order Helm, Argo CD and Flux create workloads |
-| `startup` | which pods can start, and which are in a deadlock |
-| `graphs` | which vertices of any graph are reachable, or on a common cycle |
-| `roles` | which role the gates of a service account need |
+| `names` | which object a name means, or was meant to |
+| `objects` | the objects of a stack, and the table of workload kinds |
+| `api` | the fields of Kubernetes's API that we read, and their conversion from JSON |
+
+A folder imports only those below it.
 """

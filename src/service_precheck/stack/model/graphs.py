@@ -43,10 +43,15 @@ def _postorder(
 ) -> Iterator[tuple[Vertex, Vertex]]:
     """Yield each vertex when a depth-first search leaves it, with the root of that search."""
     unvisited = dict(graph)
-    for root in (root for root in roots if root in unvisited):
+    for root in roots:
+        if root not in unvisited:
+            continue
         path = [(root, iter(unvisited.pop(root)))]
         while path:
-            if (vertex := next(path[-1][1], None)) is None:
-                yield path.pop()[0], root
+            current, successors = path[-1]
+            vertex = next(successors, None)
+            if vertex is None:
+                path.pop()
+                yield current, root
             elif vertex in unvisited:
                 path.append((vertex, iter(unvisited.pop(vertex))))

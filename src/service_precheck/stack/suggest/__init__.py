@@ -1,9 +1,14 @@
 """Write the gates that a stack lacks. A gate that can never open is worse than none.
 
-| module | what it decides |
+| part | what it decides |
 |---|---|
-| `plan` | which dependencies get a target, without a deadlock |
-| `risks`, `policies` | why a gate might never reach a server |
-| `targets`, `variables` | the strongest target that the manifests justify |
-| `show` | the gate's container and its patch |
+| `output/` | the gate's container, and the patch that adds it |
+| `plan` | which dependencies get a target; start here |
+| `risks/`, `deadlocks` | why a gate might never reach a server |
+| `suggestion` | the result for one dependency |
+| `checks/` | the strongest target that the manifests justify |
+| `security/` | what the application demands before it sends a password |
+| `settings/` | which variables and files belong to a connection, and which a gate can share |
+
+A part imports only those below it.
 """

@@ -4,122 +4,152 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from copy import deepcopy
 from dataclasses import dataclass
 
 from service_precheck.catalogue.rows import Category
-from service_precheck.kubernetes.objects import parts
-from service_precheck.stack.model.edges import Edge, address_edges, wait_edges
-from service_precheck.stack.model.evidence import Evidence, Origin
-from service_precheck.stack.model.names import place_of
-from service_precheck.stack.model.objects import Stack, Workload
-from service_precheck.stack.model.servers import Server, server_of
-from service_precheck.stack.model.settings import Meaning, key_named
-from service_precheck.stack.model.startup import Startup
+from service_precheck.stack.model.containers.resolved import resolved_container, resolved_containers
+from service_precheck.stack.model.containers.settings import Meaning, key_named
+from service_precheck.stack.model.names.hosts import place_of
+from service_precheck.stack.model.needs.edges import Edge, wait_edges
+from service_precheck.stack.model.needs.evidence import Evidence, Origin
+from service_precheck.stack.model.needs.servers import Server
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.model.objects.workloads import Where, Workload
+from service_precheck.stack.model.routing.selectors import servers
+from service_precheck.stack.suggest.checks.address import public_host
+from service_precheck.stack.suggest.checks.strongest import strongest
+from service_precheck.stack.suggest.risks.reasons import risks
+from service_precheck.stack.suggest.settings.client import ClientSettings
+from service_precheck.stack.suggest.settings.neighbors import far_end, named_servers
+from service_precheck.stack.suggest.settings.variables import variables_of
 
-from .risks import risks
-from .targets import Check, public_host, strongest
-from .variables import variables_of
-
-# No real container can have this name.
-_TRIAL = "trial gate"
+from .deadlocks import on_cycles
+from .suggestion import Suggestion
 
 
-@dataclass(eq=False)
-class Suggestion:
-    """One dependency of a workload. It is left out if there is a `reason`.
+@dataclass(frozen=True)
+class _Alternatives:
+    """The addresses that one setting lists for one server or cluster."""
 
-    checks: one for each `HOST:PORT` that the setting lists for this Service. Any one is enough.
-    """
-
-    workload: Workload
-    name: str
+    server: Server
     evidence: Evidence
-    checks: dict[str, Check]
-    reason: str = ""
+    edges: list[Edge]
+
+    @property
+    def service(self) -> Service | None:
+        return self.edges[0].service
 
 
 def plan(stack: Stack, *, with_services: bool = False) -> list[Suggestion]:
     """Return a suggestion for each server that a workload names."""
-    found = [
-        suggestion
-        for workload in stack.workloads
-        for suggestion in _suggestions(workload, stack, with_services=with_services)
-    ]
-    for suggestion in _on_cycles([other for other in found if not other.reason], stack):
+    suggestions: list[Suggestion] = []
+    for workload in stack.workloads:
+        suggestions += _for_known_addresses(workload, stack, with_services=with_services)
+        suggestions += _for_hidden_addresses(workload, stack)
+    for suggestion in on_cycles(suggestions, stack):
         suggestion.reason = "waiting for it could cause a deadlock"
-    return found
+    return suggestions
 
 
-def any_of(targets: list[str]) -> str:
-    """Return a target that is ready if one of these is."""
-    first, *others = dict.fromkeys(targets)
-    return f"any({', '.join((first, *others))})" if others else first
-
-
-def _suggestions(workload: Workload, stack: Stack, *, with_services: bool) -> Iterator[Suggestion]:
-    awaited = {
-        edge.server or edge.address: edge.evidence
-        for edge in wait_edges(workload, stack)
-        if edge.is_sure and edge.scheme != "dns" and edge.evidence.origin is not Origin.PROBE
-    }
-    settings = defaultdict[tuple[object, Server, Evidence], list[Edge]](list)
-    for edge in address_edges(workload, stack):
-        # The unknown hosts in one variable are members of one cluster.
-        is_list = edge.evidence.origin in (Origin.VARIABLE, Origin.SECRET)
-        subject = edge.server or ("" if is_list else edge.address)
-        settings[subject, server_of(edge, stack), edge.evidence].append(edge)
-    rivals = defaultdict[object, list[Suggestion]](list)
-    for (_, server, evidence), edges in settings.items():
-        service = edges[0].service
-        name = service.name if service else public_host(edges[0], stack) or str(evidence)
-        found = Suggestion(workload, name, evidence, {})
-        same = [service, *stack.servers(service)] if service else [edge.address for edge in edges]
-        if wait := next((awaited[other] for other in same if other in awaited), None):
-            found.reason = f"the {wait} already checks it"
-        elif server.category is Category.TELEMETRY:
-            found.reason = "telemetry must not block a start"
-        elif not (server.category.is_store or with_services):
-            found.reason = "not a store; see --services" if server.port else "the port is unknown"
-        else:
-            _add_checks(found, edges, server, stack)
-        places = (place_of(e.address, workload.namespace, stack) or e.address for e in edges)
-        rivals[frozenset(places), server.port].append(found)
+def _for_known_addresses(
+    workload: Workload, stack: Stack, *, with_services: bool
+) -> Iterator[Suggestion]:
+    """Yield the strongest suggestion for each server. Several settings may name the same one."""
+    rivals = defaultdict(list)
+    for listed in _alternatives(workload, stack):
+        suggestion = Suggestion(workload, _name(listed, stack), listed.evidence)
+        suggestion.reason = _why_needless(listed, workload, stack, with_services=with_services)
+        if not suggestion.reason:
+            _add_checks(suggestion, listed, stack)
+        hosts = frozenset(_full_host(edge, stack) for edge in listed.edges)
+        rivals[hosts, listed.server.port].append(suggestion)
     for group in rivals.values():
-        yield max(group, key=lambda rival: [check.strength for check in rival.checks.values()])
-    yield from _hidden_addresses(workload, stack)
+        yield max(group, key=lambda rival: rival.strengths)
 
 
-def _hidden_addresses(workload: Workload, stack: Stack) -> Iterator[Suggestion]:
-    reason = "the address is in a Secret that is encrypted, or not in the input"
-    for container in parts(workload.pod, "containers"):
-        for name, variable in variables_of(container, workload, stack).items():
-            if variable.is_hidden and key_named(name).meaning is Meaning.HOST:
-                yield Suggestion(workload, name, Evidence(Origin.SECRET, name=name), {}, reason)
+def _alternatives(workload: Workload, stack: Stack) -> Iterator[_Alternatives]:
+    groups = defaultdict[tuple[object, Server, Evidence], list[Edge]](list)
+    for edge, server in named_servers(workload, stack):
+        if edge.evidence.origin in (Origin.VARIABLE, Origin.SECRET):
+            # The unknown hosts in one variable are members of one cluster.
+            groups[edge.server, server, edge.evidence].append(edge)
+        else:
+            groups[far_end(edge), server, edge.evidence].append(edge)
+    for (_, server, evidence), edges in groups.items():
+        yield _Alternatives(server, evidence, edges)
 
 
-def _add_checks(found: Suggestion, edges: list[Edge], server: Server, stack: Stack) -> None:
+def _name(listed: _Alternatives, stack: Stack) -> str:
+    if listed.service:
+        return listed.service.name
+    if host := public_host(listed.edges[0], stack):
+        return host
+    return str(listed.evidence)
+
+
+def _full_host(edge: Edge, stack: Stack) -> str:
+    """Return the same name for `db` and `db.shop.svc`."""
+    place = place_of(edge.address, edge.client.namespace, stack)
+    return place.host if place else edge.address
+
+
+def _why_needless(
+    listed: _Alternatives, workload: Workload, stack: Stack, *, with_services: bool
+) -> str:
+    """Return the reason why a server needs no new target, or ""."""
+    awaited = _awaited(workload, stack)
+    ends = [far_end(edge) for edge in listed.edges]
+    if listed.service:
+        ends += servers(listed.service, stack)
+    for end in ends:
+        if end in awaited:
+            return f"the {awaited[end]} already checks it"
+
+    server = listed.server
+    if server.category is Category.TELEMETRY:
+        return "telemetry must not block a start"
+    if server.category.is_store or with_services:
+        return ""
+    if not server.port:
+        return "the port is unknown"
+    return "not a store; see --services"
+
+
+@once_per_stack
+def _awaited(workload: Workload, stack: Stack) -> dict[Object | str, Evidence]:
+    """Return the objects and hosts for which a workload already waits before it starts."""
+    awaited = {}
+    for edge in wait_edges(workload, stack):
+        if edge.is_sure and edge.scheme != "dns" and edge.evidence.origin is not Origin.PROBE:
+            awaited[far_end(edge)] = edge.evidence
+    return awaited
+
+
+def _add_checks(suggestion: Suggestion, listed: _Alternatives, stack: Stack) -> None:
+    """Add a check for each address without a risk. If there is none, add the last reason."""
+    workload, server = suggestion.workload, listed.server
+    container = resolved_container(listed.evidence.container, workload, stack)
     reason = ""
-    for edge in edges:
-        reason = next(risks(edge, server, found.workload, stack), "")
-        if not reason and (check := strongest(edge, server, found.workload, stack)):
-            found.checks[f"{edge.address}:{server.port}"] = check
-    if not found.checks:
-        found.reason = reason or "the host is a part of a Secret, or the port is unknown"
+    for edge in listed.edges:
+        reason = next(risks(edge, server, workload, stack), "")
+        if reason:
+            continue
+        check = strongest(ClientSettings(edge, server, container))
+        if check:
+            suggestion.checks[f"{edge.address}:{server.port}"] = check
+        else:
+            reason = "the host is a part of a Secret, or the port is unknown"
+    if not suggestion.checks:
+        suggestion.reason = reason
 
 
-def _on_cycles(suggestions: list[Suggestion], stack: Stack) -> set[Suggestion]:
-    """Play through the start with all these suggestions at once."""
-    targets = defaultdict[Workload, list[str]](list)
-    for index, suggestion in enumerate(suggestions):
-        targets[suggestion.workload].append(f"{any_of(list(suggestion.checks))}#name={index}")
-    gated = []
-    for workload, arguments in targets.items():
-        gated.append(copy := Workload(deepcopy(workload.manifest), workload.namespace))
-        gate = {"name": _TRIAL, "image": "service-precheck", "args": arguments}
-        copy.pod["initContainers"] = [gate, *parts(copy.pod, "initContainers")]
-    return {
-        suggestions[int(str(wait.node.option("name")))]
-        for wait in Startup(Stack([*stack.objects, *gated])).waits_on_cycles()
-        if wait.container == _TRIAL
-    }
+def _for_hidden_addresses(workload: Workload, stack: Stack) -> Iterator[Suggestion]:
+    reason = "the address is in a Secret that is encrypted, or not in the input"
+    for container in resolved_containers(workload, stack):
+        if container.where is not Where.MAIN:
+            continue
+        for name, variable in variables_of(container, stack).items():
+            if variable.is_hidden and key_named(name).meaning is Meaning.HOST:
+                yield Suggestion(workload, name, Evidence(Origin.SECRET, name=name), reason=reason)

@@ -1,0 +1,1 @@
+"""Judge and describe what `route` returns for each host. Start with `check`."""

@@ -1,0 +1,128 @@
+"""Follow each connection of a workload, and choose the rule for the place where it ends."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from service_precheck.stack.lint.findings import Finding
+from service_precheck.stack.lint.replicas import inactive_servers
+from service_precheck.stack.model.containers.resolved import resolved_containers
+from service_precheck.stack.model.names.hosts import service_at
+from service_precheck.stack.model.needs.edges import Edge
+from service_precheck.stack.model.needs.evidence import Origin
+from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.routing.faults import (
+    LacksSvc,
+    NoPods,
+    NoPort,
+    NoService,
+    NoSuchPod,
+    OtherServiceName,
+    UnknownPortName,
+)
+from service_precheck.stack.model.routing.route import Outside, Route, route
+from service_precheck.stack.shell.waits import Address
+from service_precheck.targets.schemes import built_in
+
+from .hosts import lacks_svc, no_service
+from .lookups import name_only, too_few_addresses
+from .pods import no_pods, no_such_pod, other_service_name
+from .ports import no_listener, no_port, no_port_name
+
+
+def check_connection(edge: Edge, stack: Stack) -> Iterator[Finding]:
+    """Yield the first mistake on the way to each host of an edge."""
+    if not _needs_server(edge):
+        return
+    for connection in (edge, *_further_hosts(edge, stack)):
+        if finding := _first_mistake(connection, stack):
+            yield finding
+
+
+def _needs_server(edge: Edge) -> bool:
+    if edge.wait is None:
+        # A doubtful name counts only if it nearly matches a Service.
+        return edge.is_sure or not edge.service
+    check = edge.wait.check
+    return check is None or not check.is_inverted
+
+
+def _further_hosts(edge: Edge, stack: Stack) -> Iterator[Edge]:
+    """Yield an edge for each host after the first one, in a target such as `kafka://a,b`."""
+    if edge.target is None:
+        return
+    for host, port in edge.target.more:
+        server = service_at(host, edge.client.namespace, stack)
+        blocks = edge.blocks and host == edge.address
+        yield replace(edge, address=host, port=port, server=server, blocks=blocks)
+
+
+def _first_mistake(edge: Edge, stack: Stack) -> Finding | None:
+    destination = route(edge.client, edge.address, _likely_port(edge, stack), stack)
+    match destination:
+        case LacksSvc():
+            return lacks_svc(edge, destination, stack)
+        case NoService():
+            return no_service(edge, destination, _default_port(edge, stack), stack)
+        case NoPort():
+            return no_port(edge, destination)
+        case NoPods():
+            return no_pods(edge, destination.service, stack)
+        case NoSuchPod():
+            return no_such_pod(edge, destination)
+        case OtherServiceName():
+            return other_service_name(edge, destination)
+        case UnknownPortName():
+            return no_port_name(edge, destination)
+        case Outside(Service() as service):
+            return too_few_addresses(edge, service, stack)
+        case Route(service=service):
+            return (
+                too_few_addresses(edge, service, stack)
+                or inactive_servers(edge, service, stack)
+                or no_listener(edge, destination)
+                or name_only(edge, service, stack)
+            )
+        case _:
+            return None
+
+
+def _likely_port(edge: Edge, stack: Stack) -> int | None:
+    """Return the given port, the client's default, or the only one that can work."""
+    if edge.port:
+        return edge.port
+    if default := _default_port(edge, stack):
+        return default
+    service = edge.service
+    if service and service.has_cluster_ip and len(service.ports) == 1:
+        return service.ports[0]
+    return None
+
+
+def _default_port(edge: Edge, stack: Stack) -> int | None:
+    """Return the port of the client's protocol if the manifests clearly give no other."""
+    scheme = None
+    if edge.wait and edge.wait.check:
+        check = edge.wait.check
+        if isinstance(check.subject, Address) and not check.subject.port:
+            scheme = built_in(check.scheme)
+    elif _omits_port(edge, stack):
+        scheme = built_in(edge.scheme)
+    return scheme.port if scheme else None
+
+
+def _omits_port(edge: Edge, stack: Stack) -> bool:
+    """Return True if a variable has no port, and nothing suggests that the program adds one."""
+    if edge.port or edge.evidence.origin is not Origin.VARIABLE:
+        return False
+    if edge.service is None or len(edge.service.ports) != 1:
+        return False
+    assert isinstance(edge.client, Workload)
+    for container in resolved_containers(edge.client, stack):
+        values = " ".join(container.variables.values())
+        if f"{edge.address}:" in values or str(edge.service.ports[0]) in values:
+            return False
+    return True

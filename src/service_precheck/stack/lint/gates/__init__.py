@@ -1,0 +1,1 @@
+"""Find mistakes in the container of a gate."""

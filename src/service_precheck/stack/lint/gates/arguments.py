@@ -1,0 +1,81 @@
+"""Find mistakes in the arguments and variables of a gate."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from service_precheck.core.errors import similar
+from service_precheck.protocols.kube.options import NODE_NAME_HINT, Spec
+from service_precheck.stack.lint.findings import Finding, Level, Rule, missing
+from service_precheck.stack.model.containers.gates import Gate, gate, has_gate_image, is_gate
+from service_precheck.stack.model.containers.resolved import ResolvedContainer
+from service_precheck.stack.model.names.spelling import lookalikes
+from service_precheck.stack.model.objects.workloads import Where, Workload
+
+_CLICKHOUSE_NATIVE_PORTS = (9000, 9440)
+
+
+def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
+    """Yield the mistakes in the input of a container, if it is a gate."""
+    if not is_gate(container.spec):
+        return
+    found = gate(container, container.stack)
+    yield from _rejections(found, container.workload)
+    # Another image may set any variable.
+    if has_gate_image(container.spec):
+        yield from _missing_node_name(found, container)
+        yield from _missing_links(found, container)
+    yield from _native_ports(found, container.workload)
+    if container.where is Where.INIT:
+        yield from _time_limit(found, container.workload)
+
+
+def _rejections(found: Gate, workload: Workload) -> Iterator[Finding]:
+    for mistake in found.mistakes:
+        problem = f"the gate rejects its input: {mistake.wrong}"
+        if mistake.given:
+            problem += f" ({mistake.given!r})"
+        yield Finding(Level.ERROR, Rule.TARGET, workload, problem, mistake.right)
+
+
+def _missing_node_name(found: Gate, container: ResolvedContainer) -> Iterator[Finding]:
+    for target in found.leaves:
+        if target.scheme.name != "kube":
+            continue
+        if Spec.from_target(target).same_node and not container.may_have("NODE_NAME"):
+            problem = f"it waits for {target}, but the environment variable NODE_NAME is not set"
+            yield Finding(Level.ERROR, Rule.TARGET, container.workload, problem, NODE_NAME_HINT)
+
+
+def _missing_links(found: Gate, container: ResolvedContainer) -> Iterator[Finding]:
+    """Yield a warning for each variable such as `DB_SERVICE_HOST` whose Service is absent."""
+    workload, stack = container.workload, container.stack
+    for name in found.unknown:
+        service = container.linked_service(name)
+        if not service or (workload.namespace, service) in stack.services:
+            continue
+        others = lookalikes("service", workload.namespace, service, stack)
+        near = similar(service, (other.name for other in others))
+        yield missing(workload, f"waits for env({name})", f"service {service}", near, is_sure=False)
+
+
+def _native_ports(found: Gate, workload: Workload) -> Iterator[Finding]:
+    for target in found.leaves:
+        if target.scheme.name == "clickhouse" and target.port in _CLICKHOUSE_NATIVE_PORTS:
+            problem = f"it waits for ClickHouse's native port {target.port}, but the gate uses HTTP"
+            yield Finding(Level.WARNING, Rule.PORT, workload, problem, "use 8123, or 8443 for TLS")
+
+
+def _time_limit(found: Gate, workload: Workload) -> Iterator[Finding]:
+    if found.options.get("timeout"):
+        limit = "--timeout"
+    elif any(node.option("timeout") and not node.option("optional") for node in found.targets):
+        limit = "#timeout="
+    else:
+        return
+    problem = (
+        f"the gate in an init container has {limit}. If it gives up, Kubernetes starts it "
+        "again only after longer and longer pauses"
+    )
+    remedy = f"remove {limit}, and limit the rollout with progressDeadlineSeconds"
+    yield Finding(Level.WARNING, Rule.TIME_LIMIT, workload, problem, remedy)

@@ -1,0 +1,126 @@
+"""Find the ConfigMaps, Secrets and keys that a waiting container needs, but the manifests lack."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+
+from service_precheck.core.errors import similar
+from service_precheck.stack.lint.findings import Finding, Level, Rule, either, missing
+from service_precheck.stack.model.api.containers import Container
+from service_precheck.stack.model.api.sources import EnvFrom, EnvVar, Source, SourceKind
+from service_precheck.stack.model.containers.gates import Gate, gate, is_gate
+from service_precheck.stack.model.containers.resolved import ResolvedContainer
+from service_precheck.stack.model.names.spelling import is_typo, lookalikes
+from service_precheck.stack.model.objects.configs import Config
+from service_precheck.stack.model.objects.workloads import Where
+from service_precheck.stack.model.producers.creators import has_creator
+from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
+
+
+@dataclass(frozen=True)
+class _NeededSource:
+    """A source of a container. It `has_targets` if it provides a gate's targets, or a part."""
+
+    source: Source
+    container: ResolvedContainer
+    has_targets: bool
+
+    @property
+    def action(self) -> str:
+        return f"needs a {self.source.kind} for the container {self.container.name}"
+
+
+def check_sources(container: ResolvedContainer) -> Iterator[Finding]:
+    """Yield a finding for each source of a gate or an init container that seems to be absent."""
+    for needed in _needed_sources(container):
+        config = container.config(needed.source)
+        if config is None:
+            yield from _missing_object(needed)
+        else:
+            yield from _missing_key(needed, config)
+
+
+def _missing_key(needed: _NeededSource, config: Config) -> Iterator[Finding]:
+    key = needed.source.key
+    if not key or key in config.keys:
+        return
+    # A controller or a job may fill an empty object, or add keys.
+    if config.keys:
+        level = Level.of(is_sure=needed.has_targets)
+    elif needed.has_targets:
+        level = Level.WARNING
+    else:
+        return
+    problem = f"it {needed.action}, but {config} has no key {key}"
+    remedy = "add this key"
+    if near := similar(key, config.keys):
+        remedy = f"did you mean {either(near)}?"
+    yield Finding(
+        level, Rule.MISSING, needed.container.workload, problem, remedy, f"{config} {key}"
+    )
+
+
+def _missing_object(needed: _NeededSource) -> Iterator[Finding]:
+    workload, stack = needed.container.workload, needed.container.stack
+    kind, name = needed.source.kind, needed.source.name
+    if "$" in name or has_creator(kind.lower(), workload.namespace, [name], stack):
+        return
+    others = [other.name for other in lookalikes(kind.lower(), workload.namespace, name, stack)]
+    near = similar(name, others)
+    if not near:
+        near = [other for other in others if f"-{name}-" in f"-{other}-"]
+    # People often create Secrets by hand, so the absence of most sources is normal.
+    if needed.has_targets or any(is_typo(name, other) for other in near):
+        yield missing(workload, needed.action, f"{kind} {name}", near, is_sure=False)
+
+
+def _needed_sources(container: ResolvedContainer) -> Iterator[_NeededSource]:
+    if is_gate(container.spec):
+        found = gate(container, container.stack)
+        for entry, source in _required_variables(container.spec):
+            yield _NeededSource(source, container, _has_targets(entry, source, found))
+        for path in found.paths:
+            for source in _sources_of_file(path, container):
+                yield _NeededSource(source, container, has_targets=True)
+    elif container.where is Where.INIT:
+        for _, source in _required_variables(container.spec):
+            yield _NeededSource(source, container, has_targets=False)
+
+
+def _required_variables(container: Container) -> Iterator[tuple[EnvVar | EnvFrom, Source]]:
+    entries: list[EnvVar | EnvFrom] = [*container.env, *container.env_from]
+    for entry in entries:
+        if entry.source and not entry.source.is_optional:
+            yield entry, entry.source
+
+
+def _has_targets(entry: EnvVar | EnvFrom, source: Source, found: Gate) -> bool:
+    """Return True if an entry provides all targets, or a part of one that is not a secret."""
+    is_public = source.kind is SourceKind.CONFIG_MAP
+    if isinstance(entry, EnvFrom):
+        return is_public if found.unknown else not found.targets
+    if entry.name == TARGETS_VARIABLE:
+        return True
+    return is_public and entry.name in found.unknown
+
+
+def _sources_of_file(path: str, container: ResolvedContainer) -> Iterator[Source]:
+    """Yield the source of the file after `--from`, if the innermost volume has only one."""
+    mounts_by_rest = {}
+    for mount in container.spec.volume_mounts:
+        folder = mount.mount_path.rstrip("/")
+        if f"{path}/".startswith(f"{folder}/"):
+            mounts_by_rest[path.removeprefix(folder).lstrip("/")] = mount
+    if not mounts_by_rest or "$" in path:
+        return
+    rest = min(mounts_by_rest, key=len)
+    mount = mounts_by_rest[rest]
+    volume = container.workload.pod.volume(mount.name)
+    if volume.projected:
+        return
+    file = posixpath.join(mount.sub_path, rest).rstrip("/")
+    for source in volume.sources:
+        keys = {item.path: item.key for item in source.items}
+        yield replace(source, key=keys.get(file, file))

@@ -1,0 +1,77 @@
+"""Show the results of lint as text or JSON."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+
+from service_precheck.core.text import escaped
+from service_precheck.stack.lint.findings import Level
+from service_precheck.stack.model.objects.stack import Stack
+
+from .report import LintReport, MergedFinding
+from .skipped import skipped_targets
+
+VERSION = 1
+
+
+def text(report: LintReport) -> Iterator[str]:
+    """Yield a line for each finding, and a summary."""
+    for result in report.results:
+        finding = result.finding
+        source = escaped(finding.subject.source)
+        yield f"{source}: {finding.level}: {result.message} [{finding.rule}]"
+    yield f"checked {_size(report.inputs.stacks)}: {', '.join(_totals(report))}"
+
+
+def _size(stacks: list[Stack]) -> str:
+    workloads = sum(len(stack.workloads) for stack in stacks)
+    releases = sum(len(stack.releases) for stack in stacks)
+    counts = []
+    if workloads or not releases:
+        counts.append(_counted(workloads, "workload"))
+    if releases:
+        counts.append(_counted(releases, "Flux release"))
+    size = " and ".join(counts)
+    if len(stacks) > 1:
+        size += f" in {len(stacks)} stacks"
+    return size
+
+
+def _totals(report: LintReport) -> Iterator[str]:
+    yield _counted(report.count(Level.ERROR) + len(report.inputs.broken), "error")
+    yield _counted(report.count(Level.WARNING), "warning")
+    if report.unseen:
+        yield _counted(sum(report.unseen.values()), "unseen part")
+    skipped = skipped_targets(report.inputs.stacks)
+    if skipped:
+        yield _counted(sum(map(len, skipped.values())), "skipped target")
+
+
+def as_json(report: LintReport) -> Iterator[str]:
+    """Yield the report as one JSON object."""
+    broken = [
+        {"source": file.source, "wrong": file.problem, "right": file.remedy}
+        for file in report.inputs.broken
+    ]
+    found = list(map(_fields, report.results))
+    fields = {"v": VERSION, "findings": found, "broken": broken, "unseen": report.unseen}
+    yield json.dumps(fields, indent=2)
+
+
+def _fields(result: MergedFinding) -> dict[str, object]:
+    finding, subject = result.finding, result.finding.subject
+    return {
+        "level": finding.level,
+        "rule": finding.rule,
+        "object": str(subject),
+        "namespace": subject.namespace,
+        "source": subject.source,
+        "stacks": list(filter(None, result.stacks)),
+        "wrong": finding.problem,
+        "right": finding.remedy,
+    }
+
+
+def _counted(count: int, noun: str) -> str:
+    return f"1 {noun}" if count == 1 else f"{count} {noun}s"

@@ -1,0 +1,139 @@
+"""Convert JSON to typed values. A wrong field never hides the fields next to it.
+
+msgspec converts a valid value at once. Only if it refuses one, we go through its parts.
+"""
+
+from __future__ import annotations
+
+import functools
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from enum import StrEnum
+from types import NoneType, UnionType
+from typing import TypeVar, cast, get_args, get_origin
+
+import msgspec
+
+from service_precheck.kubernetes.objects import Json
+
+Value = TypeVar("Value")
+
+# A variable, a template, a directive such as `$patch`, or a value that SOPS has encrypted.
+_PLACEHOLDER = re.compile(r"\W*(\$|\{\{|ENC\[)")
+
+
+class Timestamp(float):
+    """A time in seconds since 1970. It is 0 if the field is absent."""
+
+    __slots__ = ()
+
+
+class Fields(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
+    """The base of all API types. Used alone, it shows only that a mapping is present."""
+
+
+class Expected(StrEnum):
+    """What a field must contain."""
+
+    BOOLEAN = "true or false"
+    LIST = "a list"
+    MAPPING = "a mapping"
+    NUMBER = "a number"
+    TEXT = "text"
+    TIME = "a time"
+    # A number or a boolean stands for text. The model reads it as if it had quotes.
+    QUOTES = "in quotes"
+
+
+@dataclass(frozen=True)
+class Flaw:
+    """A field of the wrong type, at a `path` such as `spec.ports[0].port`. It holds no value."""
+
+    path: str
+    expected: Expected
+
+
+_EXPECTED: dict[object, Expected] = {
+    bool: Expected.BOOLEAN,
+    int: Expected.NUMBER,
+    str: Expected.TEXT,
+    tuple: Expected.LIST,
+    Timestamp: Expected.TIME,
+}
+
+
+def convert(value: object, wanted: type[Value], path: str, flaws: list[Flaw]) -> Value | None:
+    """Return a JSON value as the wanted type, or None if it is null, a placeholder or wrong.
+
+    Inside the value, such fields get their defaults. `flaws` gets the wrong ones.
+    """
+    if value is None:
+        return None
+    try:
+        return msgspec.convert(value, wanted, dec_hook=_timestamp)
+    except (msgspec.ValidationError, UnicodeError):
+        return cast("Value | None", _by_parts(value, _first_choice(wanted), path, flaws))
+
+
+def _timestamp(_: type, value: str) -> Timestamp:
+    return Timestamp(datetime.fromisoformat(value).timestamp())
+
+
+def _first_choice(wanted: type) -> type:
+    """Return `int` for `int | None`, and any other type as it is."""
+    if get_origin(wanted) is UnionType:
+        wanted = get_args(wanted)[0]
+    return wanted
+
+
+def _by_parts(value: object, wanted: type, path: str, flaws: list[Flaw]) -> object:
+    shape = get_origin(wanted) or wanted
+    if isinstance(value, dict) and issubclass(shape, Fields):
+        return _struct(value, shape, path, flaws)
+    if isinstance(value, dict) and shape is Mapping:
+        return _mapping(value, get_args(wanted)[1], path, flaws)
+    if isinstance(value, list) and shape is tuple:
+        return _tuple(value, get_args(wanted)[0], path, flaws)
+    if isinstance(value, int | float) and shape is str:
+        flaws.append(Flaw(path, Expected.QUOTES))
+        return str(value).lower()
+    if not _PLACEHOLDER.match(str(value)):
+        flaws.append(Flaw(path, _EXPECTED.get(shape, Expected.MAPPING)))
+    return None
+
+
+@functools.cache
+def _fields_of(struct: type[Fields]) -> tuple[msgspec.structs.FieldInfo, ...]:
+    return msgspec.structs.fields(struct)
+
+
+def _struct(given: Json, struct: type[Fields], path: str, flaws: list[Flaw]) -> Fields:
+    values = {}
+    for field in _fields_of(struct):
+        key = field.encode_name
+        value = convert(given.get(key), field.type, f"{path}.{key}".removeprefix("."), flaws)
+        if value is not None:
+            values[field.name] = value
+    return struct(**values)
+
+
+def _mapping(given: Json, wanted: type[object], path: str, flaws: list[Flaw]) -> Json:
+    values = {}
+    for key, item in given.items():
+        value = convert(item, wanted, f"{path}.{key}", flaws)
+        if value is not None or NoneType in get_args(wanted):
+            values[key] = value
+    return values
+
+
+def _tuple(
+    given: list[object], wanted: type[object], path: str, flaws: list[Flaw]
+) -> tuple[object, ...]:
+    values = []
+    for index, item in enumerate(given):
+        value = convert(item, wanted, f"{path}[{index}]", flaws)
+        if value is not None:
+            values.append(value)
+    return tuple(values)

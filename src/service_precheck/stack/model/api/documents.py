@@ -1,0 +1,65 @@
+"""A manifest as the inputs deliver it: plain JSON, with its origin."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from service_precheck.kubernetes.objects import Json, part, text
+
+from .conversion import Fields, Flaw, Value, convert
+from .meta import Reference
+
+
+@dataclass(frozen=True, eq=False)
+class Document:
+    """One manifest.
+
+    default_namespace: the namespace of an object that does not name one.
+    source: the file that contains it, with a line number, or "".
+    """
+
+    manifest: Json = field(repr=False)
+    default_namespace: str = ""
+    source: str = ""
+
+    def __str__(self) -> str:
+        return str(self.reference)
+
+    @cached_property
+    def kind(self) -> str:
+        """The kind as written, such as `Deployment`."""
+        return text(self.manifest, "kind")
+
+    @property
+    def api_version(self) -> str:
+        """The API group and its version, such as `apps/v1`."""
+        return text(self.manifest, "apiVersion")
+
+    @cached_property
+    def name(self) -> str:
+        """The name, or the start of the name that Kubernetes will generate."""
+        metadata = part(self.manifest, "metadata")
+        return text(metadata, "name") or text(metadata, "generateName")
+
+    @cached_property
+    def namespace(self) -> str:
+        """The namespace to which the object goes."""
+        return text(self.manifest, "metadata", "namespace") or self.default_namespace
+
+    @cached_property
+    def reference(self) -> Reference:
+        """The reference to the object."""
+        return Reference.of(self.api_version, self.kind, self.namespace, self.name)
+
+    def read(self, wanted: type[Value], path: Sequence[str], flaws: list[Flaw]) -> Value:
+        """Return the field at a path as a type, or an empty value. `flaws` gets wrong fields."""
+        value: object = self.manifest
+        for depth, name in enumerate(path):
+            if not isinstance(value, dict):
+                convert(value, Fields, ".".join(path[:depth]), flaws)
+                return wanted()
+            value = value.get(name)
+        converted = convert(value, wanted, ".".join(path), flaws)
+        return wanted() if converted is None else converted

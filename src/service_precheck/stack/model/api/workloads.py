@@ -1,0 +1,67 @@
+"""The fields of all workload kinds, besides the pod template. Each kind has only some of them.
+
+See "Workload Resources" in Kubernetes's API reference, and Argo's "Rollout Specification".
+"""
+
+from __future__ import annotations
+
+from .conversion import Fields
+from .meta import ObjectMeta, ObjectReference
+
+
+class Ordinals(Fields, frozen=True):
+    """The number of a StatefulSet's first pod."""
+
+    start: int = 0
+
+
+class RollingUpdate(Fields, frozen=True):
+    """The pods below the `partition` keep their old template."""
+
+    partition: int = 0
+
+
+class UpdateStrategy(Fields, frozen=True):
+    """How a StatefulSet or a DaemonSet replaces its pods."""
+
+    type: str = "RollingUpdate"
+    rolling_update: RollingUpdate = RollingUpdate()
+
+
+class ObjectTemplate(Fields, frozen=True):
+    """The template of a Job or a claim."""
+
+    metadata: ObjectMeta = ObjectMeta()
+
+
+class WorkloadRef(ObjectReference, frozen=True):
+    """The workload from which a Rollout takes its pod template."""
+
+    scale_down: str = "never"
+
+
+class WorkloadSpec(Fields, frozen=True):
+    """The spec of a workload."""
+
+    replicas: int | None = None
+    paused: bool = False
+    suspend: bool = False
+    service_name: str = ""
+    pod_management_policy: str = "OrderedReady"
+    ordinals: Ordinals = Ordinals()
+    update_strategy: UpdateStrategy = UpdateStrategy()
+    volume_claim_templates: tuple[ObjectTemplate, ...] = ()
+    job_template: ObjectTemplate = ObjectTemplate()
+    workload_ref: WorkloadRef | None = None
+
+
+class WorkloadStatus(Fields, frozen=True):
+    """The status of a workload. The numbers count pods."""
+
+    replicas: int = 0
+    updated_replicas: int = 0
+    update_revision: str = ""
+    desired_number_scheduled: int | None = None
+    updated_number_scheduled: int = 0
+    succeeded: int = 0
+    failed: int = 0

@@ -1,0 +1,291 @@
+"""Read the arguments and variables of a gate, as far as the manifests show them."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from service_precheck.command_line import (
+    VERBS,
+    before_command,
+    misplaced_commands,
+    read_gate_arguments,
+    starts_with_tool,
+    with_advice,
+)
+from service_precheck.core.errors import Masked, Mistake, MistakeKind, OperatorError
+from service_precheck.stack.model.api.containers import Container
+from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.shell.suggestions import suggest
+from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
+from service_precheck.targets.parsing.variables import REFERENCE
+from service_precheck.targets.target import Target
+
+from .commands import GATES
+from .resolved import ResolvedContainer, as_started
+from .secrets import SecretValue
+
+# The verbs of `precheck` that do not hold anything back.
+_NO_GATE = VERBS.keys() - {"check"}
+# A variable in the place of a port, in a target without its options.
+_PORT_VARIABLE = re.compile(f":{REFERENCE.pattern}(?!@)")
+_OPTIONS = re.compile(r"#[^,]*")
+_OPTION_NAME_VARIABLE = re.compile(f"#[^#=]*{REFERENCE.pattern}")
+# The value of an option such as `#password-env=`.
+_NAMED_VARIABLE = re.compile(r"-env=([^#,)\s]+)")
+# A variable in a form that the parser accepts almost anywhere.
+_STAND_IN = re.compile(r"___([\w.-]+?)___")
+
+# The text of a target, and its place.
+_Entry = tuple[str, str]
+
+
+@dataclass(frozen=True)
+class Gate:
+    """A container with a gate: its options, its targets, and the mistakes in them.
+
+    `unknown` contains the variables in its targets that may be set, but whose values are unknown.
+    `partial` contains the targets with such variables whose hosts and ports are known anyway.
+    """
+
+    options: dict[str, object]
+    targets: tuple[Node, ...]
+    mistakes: tuple[Mistake, ...]
+    unknown: tuple[str, ...]
+    partial: tuple[Node, ...]
+
+    @property
+    def leaves(self) -> list[Target]:
+        """The targets, with members in the place of their groups."""
+        return [leaf for node in self.targets for leaf in leaves(node)]
+
+    @property
+    def paths(self) -> tuple[str, ...]:
+        """The files after `--from`."""
+        paths = self.options.get("from")
+        return paths if isinstance(paths, tuple) else ()
+
+
+def is_gate(container: Container) -> bool:
+    """Return True if a container runs the gate."""
+    if not _runs_our_program(container):
+        return False
+    # Parsing is slow, and only an option can ask for something else.
+    if not any(word.startswith("-") for word in container.words):
+        return True
+    parsed = read_gate_arguments(_arguments(container), {})
+    return not (parsed.wants_help or parsed.wants_version)
+
+
+def _runs_our_program(container: Container) -> bool:
+    if not container.command:
+        return has_gate_image(container)
+    path, *arguments = container.words
+    program = path.rpartition("/")[2]
+    if program == "precheck":
+        return _NO_GATE.isdisjoint(arguments[:1])
+    return program in GATES
+
+
+def has_gate_image(container: Container) -> bool:
+    """Return True if a container has the image of the gate."""
+    return container.image_name in GATES
+
+
+def _arguments(container: Container) -> list[str]:
+    """Return the arguments of a gate, without its program and its verb."""
+    words = container.words
+    if not container.command:
+        return words
+    has_verb = words[1:2] in (["check"], ["wait"])
+    return words[2:] if has_verb else words[1:]
+
+
+@once_per_stack
+def gate(container: ResolvedContainer, _: Stack) -> Gate:
+    """Read the arguments and variables of a gate."""
+    return read_arguments(_arguments(container.spec), container)
+
+
+def gate_targets(container: ResolvedContainer) -> tuple[Node, ...]:
+    """Return the targets and groups of a gate whose addresses are known, also from Secrets."""
+    found = gate(container, container.stack)
+    if container.links:
+        variables = container.links | container.variables
+        found = _Reader(_arguments(container.spec), container, variables).read()
+    lists = [container.environment.get(TARGETS_VARIABLE)]
+    lists += map(container.mounted.get, found.paths)
+    in_secrets: list[_Entry] = []
+    for value in lists:
+        if isinstance(value, SecretValue):
+            urls = value.targets(container.workload.namespace, container.stack)
+            in_secrets += ((url, "") for url in urls)
+    return (*found.targets, *found.partial, *_valid(in_secrets, {}))
+
+
+def read_arguments(arguments: list[str], container: ResolvedContainer) -> Gate:
+    """Read `arguments` as a gate would, with the variables and files of a container.
+
+    Some values are unknown here, such as those from Secrets. If a target contains one, this checks
+    only the names of its options and its other variables.
+    """
+    return _Reader(arguments, container, container.variables).read()
+
+
+class _Reader:
+    """One command line of a gate, and the texts of all its targets."""
+
+    def __init__(
+        self, arguments: list[str], container: ResolvedContainer, variables: dict[str, str]
+    ) -> None:
+        self._arguments = arguments
+        self._container = container
+        self._values = {name: value for name, value in variables.items() if "$(" not in value}
+        self._words = [as_started(word, self._values) for word in before_command(arguments)]
+        self._parsed = read_gate_arguments([*self._words, *arguments[len(self._words) :]], {})
+        self._entries = [entry for entry in self._all_entries() if self._is_final(entry[0])]
+
+    def _all_entries(self) -> Iterator[_Entry]:
+        container = self._container
+        yield from self._parsed.operands
+        for path in self._parsed.options["from"]:
+            yield from lines(container.files.get(path, ""), path)
+        # Kubernetes replaces no variables in a value from a ConfigMap.
+        literals = [item.name for item in container.spec.env if item.value is not None]
+        inserted = self._values if TARGETS_VARIABLE in literals else {}
+        listed = container.variables.get(TARGETS_VARIABLE, "")
+        yield from lines(as_started(listed, inserted), TARGETS_VARIABLE)
+
+    def _is_final(self, word: str) -> bool:
+        """Return False if Flux may replace a `${NAME}` whose value the files do not show."""
+        if "${" not in word:
+            return True
+        release = self._container.stack.release(self._container.workload.applied_by)
+        if release is None or release.spec.post_build is None:
+            return True
+        return not release.spec.post_build.substitute_from
+
+    def read(self) -> Gate:
+        options = self._parsed.options
+        mistakes = self._mistakes_in_options()
+        unknown = self._unknown_variables(REFERENCE)
+        known: list[_Entry] = []
+        partial: list[Node] = []
+        for entry in self._entries:
+            if set(REFERENCE.findall(entry[0])).isdisjoint(unknown):
+                known.append(entry)
+            else:
+                mistakes += _unknown_options(entry)
+                partial += self._with_secrets(entry, unknown)
+        # The mistakes of several texts may have one cause, such as a group that YAML has split.
+        targets, rejections = _parse(known, self._values)
+        mistakes += rejections
+        mistakes += [found for found in self._unset_variables(unknown) if found not in mistakes]
+        shown = self._with_common_cause(mistakes)
+        if shown != mistakes:
+            return Gate(options, (), tuple(shown), unknown, ())
+        if rejections:
+            targets = _valid(known, self._values)
+        return Gate(options, targets, tuple(mistakes), unknown, tuple(partial))
+
+    def _mistakes_in_options(self) -> list[Mistake]:
+        found = (mistake for mistake in self._parsed.mistakes if not mistake.is_unset)
+        return [mistake for mistake in found if self._is_final(mistake.given)]
+
+    def _unknown_variables(self, use: re.Pattern[str]) -> tuple[str, ...]:
+        """Return the variables in the targets that may be set, but whose values are unknown."""
+        names, ports = [], []
+        for target, _ in self._entries:
+            names += use.findall(target)
+            ports += _PORT_VARIABLE.findall(_OPTIONS.sub("", target))
+        names = [name for name in names if name not in self._values]
+        if not has_gate_image(self._container.spec):
+            # Another image may set any variable.
+            return tuple(names)
+        may_have = self._container.may_have
+        return tuple(name for name in names if may_have(name, as_port=name in ports))
+
+    def _unset_variables(self, unknown: tuple[str, ...]) -> list[Mistake]:
+        """Return the mistakes about variables that nothing sets. The others get made-up values."""
+        names = (*unknown, *self._unknown_variables(_NAMED_VARIABLE))
+        made_up = self._values | dict.fromkeys(names, "1")
+        if "HOME" in made_up:
+            # The parser looks for libpq's files there, but this is not the gate's machine.
+            made_up["HOME"] = os.devnull
+        with_variables = (entry for entry in self._entries if re.search("[(#]", entry[0]))
+        _, mistakes = _parse(with_variables, made_up, probed=True)
+        return [mistake for mistake in mistakes if mistake.is_unset]
+
+    def _with_common_cause(self, mistakes: list[Mistake]) -> Sequence[Mistake]:
+        """Return other mistakes if the whole command line is not meant for the gate."""
+        # The arguments of another tool are not targets, even if they look like hosts.
+        may_be_foreign = mistakes or starts_with_tool(self._parsed)
+        if may_be_foreign and (replacement := suggest(self._words)):
+            return [replacement]
+        if mistakes:
+            return with_advice(mistakes, self._arguments)
+        return misplaced_commands(self._parsed)
+
+    def _with_secrets(self, entry: _Entry, unknown: tuple[str, ...]) -> tuple[Node, ...]:
+        """Return a target with only those addresses from Secrets that its hosts and ports need."""
+        target, place = entry
+        secrets = self._container.secret_addresses
+        values = self._values | secrets
+        start = REFERENCE.match(target)
+        if start and "://" in secrets.get(start[1], ""):
+            # This URL has lost its login, which options such as `#role=` require.
+            target = re.sub(r"#(?!optional)[^#]*", "", target)
+        hidden = [name for name in unknown if name not in secrets]
+        for name in dict.fromkeys(REFERENCE.findall(target)):
+            if name in secrets and _with_known_hosts((target, place), values, [*hidden, name]):
+                hidden.append(name)
+        return _with_known_hosts((target, place), values, hidden)
+
+
+def _parse(
+    entries: Iterable[_Entry], values: Mapping[str, str] | None, *, probed: bool = False
+) -> tuple[tuple[Node, ...], tuple[Mistake, ...]]:
+    """Return either the targets, or the mistakes in them."""
+    try:
+        return parse_all(entries, values, probed=probed).members, ()
+    except OperatorError as error:
+        return (), error.mistakes
+
+
+def _valid(entries: list[_Entry], values: dict[str, str]) -> tuple[Node, ...]:
+    """Return the targets that are valid on their own."""
+    found: list[Node] = []
+    for entry in entries:
+        nodes, _ = _parse([entry], values)
+        found += nodes
+    return tuple(found)
+
+
+def _with_known_hosts(
+    entry: _Entry, values: dict[str, str], unknown: list[str]
+) -> tuple[Node, ...]:
+    """Return the target if its unknown variables are only in free text, such as a path."""
+    # The parser rejects `$(NAME)` as a host, a port, a number or a flag.
+    kept = {name: f"$({name})" for name in unknown}
+    nodes, _ = _parse([entry], values | kept)
+    for node in nodes:
+        if not all(leaf.host for leaf in leaves(node)):
+            return ()
+    return nodes
+
+
+def _unknown_options(entry: _Entry) -> list[Mistake]:
+    """Return the mistakes about unknown options, whatever a target's variables contain."""
+    target, place = entry
+    scheme, separator, _ = target.partition("://")
+    if not separator or not scheme.isalnum() or _OPTION_NAME_VARIABLE.search(target):
+        return []
+    _, mistakes = _parse([(REFERENCE.sub(r"___\1___", target), place)], None)
+    return [
+        Mistake(Masked(_STAND_IN.sub(r"env(\1)", found.given)), found.wrong, found.right, place)
+        for found in mistakes
+        if found.kind is MistakeKind.UNKNOWN_OPTION
+    ]

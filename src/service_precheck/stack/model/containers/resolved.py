@@ -1,0 +1,262 @@
+"""A container together with the ConfigMaps and Secrets that it refers to.
+
+Values from objects that are not in the stack are unknown. Of a Secret, only addresses are known.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import ChainMap
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import cached_property
+
+from service_precheck.stack.model.api.containers import Container
+from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind, Volume
+from service_precheck.stack.model.objects.configs import Config, ConfigMap, Secret
+from service_precheck.stack.model.objects.secret_producers import SecretProducer
+from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.model.objects.workloads import Where, Workload
+
+from .links import link_named, links_in, may_link
+from .secrets import SecretValue, secret_values
+from .settings import Meaning, key_named
+
+# Linux starts no program with a longer variable.
+MAX_VARIABLE_LENGTH = 128 * 1024
+# This variable takes the place of a value that kustomize would copy from a Secret.
+MASKED = "MASKED"
+VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
+# The container runtime sets these variables.
+_AUTOMATIC = ("HOME", "HOSTNAME", "PATH")
+
+Values = Mapping[str, str | SecretValue]
+
+
+@dataclass(frozen=True, eq=False)
+class ResolvedContainer:
+    """A container of a workload in a stack. It computes each of its views once."""
+
+    spec: Container
+    where: Where
+    workload: Workload
+    stack: Stack
+
+    @property
+    def name(self) -> str:
+        """The name of the container."""
+        return self.spec.name
+
+    def config(self, source: Source) -> Config | None:
+        """Return the ConfigMap or Secret that a reference means, if it is in the stack."""
+        found = self.stack.named(source.kind.lower(), self.workload.namespace, source.name)
+        return found if isinstance(found, Config) else None
+
+    def values_from(self, source: Source) -> Values:
+        """Return the known values of a ConfigMap or Secret."""
+        match self.config(source):
+            case ConfigMap() as config_map:
+                return config_map.values
+            case Secret() as secret:
+                return secret_values(secret, self.stack)
+            case _:
+                return {}
+
+    def keys_of(self, source: Source) -> list[str] | None:
+        """Return all keys of a ConfigMap or Secret that become variables, or None if unknown."""
+        if values := self.values_from(source):
+            return list(values)
+        if source.kind is SourceKind.SECRET:
+            # An operator may create the Secret, or fill an empty one.
+            return _produced_keys(self.stack).get((self.workload.namespace, source.name))
+        return [] if self.config(source) else None
+
+    @cached_property
+    def declarations(self) -> Mapping[str, EnvVar]:
+        """The variables whose names are known. Those from `envFrom` look as if `env` had them."""
+        found = {}
+        for entry in self.spec.env_from:
+            if source := entry.source:
+                for key in self.keys_of(source) or ():
+                    name = entry.prefix + key
+                    found[name] = EnvVar.from_key(name, source, key)
+        for variable in self.spec.env:
+            # The order matters, because a value can use only the variables before it.
+            found.pop(variable.name, None)
+            found[variable.name] = variable
+        return found
+
+    @cached_property
+    def environment(self) -> Values:
+        """The variables whose values are in the stack."""
+        found = {}
+        for name, variable in self.declarations.items():
+            value = self._value_of(variable)
+            if value is not None:
+                found[name] = value
+        return found
+
+    def reveal(self, name: str) -> str | None:
+        """Return the text of a variable: "" if it is not declared, and None if it is unknown.
+
+        No part of it may reach any output.
+        """
+        value = self.environment.get(name)
+        if isinstance(value, str):
+            return value
+        if value and value.reveal():
+            return value.reveal()
+        if self.declarations.get(name, EnvVar()).value_from:
+            return None
+        return ""
+
+    def _value_of(self, variable: EnvVar) -> str | SecretValue | None:
+        if source := variable.source:
+            return self.values_from(source).get(source.key, variable.value)
+        if variable.field_path == "metadata.namespace":
+            return self.workload.namespace
+        return variable.value
+
+    @cached_property
+    def variables(self) -> dict[str, str]:
+        """The variables whose values are known, except those from Secrets."""
+        return _public(self.environment)
+
+    @cached_property
+    def secret_addresses(self) -> dict[str, str]:
+        """The variables from Secrets that contain an address, with nothing but this address."""
+        found = {}
+        for name, value in self.environment.items():
+            if not isinstance(value, SecretValue):
+                continue
+            if address := value.address(name, self.workload.namespace, self.stack):
+                found[name] = address
+        return found
+
+    def expanded(self) -> dict[str, str]:
+        """Return the variables and the addresses from Secrets, with each `$(NAME)` replaced."""
+        values = dict(self.secret_addresses)
+        known = ChainMap(values, self.links)
+        for name, value in self.variables.items():
+            if key_named(name).meaning is not Meaning.LOGIN:
+                values[name] = as_started(value, known)[:MAX_VARIABLE_LENGTH]
+        return values
+
+    @cached_property
+    def mounted(self) -> Values:
+        """The paths and contents of the files from ConfigMaps and Secrets."""
+        found: dict[str, str | SecretValue] = {}
+        for mount in self.spec.volume_mounts:
+            contents = self._files_in(self.workload.pod.volume(mount.name))
+            path = mount.mount_path.rstrip("/")
+            if mount.sub_path:
+                found[path] = contents.get(mount.sub_path, "")
+                continue
+            for name, content in contents.items():
+                found[f"{path}/{name}"] = content
+        return found
+
+    def _files_in(self, volume: Volume) -> Values:
+        contents: dict[str, str | SecretValue] = {}
+        for source in volume.sources:
+            values = self.values_from(source)
+            if not source.items:
+                contents.update(values)
+            for item in source.items:
+                contents[item.path] = values.get(item.key, "")
+        return contents
+
+    @cached_property
+    def files(self) -> dict[str, str]:
+        """The paths and texts of the files from ConfigMaps."""
+        return _public(self.mounted)
+
+    @property
+    def texts(self) -> list[str]:
+        """The command, and the variables and files that are not from Secrets."""
+        return [*self.spec.words, *self.variables.values(), *self.files.values()]
+
+    @cached_property
+    def links(self) -> dict[str, str]:
+        """The service links that the container mentions."""
+        found: dict[str, str] = {}
+        for content in self.texts:
+            found |= links_in(content, self.workload, self.stack)
+        return found
+
+    def may_set(self, name: str) -> bool:
+        """Return True if the manifest may set a variable."""
+        if name in self.variables:
+            return True
+        for entry in self.spec.env_from:
+            if name.startswith(entry.prefix) and not self._shows_all_keys(entry.source):
+                return True
+        return any(variable.name == name for variable in self.spec.env)
+
+    def _shows_all_keys(self, source: Source | None) -> bool:
+        if source is None or source.kind is SourceKind.SECRET:
+            return False
+        return bool(self.values_from(source))
+
+    def may_have(self, name: str, *, as_port: bool = False) -> bool:
+        """Return True if the manifest, Kubernetes or the runtime may set a variable.
+
+        With `as_port`, a service link that contains a URL does not count.
+        """
+        if name in (*_AUTOMATIC, MASKED) or self.may_set(name):
+            return True
+        link = link_named(name)
+        if link is None or (as_port and link.is_url):
+            return False
+        return may_link(link.service, self.workload, self.stack)
+
+    def linked_service(self, name: str) -> str:
+        """Return the name of the Service without which the container lacks a variable, or ""."""
+        link = link_named(name)
+        if link is None or link.service == "kubernetes" or self.may_set(name):
+            return ""
+        return link.service
+
+
+@once_per_stack
+def resolved_containers(workload: Workload, stack: Stack) -> list[ResolvedContainer]:
+    """Return the containers of a workload in the order of their start."""
+    places = workload.containers.items()
+    return [ResolvedContainer(spec, where, workload, stack) for spec, where in places]
+
+
+def resolved_container(name: str, workload: Workload, stack: Stack) -> ResolvedContainer:
+    """Return the container with a name. Raises KeyError if there is none."""
+    by_name = {container.name: container for container in resolved_containers(workload, stack)}
+    return by_name[name]
+
+
+@once_per_stack
+def _produced_keys(stack: Stack) -> dict[tuple[str, str], list[str] | None]:
+    """Return the keys of the Secrets that operators create, by namespace and name."""
+    keys: dict[tuple[str, str], list[str] | None] = {}
+    for producer in stack.all(SecretProducer):
+        secret = producer.namespace, producer.secret_name
+        # If several write to one Secret, none of them shows all of its keys.
+        keys[secret] = None if secret in keys else producer.keys
+    return keys
+
+
+def as_started(word: str, values: Mapping[str, str]) -> str:
+    """Return a text as Kubernetes passes it on: it replaces `$(NAME)`, but not `$$(NAME)`."""
+    if "$(" not in word:
+        return word
+    inserted = 0
+
+    def value_of(use: re.Match[str]) -> str:
+        nonlocal inserted
+        value = values.get(use[1], use[0])
+        inserted += len(value)
+        # Variables that repeat each other would fill the memory.
+        return value if inserted <= MAX_VARIABLE_LENGTH else use[0]
+
+    return "$(".join(VARIABLE.sub(value_of, piece) for piece in word.split("$$("))
+
+
+def _public(values: Values) -> dict[str, str]:
+    return {name: value for name, value in values.items() if isinstance(value, str)}

@@ -1,0 +1,111 @@
+"""Find addresses in the values of Secrets. Only schemes, hosts and ports may be shown.
+
+A password can look like anything. So a host counts only if the whole value has one strict form,
+or if it is the name of a Service, which the manifests show anyway.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from service_precheck.stack.model.names.hosts import service_at
+from service_precheck.stack.model.objects.configs import Secret
+from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.shell.expansion import SECRET_NAME
+from service_precheck.targets.parsing.grammar import lines
+
+from .settings import HOST_NAME, SERVER_SCHEME, Candidate, Meaning, candidates, key_named, port_in
+
+_SCHEME = rf"(?:http|{SERVER_SCHEME.pattern})[a-z\d+]*+"
+_SERVERS = rf"{HOST_NAME}(?::\d{{1,5}})?(?:, ?{HOST_NAME}(?::\d{{1,5}})?)*+"
+# The login ends at the last `@`, unless that may be part of a path or a parameter.
+_URL = re.compile(
+    rf"((?:jdbc:)?{_SCHEME}://)"
+    rf"(?:[^\s?;/]*@|[^\s?;/:]*+:(?!\d++[/,])[^\s?;]*@)?({_SERVERS})(?:[/?;][^\s@]*+)?"
+)
+
+
+@dataclass(frozen=True)
+class SecretValue:
+    """One value of a Secret. Its text is empty if it is encrypted or binary."""
+
+    _text: str = field(repr=False)
+    key: str
+    is_encrypted: bool = False
+
+    def reveal(self) -> str:
+        """Return the whole text, for comparisons. No part of it may reach any output."""
+        return self._text
+
+    def address(self, name: str, namespace: str, stack: Stack) -> str:
+        """Return the value of the variable `name` as a port, hosts or `SCHEME://HOSTS`, or ""."""
+        if self.key.lower().endswith(("host", "port")) and not SECRET_NAME.search(name):
+            name = self.key
+        meaning, value = key_named(name).meaning, self._text.strip()
+        if meaning in (Meaning.LOGIN, Meaning.UNUSED) or SECRET_NAME.search(name):
+            return ""
+        if url := _URL.fullmatch(value):
+            return url[1] + url[2]
+        if meaning is Meaning.PORT and port_in(value):
+            return value
+        if not re.fullmatch(_SERVERS, value):
+            return ""
+        if meaning is Meaning.HOST and (":" in value or "host" in name.lower()):
+            return value
+        if meaning is not Meaning.NAME and _is_service(value, namespace, stack):
+            return value
+        return ""
+
+    def targets(self, namespace: str, stack: Stack) -> Iterator[str]:
+        """Yield the address in each line of a gate's targets. Groups and options stay unknown."""
+        for line, _ in lines(self._text, ""):
+            if "#" in line:
+                continue
+            if address := SecretValue(line, "").address("url", namespace, stack):
+                yield address
+
+    def services(self, name: str, namespace: str, stack: Stack) -> Iterator[Candidate]:
+        """Yield the Services in a value of any form. `name` is that of the variable or file."""
+        value = self.address(name, namespace, stack) or self._text
+        may_be_login = "@" in value or SECRET_NAME.search(value)
+        for found in candidates(value, name):
+            service = service_at(found.host, namespace, stack)
+            if service is None:
+                continue
+            port = found.port
+            if port not in service.ports:
+                if not found.scheme and found.key.meaning is not Meaning.HOST:
+                    continue
+                if may_be_login:
+                    # `postgres:1234` may be a user and a password.
+                    port = None
+            scheme = found.scheme if re.fullmatch(_SCHEME, found.scheme) else ""
+            yield Candidate(key_named("host"), found.host, port, scheme)
+
+
+def revealed(value: str | SecretValue) -> str:
+    """Return the text of any variable or file. No part of it may reach any output."""
+    return value if isinstance(value, str) else value.reveal()
+
+
+def _is_service(address: str, namespace: str, stack: Stack) -> bool:
+    """Return True if a text is the name of a Service, perhaps with one of its ports."""
+    host, _, port = address.partition(":")
+    service = service_at(host, namespace, stack)
+    if service is None:
+        return False
+    return not port or port_in(port) in service.ports
+
+
+@once_per_stack
+def secret_values(secret: Secret, _: Stack) -> dict[str, SecretValue]:
+    """Return the values of a Secret."""
+    values = {}
+    for key, text in secret.reveal().items():
+        if text is None:
+            values[key] = SecretValue("", key, is_encrypted=True)
+        else:
+            values[key] = SecretValue(text, key)
+    return values

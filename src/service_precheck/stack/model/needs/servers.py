@@ -1,0 +1,174 @@
+"""Tell what kind of server an edge leads to."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from service_precheck.catalogue.lookup import (
+    default_port,
+    service_named,
+    services_in,
+    tls_schemes,
+)
+from service_precheck.catalogue.rows import Category, KnownService
+from service_precheck.catalogue.services import SERVICES
+from service_precheck.stack.model.api.networking import ServicePort
+from service_precheck.stack.model.containers.settings import port_in
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.routing.ports import service_port
+from service_precheck.stack.model.routing.route import backends
+
+from .edges import Edge
+
+_STORES = [known for known in SERVICES if known.category.is_store]
+_TELEMETRY = [known for known in SERVICES if known.category is Category.TELEMETRY]
+_WEB_SCHEMES = ("http", "https", "ws", "wss")
+
+
+@dataclass(frozen=True)
+class Server:
+    """What an edge leads to.
+
+    scheme: our scheme for its protocol, without TLS, or "".
+    port: that of the edge, or else the one that the client most likely uses.
+    """
+
+    category: Category
+    scheme: str = ""
+    port: int | None = None
+
+
+def server_of(edge: Edge, stack: Stack) -> Server:
+    """Return what an edge leads to. The exporter or the web page of a store is not the store."""
+    port = _port_of(edge)
+    # An application may send its traces to a queue. For a collector, this queue is a store.
+    if _names_telemetry(edge.evidence.name) and not _names_telemetry(edge.client.name):
+        return Server(Category.TELEMETRY, port=port)
+    for known in services_in(edge.scheme):
+        if known.category.is_store:
+            return _server(known, port or _usual_port(known, edge))
+    if port or not edge.service or not edge.service.ports:
+        return _at_port(edge, port, stack)
+    servers = [_at_port(edge, offered, stack) for offered in edge.service.ports]
+    return _most_likely(servers, edge.evidence.name)
+
+
+def names_scheme(name: str, scheme: str) -> bool:
+    """Return True if a name has a word for a scheme, as `MARIADB_USER` has for `mysql`."""
+    return any(known.name == scheme for known in services_in(name))
+
+
+def _server(known: KnownService, port: int | None) -> Server:
+    if known.probe:
+        return Server(known.category, known.name, port)
+    return Server(known.category, port=port)
+
+
+def _names_telemetry(name: str) -> bool:
+    return any(known.category is Category.TELEMETRY for known in services_in(name))
+
+
+def _port_of(edge: Edge) -> int | None:
+    """Return the port of an edge, or the one that a scheme for the web or for TLS implies."""
+    if edge.port:
+        return edge.port
+    if edge.scheme in _WEB_SCHEMES or edge.scheme in tls_schemes():
+        return default_port(edge.scheme)
+    return None
+
+
+def _usual_port(store: KnownService, edge: Edge) -> int | None:
+    """Return the port that a client probably uses for a store's URL without a port."""
+    if store.port_depends_on_driver:
+        offered = edge.service.ports if edge.service else ()
+        return next((port for port in store.shared_ports if port in offered), None)
+    # Examples are `mqtt+ssl://` and `nats-leaf://`.
+    is_variant = not edge.scheme.isalnum()
+    if store.has_other_protocols and is_variant:
+        return None
+    return store.default_port
+
+
+def _most_likely(servers: list[Server], setting: str) -> Server:
+    """Choose among the servers at the ports of a Service, for a setting that has no port."""
+    stores = [server for server in servers if server.category.is_store]
+    for store in stores:
+        if names_scheme(setting, store.scheme):
+            return store
+    if stores:
+        return stores[0]
+    likely = [server for server in servers if server.category is Category.SERVICE]
+    if not likely:
+        likely = servers
+    if len(likely) == 1:
+        return likely[0]
+    return Server(likely[0].category)
+
+
+@dataclass(frozen=True)
+class _Clues:
+    """What the manifests show about the server at one port.
+
+    name: the name of the Service, or the first label of the host.
+    label: the `appProtocol` of the Service's port, or else its name.
+    image: the name of the container's image, without the registry and the tag.
+    """
+
+    name: str
+    pod_port: int | None
+    label: str = ""
+    image: str = ""
+
+    @property
+    def names(self) -> str:
+        return f"{self.label} {self.image} {self.name}"
+
+
+def _clues(edge: Edge, port: int | None, stack: Stack) -> _Clues:
+    if not edge.service:
+        return _Clues(edge.address.partition(".")[0], port)
+    entry = service_port(edge.service, port) or ServicePort()
+    label = entry.app_protocol or entry.name
+    found = backends(edge.service, "", port, stack)
+    if found:
+        return _Clues(edge.service.name, found[0].port, label, found[0].container.image_name)
+    return _Clues(edge.service.name, port_in(str(entry.target_port)), label)
+
+
+def _at_port(edge: Edge, port: int | None, stack: Stack) -> Server:
+    clues = _clues(edge, port, stack)
+    has_telemetry_port = any(port in known.ports for known in _TELEMETRY)
+    if has_telemetry_port or _names_telemetry(f"{clues.label} {clues.image}"):
+        return Server(Category.TELEMETRY, port=port)
+    if store := _store_by_port(edge, port, clues):
+        return _server(store, port)
+    if store := _store_by_name(edge, port, clues):
+        return _server(store, port)
+    if _names_telemetry(clues.names):
+        return Server(Category.TELEMETRY, port=port)
+    return Server(Category.SERVICE, port=port)
+
+
+def _store_by_port(edge: Edge, port: int | None, clues: _Clues) -> KnownService | None:
+    """Return the store that usually has the port of the Service, or that of its pods."""
+    ports = {port, clues.pod_port}
+    named = services_in(f"{clues.names} {edge.evidence.name}")
+    for store in _STORES:
+        if ports.intersection(store.ports):
+            return store
+        if store in named and ports.intersection(store.shared_ports):
+            return store
+    return None
+
+
+def _store_by_name(edge: Edge, port: int | None, clues: _Clues) -> KnownService | None:
+    """Return the store at an unusual port. Only a whole name counts, unlike `mongo-express`."""
+    names = [clues.label.removeprefix("tcp-")]
+    is_only_port = edge.service is not None and edge.service.ports == (port,)
+    if is_only_port and edge.scheme not in _WEB_SCHEMES:
+        names.append(clues.image)
+    for name in names:
+        known = service_named(name)
+        if known and known.category.is_store:
+            return known
+    return None

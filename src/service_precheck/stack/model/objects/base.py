@@ -1,0 +1,140 @@
+"""What all objects of Kubernetes have in common."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from functools import cached_property
+from typing import Self
+
+from service_precheck.core.verdict import Verdict
+from service_precheck.kubernetes.kinds import Kind, built_in
+from service_precheck.kubernetes.rules import judge
+from service_precheck.protocols.kube.fields import compare_fields
+from service_precheck.protocols.kube.options import Spec
+from service_precheck.stack.model.api.conversion import Flaw, Value
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.meta import Condition, ObjectMeta, Reference
+
+HOOK = "helm.sh/hook"
+# Our reader of kustomize folders sets this annotation. See `Object.patch_name`.
+PATCH_NAME = "service-precheck/patch-name"
+# The kinds with which Flux applies objects, and their API groups.
+RELEASES = {"HelmRelease": "helm.toolkit.fluxcd.io", "Kustomization": "kustomize.toolkit.fluxcd.io"}
+
+
+class Object:
+    """An object of Kubernetes. Objects with the same reference are equal.
+
+    source: the file that contains it, with a line number, or "".
+    flaws: its fields of the wrong type. The object has defaults in their place.
+    """
+
+    def __init__(self, document: Document) -> None:
+        self._document = document
+        self.reference = document.reference
+        self.api_version = document.api_version
+        self.kind = document.kind
+        self.name = document.name
+        self.namespace = document.namespace
+        self.source = document.source
+        self.flaws: list[Flaw] = []
+        self.metadata = self._read(ObjectMeta, "metadata")
+
+    def _read(self, wanted: type[Value], *path: str) -> Value:
+        """Return a field whose type the kind's API defines."""
+        return self._document.read(wanted, path, self.flaws)
+
+    def _try_to_read(self, wanted: type[Value], *path: str) -> Value:
+        """Return a field that most kinds share. A custom kind may give it another type."""
+        return self._document.read(wanted, path, [])
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Object) and other.reference == self.reference
+
+    def __hash__(self) -> int:
+        return hash(self.reference)
+
+    def __str__(self) -> str:
+        """Return the kind and the name, as kubectl accepts them: `deployment/shop`."""
+        return str(self.reference)
+
+    def __repr__(self) -> str:
+        return f"<{self} in {self.namespace}>"
+
+    def with_default_namespace(self, namespace: str) -> Self:
+        """Return the object as `kubectl apply --namespace` would create it."""
+        return type(self)(replace(self._document, default_namespace=namespace))
+
+    @property
+    def has_chosen_namespace(self) -> bool:
+        """False if neither the manifest nor the user gives the object's namespace."""
+        return self.namespace != "default" or bool(self.metadata.namespace)
+
+    @property
+    def annotations(self) -> Mapping[str, str]:
+        """The annotations of the object."""
+        return self.metadata.annotations
+
+    @property
+    def created(self) -> float:
+        """The time of the object's creation in seconds since 1970, or 0 outside a cluster."""
+        return self.metadata.creation_timestamp
+
+    @property
+    def patch_name(self) -> str:
+        """The name for patches. kustomize adds the overlay's prefix or a hash only after them."""
+        return self.annotations.get(PATCH_NAME, self.name)
+
+    @property
+    def owners(self) -> list[Reference]:
+        """The objects in `ownerReferences`."""
+        return [owner.resolve(self.namespace) for owner in self.metadata.owner_references]
+
+    @cached_property
+    def controller(self) -> Reference | None:
+        """The owner that manages the object, or None."""
+        for owner in self.metadata.owner_references:
+            if owner.controller:
+                return owner.resolve(self.namespace)
+        return None
+
+    @cached_property
+    def applied_by(self) -> Reference | None:
+        """The release that applies the object, according to the labels that Flux adds."""
+        labels = self.metadata.labels
+        for kind, group in RELEASES.items():
+            if name := labels.get(f"{group}/name"):
+                return Reference(group, kind.lower(), labels.get(f"{group}/namespace", ""), name)
+        return None
+
+    @property
+    def products(self) -> list[Reference]:
+        """The objects that this one should create, as far as it names them."""
+        return []
+
+    @cached_property
+    def conditions(self) -> tuple[Condition, ...]:
+        """The conditions in the object's status."""
+        return self._try_to_read(tuple[Condition, ...], "status", "conditions")
+
+    def condition(self, name: str) -> Condition:
+        """Return the condition of a type, or an empty one."""
+        for condition in self.conditions:
+            if condition.type == name:
+                return condition
+        return Condition()
+
+    @cached_property
+    def verdict(self) -> Verdict:
+        """The verdict of a `kube:` target on the object. Only one in a cluster can be ready."""
+        kind = built_in(self.reference.full_kind)
+        if kind is None:
+            kind = Kind(self.reference.kind, "", self.reference.group, "")
+        return judge(kind, self._document.manifest)
+
+    def verdict_for(self, spec: Spec) -> Verdict:
+        """Return the verdict of a `kube:` target that may name conditions or fields."""
+        if not spec.conditions and not spec.paths:
+            return self.verdict
+        return compare_fields(self._document.manifest, spec.conditions, spec.paths, hidden=False)

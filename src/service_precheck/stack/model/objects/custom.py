@@ -1,0 +1,43 @@
+"""The objects of operators, whose fields we do not know."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from service_precheck.kubernetes.objects import Json, part
+from service_precheck.stack.model.api.meta import ObjectMeta
+
+from .base import Object
+
+# In the values of charts and the specs of operators, these fields often name what they create.
+_NAME_FIELDS = ("chart", "fullnameOverride", "nameOverride", "releaseName", "secretName")
+
+
+class CustomResource(Object):
+    """An object of a kind that Kubernetes itself does not have."""
+
+    @property
+    def target_namespace(self) -> str:
+        """The namespace in which it probably creates objects."""
+        for path in (("targetNamespace",), ("destination", "namespace")):
+            if namespace := self._try_to_read(str, "spec", *path):
+                return namespace
+        return self.namespace
+
+    @property
+    def stems(self) -> list[str]:
+        """The words after which it may name and label the objects that it creates."""
+        stems = [self.name, self._try_to_read(str, "spec", "target", "name")]
+        if self.kind != "Service":
+            stems.append(self.kind.lower())
+        stems += self._try_to_read(ObjectMeta, "spec", "template", "metadata").labels.values()
+        stems += _overrides(part(self._document.manifest, "spec"))
+        return list(filter(None, stems))
+
+
+def _overrides(fields: Json) -> Iterator[str]:
+    for key, value in fields.items():
+        if isinstance(value, dict):
+            yield from _overrides(value)
+        elif key in _NAME_FIELDS:
+            yield str(value)

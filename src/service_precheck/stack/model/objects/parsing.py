@@ -1,0 +1,77 @@
+"""Turn a document into the typed object for its kind."""
+
+from __future__ import annotations
+
+import re
+
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.meta import Reference
+
+from .autoscalers import Autoscaler, ScaledObject
+from .base import Object
+from .claims import Claim
+from .configs import ConfigMap, Secret
+from .custom import CustomResource
+from .events import Event
+from .networking import HttpRoute, Ingress, NetworkPolicy, Service
+from .pods import Pod
+from .rbac import AccessRole, RoleBinding
+from .releases import FluxSource, Release
+from .secret_producers import Certificate, ExternalSecret, SealedSecret
+from .workload_kinds import workload_kind
+from .workloads import Workload
+
+# The keys have the form KIND.GROUP. Workloads have a table of their own.
+_CLASSES: dict[str, type[Object]] = {
+    "configmap": ConfigMap,
+    "secret": Secret,
+    "pod": Pod,
+    "persistentvolumeclaim": Claim,
+    "event": Event,
+    # Traffic
+    "service": Service,
+    "ingress.networking.k8s.io": Ingress,
+    "ingress.extensions": Ingress,
+    "httproute.gateway.networking.k8s.io": HttpRoute,
+    "gateway.gateway.networking.k8s.io": CustomResource,
+    "networkpolicy.networking.k8s.io": NetworkPolicy,
+    # Permissions
+    "role.rbac.authorization.k8s.io": AccessRole,
+    "clusterrole.rbac.authorization.k8s.io": AccessRole,
+    "rolebinding.rbac.authorization.k8s.io": RoleBinding,
+    "clusterrolebinding.rbac.authorization.k8s.io": RoleBinding,
+    # Autoscalers
+    "horizontalpodautoscaler.autoscaling": Autoscaler,
+    "scaledobject.keda.sh": ScaledObject,
+    # Releases
+    "helmrelease.helm.toolkit.fluxcd.io": Release,
+    "kustomization.kustomize.toolkit.fluxcd.io": Release,
+    # Their sources
+    "bucket.source.toolkit.fluxcd.io": FluxSource,
+    "externalartifact.source.toolkit.fluxcd.io": FluxSource,
+    "gitrepository.source.toolkit.fluxcd.io": FluxSource,
+    "helmchart.source.toolkit.fluxcd.io": FluxSource,
+    "helmrepository.source.toolkit.fluxcd.io": FluxSource,
+    "ocirepository.source.toolkit.fluxcd.io": FluxSource,
+    # Producers of Secrets
+    "certificate.cert-manager.io": Certificate,
+    "externalsecret.external-secrets.io": ExternalSecret,
+    "sealedsecret.bitnami.com": SealedSecret,
+}
+_BUILT_IN_GROUP = re.compile(r"\w*|.*\.k8s\.io")
+
+
+def class_for(reference: Reference) -> type[Object]:
+    """Return the class for an object's kind."""
+    if reference.full_kind in _CLASSES:
+        return _CLASSES[reference.full_kind]
+    if workload_kind(reference):
+        return Workload
+    if _BUILT_IN_GROUP.fullmatch(reference.group):
+        return Object
+    return CustomResource
+
+
+def parse_object(document: Document) -> Object:
+    """Return the object in a document. This never fails: see `Object.flaws`."""
+    return class_for(document.reference)(document)

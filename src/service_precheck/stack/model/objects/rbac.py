@@ -1,0 +1,30 @@
+"""The objects that give permissions to service accounts."""
+
+from __future__ import annotations
+
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.meta import ObjectReference
+from service_precheck.stack.model.api.rbac import RoleRules
+
+from .base import Object
+
+
+class AccessRole(Object):
+    """A Role or a ClusterRole. If it `is_aggregated`, Kubernetes fills in its rules."""
+
+    def __init__(self, document: Document) -> None:
+        super().__init__(document)
+        content = self._read(RoleRules)
+        self.rules = content.rules
+        self.is_aggregated = content.aggregation_rule is not None
+
+
+class RoleBinding(Object):
+    """A RoleBinding or a ClusterRoleBinding."""
+
+    def __init__(self, document: Document) -> None:
+        super().__init__(document)
+        self.is_cluster_wide = self.kind == "ClusterRoleBinding"
+        self.role = self._read(ObjectReference, "roleRef")
+        subjects = self._read(tuple[ObjectReference, ...], "subjects")
+        self.subjects = [subject.resolve(self.namespace) for subject in subjects]

@@ -1,0 +1,60 @@
+"""The objects from which operators create Secrets."""
+
+from __future__ import annotations
+
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.api.secret_operators import ExternalSecretSpec, SealedSecretSpec
+
+from .custom import CustomResource
+
+
+class SecretProducer(CustomResource):
+    """An object for the Secret `secret_name`. `keys` has all of its keys, or None if unknown."""
+
+    secret_name: str
+    keys: list[str] | None = None
+
+    @property
+    def products(self) -> list[Reference]:
+        """The Secret."""
+        return [Reference("", "secret", self.namespace, self.secret_name)]
+
+
+class Certificate(SecretProducer):
+    """A Certificate of cert-manager."""
+
+    def __init__(self, document: Document) -> None:
+        super().__init__(document)
+        self.secret_name = self._read(str, "spec", "secretName")
+
+
+class SealedSecret(SecretProducer):
+    """A SealedSecret."""
+
+    def __init__(self, document: Document) -> None:
+        super().__init__(document)
+        spec = self._read(SealedSecretSpec, "spec")
+        self.secret_name = self.name
+        self.keys = [*spec.encrypted_data, *spec.template.data]
+
+
+class ExternalSecret(SecretProducer):
+    """An ExternalSecret."""
+
+    def __init__(self, document: Document) -> None:
+        super().__init__(document)
+        spec = self._read(ExternalSecretSpec, "spec")
+        self.secret_name = spec.target.name or self.name
+        self.keys = _external_keys(spec)
+
+
+def _external_keys(spec: ExternalSecretSpec) -> list[str] | None:
+    template = spec.target.template
+    if template.template_from or spec.target.creation_policy == "Merge":
+        return None
+    if template.data and template.merge_policy != "Merge":
+        return list(template.data)
+    if spec.data_from or not spec.data:
+        return None
+    return [*template.data, *(key.secret_key for key in spec.data)]

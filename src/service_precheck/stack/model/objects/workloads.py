@@ -1,0 +1,192 @@
+"""The objects that run pods."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import StrEnum
+from functools import cached_property
+from typing import Self
+
+import msgspec
+
+from service_precheck.stack.model.api.containers import Container
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.meta import Labels
+from service_precheck.stack.model.api.pods import PodSpec, PodTemplate
+from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind
+from service_precheck.stack.model.api.workloads import WorkloadSpec, WorkloadStatus
+
+from .base import Object
+from .workload_kinds import Lifetime, workload_kind
+
+# The admission policy in the examples adds a gate with the targets in this annotation.
+INJECTION = "service-precheck/targets"
+# If a StatefulSet has more replicas, the names of its pods count as unknown.
+MAX_NAMES = 1000
+
+
+class Where(StrEnum):
+    """A part of a pod in which a program runs."""
+
+    INIT = "init container"
+    MAIN = "container"
+    SIDECAR = "sidecar"
+    READINESS_PROBE = "readiness probe"
+    STARTUP_PROBE = "startup probe"
+
+
+PROBES = (Where.READINESS_PROBE, Where.STARTUP_PROBE)
+
+
+class Inactivity(StrEnum):
+    """Why a workload starts no pods. The value follows its name in a sentence."""
+
+    SCALED_TO_ZERO = "is scaled to 0"
+    SUSPENDED = "is suspended"
+    PAUSED = "is paused"
+
+
+class Workload(Object):
+    """An object that creates pods, or a single pod.
+
+    traits: its row in the table of workload kinds.
+    template_owner: the object in whose manifest the template is. See `WorkloadRef`.
+    """
+
+    def __init__(self, document: Document) -> None:
+        super().__init__(document)
+        traits = workload_kind(self.reference)
+        assert traits is not None
+        self.traits = traits
+        self.spec = self._read(WorkloadSpec, "spec")
+        self.status = self._try_to_read(WorkloadStatus, "status")
+        self.template = self._read(PodTemplate, *traits.template)
+        self.template_owner: Workload = self
+
+    def with_template_of(self, owner: Workload) -> Self:
+        """Return a copy that runs the template of another workload."""
+        twin = type(self)(self._document)
+        twin.template = owner.template
+        twin.template_owner = owner
+        return twin
+
+    def with_init_container(self, first: Container) -> Self:
+        """Return a copy with a template of its own, which starts with one more container."""
+        spec = msgspec.structs.replace(self.pod, init_containers=(first, *self.pod.init_containers))
+        twin = type(self)(self._document)
+        twin.template = PodTemplate(self.template.metadata, spec)
+        return twin
+
+    @property
+    def lifetime(self) -> Lifetime:
+        """How long the workload keeps its pods."""
+        return self.traits.lifetime
+
+    @property
+    def pod(self) -> PodSpec:
+        """The spec of the workload's pods."""
+        return self.template.spec
+
+    @property
+    def labels(self) -> Labels:
+        """The labels of the workload's pods."""
+        return self.template.metadata.labels
+
+    @cached_property
+    def containers(self) -> Mapping[Container, Where]:
+        """The containers in the order of their start, each with INIT, SIDECAR or MAIN."""
+        found: dict[Container, Where] = {}
+        for container in self.pod.init_containers:
+            if container.restart_policy == "Always":
+                found[container] = Where.SIDECAR
+            else:
+                found |= self._injection()
+                found[container] = Where.INIT
+        found |= self._injection()
+        return found | dict.fromkeys(self.pod.containers, Where.MAIN)
+
+    def _injection(self) -> dict[Container, Where]:
+        """Return the injected gate, if any. Only the first sidecars start before it."""
+        return {self.injected_gate: Where.INIT} if self.injected_gate else {}
+
+    def container(self, name: str) -> Container:
+        """Return the container with a name. Raises KeyError if there is none."""
+        by_name = {container.name: container for container in self.containers}
+        return by_name[name]
+
+    @cached_property
+    def injected_gate(self) -> Container | None:
+        """The container that the admission policy will add for the annotation, or None."""
+        targets = self.template.metadata.annotations.get(INJECTION)
+        if not targets or self.is_live_pod:
+            return None
+        if any(container.name == "precheck" for container in self.pod.init_containers):
+            return None
+        return Container("precheck", "service-precheck", env=(EnvVar("PRECHECK_TARGETS", targets),))
+
+    @property
+    def is_live_pod(self) -> bool:
+        """True for a pod in a cluster, unlike a manifest or a template."""
+        return bool(self.template.metadata.uid)
+
+    @property
+    def account(self) -> str:
+        """The name of the pods' service account."""
+        return self.pod.service_account_name or self.pod.service_account or "default"
+
+    @cached_property
+    def aliases(self) -> Mapping[str, str]:
+        """The names in the pods' `hostAliases`, each with its first address."""
+        addresses: dict[str, str] = {}
+        for alias in self.pod.host_aliases:
+            for name in alias.hostnames:
+                addresses.setdefault(name, alias.ip)
+        return addresses
+
+    @property
+    def sources(self) -> list[Source]:
+        """The ConfigMaps and Secrets in the pods' variables and volumes."""
+        found = []
+        for container in self.containers:
+            found += container.variable_sources
+        for volume in self.pod.volumes:
+            found += volume.sources
+        return found
+
+    @property
+    def uses_config_maps(self) -> bool:
+        """True if the pods refer to a ConfigMap, besides the one that every pod gets."""
+        names = {source.name for source in self.sources if source.kind is SourceKind.CONFIG_MAP}
+        return bool(names - {"", "kube-root-ca.crt"})
+
+    @property
+    def replicas(self) -> int:
+        """The number of pods that the workload should have."""
+        return 1 if self.spec.replicas is None else self.spec.replicas
+
+    @property
+    def inactivity(self) -> Inactivity | None:
+        """Why the workload starts no pods, or None if it does."""
+        if self.traits.has_replicas and self.replicas == 0:
+            return Inactivity.SCALED_TO_ZERO
+        if self.spec.suspend:
+            return Inactivity.SUSPENDED
+        # A paused Deployment keeps the pods that it has, but a new one never gets any.
+        if self.spec.paused and not self.status.replicas:
+            return Inactivity.PAUSED
+        return None
+
+    @cached_property
+    def pod_names(self) -> tuple[str, ...]:
+        """The names of the pods if they are known in advance: for a StatefulSet and a Pod."""
+        if self.lifetime is Lifetime.POD:
+            return (self.name,)
+        if not self.traits.numbers_pods or self.replicas > MAX_NAMES:
+            return ()
+        first = self.spec.ordinals.start
+        return tuple(f"{self.name}-{ordinal}" for ordinal in range(first, first + self.replicas))
+
+    @property
+    def is_ordered(self) -> bool:
+        """True if each pod starts only after the one before it is ready."""
+        return self.traits.numbers_pods and self.spec.pod_management_policy != "Parallel"

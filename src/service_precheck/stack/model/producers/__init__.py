@@ -1,0 +1,1 @@
+"""What produces or applies an object? `producer` has the facts, and `creators` has guesses."""

@@ -1,0 +1,78 @@
+"""Judge whether an operator or a chart may create an object that the manifests lack.
+
+Both name their objects and labels after themselves: the database cluster `db` gets the Service
+`db-rw`, and a Prometheus gets `prometheus-operated`.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from itertools import combinations
+
+from service_precheck.stack.model.names.spelling import is_typo
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.custom import CustomResource
+from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+
+_Creators = defaultdict[tuple[str, str], list[Object]]
+
+# Kinds with these endings only configure something. At most, they create Secrets and ConfigMaps.
+_SETTINGS = re.compile(
+    r".*(Alert|Backup|Binding|Certificate|Config|Dashboard|Issuer|Middleware|Monitor|Policy|Probe"
+    r"|Repository|Route|Rule|ScaledObject|Scrape|Secret|Topic|User|VirtualService)"
+)
+MAX_WORDS = 20
+
+
+def has_creator(kind: str, namespace: str, names: Iterable[str], stack: Stack) -> bool:
+    """Return True if a custom object or a chart suggests one of some names or values of labels."""
+    runners, settings = _stems(stack)
+    for name in names:
+        for phrase in _phrases(name):
+            if (namespace, phrase) in runners:
+                return True
+            if (namespace, phrase) in settings and kind in ("configmap", "secret"):
+                return True
+    return False
+
+
+def creators_of(service: str, namespace: str, stack: Stack) -> list[Object]:
+    """Return the custom objects and charts that match the longest part of a Service's name."""
+    runners, _ = _stems(stack)
+    for phrase in sorted(_phrases(service), key=len, reverse=True):
+        if (namespace, phrase) in runners:
+            return runners[namespace, phrase]
+    return []
+
+
+def may_appear(kind: str, namespace: str, names: Iterable[str], stack: Stack) -> bool:
+    """Return True if an object has a creator, or may be in a part of the stack that is unknown."""
+    return stack.has_unseen_parts or has_creator(kind, namespace, names, stack)
+
+
+def may_be_unseen(name: str, near: Iterable[str], stack: Stack) -> bool:
+    """Return True if an unknown part may have a name. It hardly has a typo of a known one."""
+    return stack.has_unseen_parts and not any(is_typo(name, other) for other in near)
+
+
+@once_per_stack
+def _stems(stack: Stack) -> tuple[_Creators, _Creators]:
+    """Return creators by namespace and name: those that may run pods, and the others."""
+    runners, settings = _Creators(list), _Creators(list)
+    for resource in stack.all(CustomResource):
+        # The objects of a Kustomization are in the stack, unless it has unseen parts.
+        if resource.kind == "Kustomization":
+            continue
+        table = settings if _SETTINGS.fullmatch(resource.kind) else runners
+        for stem in resource.stems:
+            table[resource.target_namespace, stem].append(resource)
+    return runners, settings
+
+
+def _phrases(name: str) -> Iterator[str]:
+    """Yield each run of words in a name: `a`, `a-b` and `b` for `a-b`."""
+    words = name.split("-", MAX_WORDS)
+    for start, end in combinations(range(len(words) + 1), 2):
+        yield "-".join(words[start:end])

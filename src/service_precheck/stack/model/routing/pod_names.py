@@ -1,0 +1,47 @@
+"""Check a host such as `db-0.db`. See "Stable Network ID" in Kubernetes's "StatefulSets"."""
+
+from __future__ import annotations
+
+from service_precheck.stack.model.names.hosts import set_of, set_with_pod
+from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Workload
+
+from .faults import Fault, NoSuchPod, OldSubdomain, OtherServiceName
+from .ports import members
+from .selectors import pods_behind, servers
+
+
+def has_host_name(member: Workload, name: str) -> bool:
+    """Return True if a pod, or one pod of a workload, has a host name."""
+    if name == member.pod.hostname:
+        return True
+    if member.traits.numbers_pods:
+        return set_of(name) == member.name
+    return name in member.pod_names
+
+
+def pod_name_fault(service: Service, pod: str, stack: Stack) -> Fault | None:
+    """Return the reason why a pod can never have a name under a Service, or None."""
+    owner = set_with_pod(pod, service.namespace, stack)
+    if owner is None or owner not in servers(service, stack):
+        if any(has_host_name(member, pod) for member in members(service, stack)):
+            return None
+        return NoSuchPod(service, pod, _all_names(service, stack), None)
+    if owner.pod_names and pod not in owner.pod_names:
+        return NoSuchPod(service, pod, _all_names(service, stack), owner)
+    if owner.spec.service_name != service.name:
+        return OtherServiceName(service, pod, owner)
+    for live in pods_behind(service, stack):
+        if live.name == pod and live.pod.subdomain != service.name:
+            return OldSubdomain(service, live)
+    return None
+
+
+def _all_names(service: Service, stack: Stack) -> tuple[str, ...]:
+    names: list[str] = []
+    for server in servers(service, stack):
+        if not server.pod_names:
+            return ()
+        names += server.pod_names
+    return tuple(names)

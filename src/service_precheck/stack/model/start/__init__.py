@@ -1,0 +1,1 @@
+"""In which order the pods of a stack start, and which never do."""

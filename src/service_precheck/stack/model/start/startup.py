@@ -1,0 +1,363 @@
+"""Play through the start of a stack, and find out which pods can never start.
+
+A pod goes through three stages: it has an address, its containers have started, and it is ready. A
+release of Flux has started once it is applied. A stage is reached when everything that it needs is
+reached. Stages that are never reached belong to a cycle, or need one.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict, deque
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from functools import cache
+from itertools import pairwise
+from typing import NamedTuple, cast
+
+from service_precheck.protocols.kube.options import Spec
+from service_precheck.stack.model.graphs import components
+from service_precheck.stack.model.names.hosts import place_of, service_of
+from service_precheck.stack.model.names.targets import object_of
+from service_precheck.stack.model.needs.waits import ContainerWait, waits
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind_named
+from service_precheck.stack.model.objects.workloads import Where, Workload
+from service_precheck.stack.model.producers.creators import may_appear
+from service_precheck.stack.model.routing.selectors import ALL_NAMESPACES, selected, servers
+from service_precheck.targets.groups import Node
+from service_precheck.targets.target import Target
+
+from .orders import Order, health_checks, orders, release_of
+
+# The conditions that only a ready pod has. It may have others, such as PodScheduled, while it still
+# waits.
+_READY = frozenset(("containersready", "containersready=true", "ready", "ready=true"))
+
+
+class Milestone(StrEnum):
+    """What a pod reaches during its start, in this order."""
+
+    ADDRESS = "address"
+    STARTED = "started"
+    READY = "ready"
+
+
+class Stage(NamedTuple):
+    """A stage of a release, or of a workload's pods. For a StatefulSet, `pod` names one pod."""
+
+    subject: Workload | Release
+    milestone: Milestone
+    pod: str = ""
+
+
+def stages(subject: Workload | Release, milestone: Milestone) -> list[Stage]:
+    """Return a stage of each of a workload's pods, or one stage if there are no known names."""
+    pods = subject.pod_names if isinstance(subject, Workload) else ()
+    return [Stage(subject, milestone, pod) for pod in pods or ("",)]
+
+
+@dataclass(frozen=True, eq=False)
+class Need:
+    """At least `count` of some stages or further needs. Many stages can share one need.
+
+    `reason` is the wait of a container, the order of a tool, or a sentence. `remedy` is the way to
+    remove the need.
+    """
+
+    parts: Sequence[Need | Stage]
+    count: int = 1
+    reason: ContainerWait | Order | str = ""
+    remedy: str = ""
+
+
+@dataclass(frozen=True)
+class Link:
+    """One link of a cycle: a wait of the subject, or a sentence about an order with its remedy."""
+
+    subject: Workload | Release
+    reason: ContainerWait | str
+    remedy: str = ""
+
+
+_MET = Need((), 0)
+
+
+class Startup:
+    """The start of a stack, as if its waits were the only problem. The cost is linear.
+
+    waits: what each workload waits for.
+    reached: each reachable stage and need, with the parts that were enough for it.
+    """
+
+    def __init__(self, stack: Stack) -> None:
+        self.stack = stack
+        self.waits = {workload: waits(workload, stack) for workload in stack.workloads}
+        self._needs = defaultdict[Stage, list[Need | Stage]](list)
+        self._behind = cache(self._of_service)
+        for workload in stack.workloads:
+            self._add_workload(workload)
+        for release in stack.releases:
+            self._add_release(release)
+        for order in orders(stack):
+            self._add_order(order)
+        self._users = self._find_users()
+        self.reached = self._play()
+
+    def cycles(self) -> Iterator[list[Link]]:
+        """Yield the cycles that the first unmet need of each stage leads to, each once."""
+        seen: set[Need | Stage] = set()
+        for stage in self._needs:
+            if stage in self.reached:
+                continue
+            node: Need | Stage = stage
+            path = []
+            while node not in seen:
+                seen.add(node)
+                path.append(node)
+                node = self._unmet_parts(node)[0]
+            if node in path:
+                yield list(_links(path[path.index(node) :]))
+
+    def waits_on_cycles(self) -> Iterator[ContainerWait]:
+        """Yield the waits on all cycles, also on those that overlap."""
+        unmet = {node: self._unmet_parts(node) for node in self._users if node not in self.reached}
+        component = components(unmet)
+        for node, (first, *_) in unmet.items():
+            # The need of a wait has only one part.
+            match node:
+                case Need(reason=ContainerWait() as wait) if component[node] == component[first]:
+                    yield wait
+
+    def _unmet_parts(self, node: Need | Stage) -> list[Need | Stage]:
+        return [part for part in self._parts(node) if part not in self.reached]
+
+    def _parts(self, node: Need | Stage) -> Sequence[Need | Stage]:
+        return node.parts if isinstance(node, Need) else self._needs[node]
+
+    def _find_users(self) -> dict[Need | Stage, list[Need | Stage]]:
+        """Return each stage and need, with those that it is a part of."""
+        users: dict[Need | Stage, list[Need | Stage]] = {stage: [] for stage in self._needs}
+        pending = list(users)
+        while pending:
+            node = pending.pop()
+            for part in self._parts(node):
+                if part not in users:
+                    pending.append(part)
+                users.setdefault(part, []).append(node)
+        return users
+
+    def _play(self) -> dict[Need | Stage, list[Need | Stage]]:
+        """Reach all that can be reached. This is Kahn's algorithm, with "some of" for "all of"."""
+        counts = {
+            node: node.count if isinstance(node, Need) else len(self._parts(node))
+            for node in self._users
+        }
+        met = defaultdict[Need | Stage, list[Need | Stage]](list)
+        queue = deque(node for node, count in counts.items() if not count)
+        reached = {}
+        while queue:
+            node = queue.popleft()
+            reached[node] = met[node][: counts[node]]
+            for user in self._users[node]:
+                met[user].append(node)
+                if len(met[user]) == counts[user]:
+                    queue.append(user)
+        return reached
+
+    def _add_workload(self, workload: Workload) -> None:
+        needs = []
+        for wait in self.waits[workload]:
+            held = _held_back(wait, workload)
+            if wait.is_sure and held:
+                needs.append((held, Need([self._of_node(wait.node, wait, workload)], reason=wait)))
+        before: Stage | None = None
+        for pod in workload.pod_names or ("",):
+            address, started, ready = (Stage(workload, milestone, pod) for milestone in Milestone)
+            self._needs[address] = [self._applied(workload)]
+            if before is not None and workload.is_ordered:
+                order = f"Kubernetes starts {pod} only after {before.pod} is ready"
+                self._needs[address].append(Need([before], reason=order))
+            self._needs[started], self._needs[ready] = [address], [started]
+            for milestone, need in needs:
+                self._needs[Stage(workload, milestone, pod)].append(need)
+            before = ready
+
+    def _add_release(self, release: Release) -> None:
+        applied, ready = Stage(release, Milestone.STARTED), Stage(release, Milestone.READY)
+        self._needs[applied], self._needs[ready] = [self._applied(release)], [applied]
+        for name in release.depends_on:
+            if first := self.stack.release(name):
+                reason = f"{release} depends on {first.name}"
+                remedy = f"remove {first.name} from the dependsOn of {release}"
+                self._needs[applied].append(Need(_ready(first), reason=reason, remedy=remedy))
+        for member in health_checks(release, self.stack):
+            reason = f"{release} is ready only after {member}"
+            self._needs[ready].append(Need(_ready(member), reason=reason))
+
+    def _applied(self, resource: Object) -> Need:
+        """Return the need for the release that creates an object."""
+        if release := release_of(resource, self.stack):
+            return Need(stages(release, Milestone.STARTED), reason=f"{release} creates {resource}")
+        return _MET
+
+    def _add_order(self, order: Order) -> None:
+        earlier = _MET
+        for batch, following in pairwise(order.batches()):
+            awaited = [stage for workload in order.awaited(batch) for stage in _ready(workload)]
+            earlier = Need([earlier, *awaited], 1 + len(awaited))
+            for workload in following:
+                for address in stages(workload, Milestone.ADDRESS):
+                    self._needs[address].append(Need([earlier], reason=order))
+
+    def _of_node(self, node: Node, wait: ContainerWait, workload: Workload) -> Need:
+        """Return what a target or a group needs, as far as the stack shows it."""
+        if node.option("optional"):
+            return _MET
+        if not isinstance(node, Target):
+            members = [self._of_node(member, wait, workload) for member in node.members]
+            return _MET if node.kind == "not" else Need(members, node.need)
+        if node.scheme.name == "kube":
+            return self._of_object(node, workload)
+        place = place_of(node.host, workload.namespace, self.stack)
+        service = service_of(place, self.stack)
+        if not place or not service:
+            return _MET
+        is_name = node.scheme.name == "dns" and not wait.connects
+        return self._behind(service, place.pod, is_name=is_name)
+
+    def _of_object(self, target: Target, workload: Workload) -> Need:
+        if target.text("selector"):
+            return _any_of(self._selected(target, workload))
+        found = object_of(target, workload, self.stack)
+        if isinstance(found, Service):
+            return self._behind(found, "", is_name=False)
+        if not isinstance(found, Workload):
+            return self._applied(found) if found else _MET
+        spec = Spec.from_target(target)
+        if found.lifetime is not Lifetime.POD and found.name == spec.name:
+            return Need(_ready(found))
+        if _is_about_ready(spec) and spec.name in found.pod_names:
+            return Need([Stage(found, Milestone.READY, spec.name)])
+        return _MET
+
+    def _selected(self, target: Target, workload: Workload) -> list[Stage]:
+        """Return the stages of which a target with a selector needs one, if this is certain.
+
+        The gate needs all selected objects that exist, but it may open before the others are
+        created. So one object can be enough, unless the gate's own workload is selected, which
+        always exists.
+        """
+        spec = Spec.from_target(target)
+        traits = workload_kind_named(spec.kind)
+        if traits is None or not _needs_selected_objects(target):
+            return []
+        kind = traits.name.lower()
+        namespace = spec.namespace or workload.namespace
+        if spec.all_namespaces:
+            namespace = ALL_NAMESPACES
+        found = selected(kind, spec.selector, namespace, self.stack)
+        if workload in found:
+            found = [workload]
+        elif may_appear(kind, namespace, re.findall(r"=([^=,]+)", spec.selector), self.stack):
+            return []
+        options = []
+        for candidate in found:
+            if candidate.inactivity:
+                return []
+            if traits.lifetime is not Lifetime.TASK and self._is_ready_early(candidate):
+                options += stages(candidate, Milestone.ADDRESS)
+            else:
+                options += stages(candidate, Milestone.READY)
+        return options
+
+    def _is_ready_early(self, workload: Workload) -> bool:
+        """Return True if a workload's pods may be Ready while a main container still waits."""
+        for wait in waits(workload, self.stack):
+            container = workload.container(wait.container)
+            is_probed = container.readiness_probe or container.startup_probe
+            if wait.where is Where.MAIN and not is_probed:
+                return True
+        return False
+
+    def _of_service(self, service: Service, pod: str, *, is_name: bool) -> Need:
+        """Return what a Service, or one pod behind it, needs before it can be used."""
+        if is_name and not service.is_headless:
+            return self._applied(service)
+        milestone = Milestone.READY
+        if service.publishes_early:
+            milestone = Milestone.ADDRESS if is_name else Milestone.STARTED
+        pods = []
+        for workload in servers(service, self.stack):
+            pods += stages(workload, milestone)
+        if pod:
+            pods = [stage for stage in pods if stage.pod in ("", pod)]
+        return Need([_any_of(pods), self._applied(service)], 2)
+
+
+def _ready(subject: Workload | Release) -> list[Stage]:
+    """Return the stage in which a release, or the last pod of a workload, is ready."""
+    return stages(subject, Milestone.READY)[-1:]
+
+
+def _any_of(options: list[Stage]) -> Need:
+    """Return the need for one of some stages. Without any, the stack shows no need."""
+    return Need(options) if options else _MET
+
+
+def _links(cycle: list[Need | Stage]) -> Iterator[Link]:
+    """Yield the needs of a cycle that have a reason."""
+    marks = [(at, node.subject) for at, node in enumerate(cycle) if isinstance(node, Stage)]
+    marks.append((marks[0][0] + len(cycle), marks[0][1]))
+    twice = cycle * 2
+    for (start, subject), (end, first) in pairwise(marks):
+        for need in twice[start:end]:
+            if not isinstance(need, Need) or not need.reason:
+                continue
+            if isinstance(need.reason, Order):
+                pair = cast("tuple[Workload, Workload]", (first, subject))
+                yield Link(subject, *need.reason.describe(*pair))
+            else:
+                yield Link(subject, need.reason, need.remedy)
+
+
+def _needs_selected_objects(target: Target) -> bool:
+    """Return True if only ready objects of this stack can satisfy a target with a selector."""
+    spec = Spec.from_target(target)
+    if spec.absent or spec.exists:
+        return False
+    if target.text("kubeconfig") or target.text("context"):
+        return False
+    # Objects outside the files, such as the pods of the last release, may be enough for `min`.
+    if spec.min_ready and not spec.needs_all:
+        return False
+    return _is_about_ready(spec)
+
+
+def _is_about_ready(spec: Spec) -> bool:
+    """Return True unless a target is for a field, or for a condition of a waiting pod."""
+    return not spec.paths and _READY.issuperset(map(str.lower, spec.conditions))
+
+
+def _held_back(wait: ContainerWait, workload: Workload) -> Milestone | None:
+    """Return the stage that a pod cannot reach during a wait, if any."""
+    container = workload.container(wait.container)
+    is_sidecar = workload.containers[container] is Where.SIDECAR
+    match wait.where:
+        case Where.INIT:
+            return Milestone.STARTED
+        # The other containers wait for a sidecar only if it has a startup probe.
+        case Where.SIDECAR | Where.STARTUP_PROBE if is_sidecar and container.startup_probe:
+            return Milestone.STARTED
+        case Where.MAIN if len(workload.pod.containers) == 1:
+            return Milestone.STARTED
+        case Where.MAIN if workload.lifetime is Lifetime.TASK:
+            return Milestone.READY
+        case Where.MAIN | Where.SIDECAR if not container.readiness_probe:
+            return None
+        case _:
+            return Milestone.READY

@@ -1,0 +1,84 @@
+"""Write the container of a gate."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+
+import yaml
+
+from service_precheck.stack.model.api.containers import Container
+from service_precheck.stack.model.api.sources import EnvVar, ValueFrom, VolumeMount
+from service_precheck.stack.model.containers.gates import has_gate_image
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.suggest.checks.check import TargetCheck
+from service_precheck.stack.suggest.suggestion import Suggestion, any_of
+
+from .text import as_yaml, comment, nested
+
+_HARDENING = """\
+resources:
+  requests: {cpu: 10m, memory: 48Mi}
+  limits: {memory: 64Mi}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+  seccompProfile: {type: RuntimeDefault}
+"""
+
+
+def gate_container(gate: list[Suggestion], image: str, variables: list[EnvVar]) -> str:
+    """Return the fields of the container that waits for the suggestions of one workload."""
+    text = f"name: {_free_name(gate[0].workload)}\n"
+    text += yaml.safe_dump({"image": image, "imagePullPolicy": "IfNotPresent"})
+    if not has_gate_image(Container(image=image)):
+        text += "command: [service-precheck]\n"
+    text += nested("args", "".join(map(_argument, gate)))
+    if variables:
+        text += nested("env", as_yaml(variables))
+    if mounts := _mounts(gate):
+        text += nested("volumeMounts", as_yaml(mounts))
+    return text + _HARDENING
+
+
+def gate_variables(gate: list[Suggestion]) -> list[EnvVar]:
+    """Return the variables that a gate shares with the application."""
+    references: dict[str, ValueFrom] = {}
+    for check in _checks(gate):
+        references.update(check.variables)
+    return [EnvVar(name, value_from=reference) for name, reference in references.items()]
+
+
+def _mounts(gate: list[Suggestion]) -> list[VolumeMount]:
+    by_path = {}
+    for check in _checks(gate):
+        for mount in check.mounts:
+            by_path[mount.mount_path] = mount
+    return list(by_path.values())
+
+
+def _checks(gate: list[Suggestion]) -> Iterator[TargetCheck]:
+    for suggestion in gate:
+        yield from suggestion.checks.values()
+
+
+def _free_name(workload: Workload) -> str:
+    taken = {container.name for container in workload.containers}
+    name, number = "precheck", 1
+    while name in taken:
+        number += 1
+        name = f"precheck-{number}"
+    return name
+
+
+def _argument(suggestion: Suggestion) -> str:
+    """Return a target as an item of a list, after the comments that explain it."""
+    checks = list(suggestion.checks.values())
+    text = comment(f"{suggestion.name}: {suggestion.evidence}")
+    if checks[0].limit:
+        text += comment(checks[0].limit)
+    target = any_of(check.target for check in checks)
+    return f"{text}- {json.dumps(target)}\n"

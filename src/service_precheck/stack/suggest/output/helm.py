@@ -1,0 +1,25 @@
+"""Print plain `initContainers`, to paste into the values of a chart."""
+
+from __future__ import annotations
+
+from itertools import chain
+
+from service_precheck.stack.suggest.suggestion import Plans, gates_in
+
+from .container import gate_container, gate_variables
+from .text import comment, list_item, nested, omissions
+
+
+def init_containers(plans: Plans, image: str) -> str:
+    """Return one YAML document for each workload that needs a gate."""
+    text = ""
+    for stack, suggestions in plans.items():
+        for workload, gate in gates_in(suggestions).items():
+            title = f"{workload.namespace}/{workload}"
+            if len(plans) > 1:
+                title += f" in {stack.name}"
+            container = gate_container(gate, image, gate_variables(gate))
+            text += "---\n" + comment(title) + nested("initContainers", list_item(container))
+    if not text:
+        text = "initContainers: []\n"
+    return text + omissions(list(chain(*plans.values())))

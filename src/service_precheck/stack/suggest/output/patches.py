@@ -1,0 +1,69 @@
+"""Write the kustomize patch that adds a gate to one workload."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from service_precheck.stack.model.api.sources import EnvVar
+from service_precheck.stack.model.containers.gates import has_gate_image
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Where, Workload
+from service_precheck.stack.suggest.suggestion import Suggestion
+
+from .container import gate_container, gate_variables
+from .text import as_yaml, list_item, nested
+
+
+def patch(workload: Workload, gate: list[Suggestion], image: str, stack: Stack) -> str:
+    """Return the patch for the workload whose manifest contains the pod template."""
+    variables = [_for_patch(variable, workload, stack) for variable in gate_variables(gate)]
+    container = gate_container(gate, image, variables)
+    position = _position(workload, gate)
+    return _strategic_merge(workload, container, position)
+
+
+def _for_patch(variable: EnvVar, workload: Workload, stack: Stack) -> EnvVar:
+    """Return a variable without the hash in its source's name, which changes with the data."""
+    source = variable.source
+    if source is None:
+        return variable
+    config = stack.named(source.kind.lower(), workload.namespace, source.name)
+    if config is None:
+        return variable
+    return EnvVar.from_key(variable.name, replace(source, name=config.patch_name), source.key)
+
+
+def _position(workload: Workload, gate: list[Suggestion]) -> int:
+    """Return the number of init containers before a gate.
+
+    It precedes each container that uses its servers. It follows the earlier sidecars, which may
+    provide the network.
+    """
+    clients = {suggestion.evidence.container for suggestion in gate}
+    position = 0
+    for index, container in enumerate(workload.pod.init_containers):
+        if container.name in clients:
+            break
+        if workload.containers[container] is Where.SIDECAR and not has_gate_image(container):
+            position = index + 1
+    return position
+
+
+def _path(workload: Workload) -> tuple[str, ...]:
+    return (*workload.traits.template, "spec", "initContainers")
+
+
+def _strategic_merge(workload: Workload, container: str, position: int) -> str:
+    # kustomize puts the containers of a patch first, in their order.
+    body = ""
+    for earlier in workload.pod.init_containers[:position]:
+        body += list_item(as_yaml({"name": earlier.name}))
+    body += list_item(container)
+    for key in reversed(_path(workload)):
+        body = nested(key, body)
+    head = {
+        "apiVersion": workload.api_version,
+        "kind": workload.kind,
+        "metadata": {"name": workload.patch_name},
+    }
+    return as_yaml(head) + body

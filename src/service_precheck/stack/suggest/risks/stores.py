@@ -1,0 +1,50 @@
+"""Judge whether a store may wait for another one. They often get the same list of addresses."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from service_precheck.catalogue.rows import Category
+from service_precheck.stack.model.needs.edges import Edge
+from service_precheck.stack.model.needs.evidence import Evidence, Origin
+from service_precheck.stack.model.needs.servers import Server, server_of
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.routing.selectors import services_of
+
+
+def risks_between_stores(
+    backend: Workload, server: Server, client: Workload, stack: Stack
+) -> Iterator[str]:
+    """Yield the reasons not to wait that arise if the client is a store itself."""
+    wanted = (server.category, server.scheme)
+    provided = set(_stores_of(client, stack))
+    has_same_image = not _images(backend).isdisjoint(_images(client))
+    has_same_port = not _ports(backend).isdisjoint(_ports(client))
+    has_same_role = has_same_port or wanted in provided
+    if server.category.is_store and has_same_image and has_same_role:
+        yield "the server is a peer, which may need this workload"
+    # Kafka needs ZooKeeper, and a pooler its database. Other stores only share their settings.
+    other_stores = provided - {wanted}
+    if other_stores and server.category is not Category.COORDINATION:
+        yield "the workload is a store itself, and may not use this address"
+
+
+def _stores_of(workload: Workload, stack: Stack) -> Iterator[tuple[Category, str]]:
+    """Yield the category and the scheme of each store that a workload provides."""
+    for service in services_of(workload, stack):
+        to_itself = Edge(workload, service.name, service, Evidence(Origin.VARIABLE))
+        server = server_of(to_itself, stack)
+        if server.category.is_store:
+            yield server.category, server.scheme
+
+
+def _images(workload: Workload) -> set[str]:
+    return {container.image for container in workload.pod.containers}
+
+
+def _ports(workload: Workload) -> set[int]:
+    ports: set[int] = set()
+    for container in workload.pod.containers:
+        ports.update(port.container_port for port in container.ports)
+    return ports

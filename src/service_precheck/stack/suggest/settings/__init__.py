@@ -1,0 +1,1 @@
+"""The variables and files of the application, and how a gate can share them."""

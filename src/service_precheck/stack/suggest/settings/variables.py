@@ -1,0 +1,87 @@
+"""The variables of a container, and which of them a gate can share.
+
+Their values may be passwords. They serve for comparisons, and must not reach any output.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from hashlib import sha256
+
+from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind, ValueFrom
+from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
+from service_precheck.stack.model.containers.secrets import SecretValue, revealed
+from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+
+
+@dataclass(frozen=True)
+class Variable:
+    """A variable that is certain to have a value.
+
+    value: for `NAME_FILE`, this is the content of the file at `path`. If the variable `is_hidden`,
+        this is a hash of its source, so that two uses of one key are still equal.
+    value_from: the reference that provides the same value, or None for a literal.
+    """
+
+    value: str = field(repr=False)
+    value_from: ValueFrom | None = None
+    path: str = ""
+    is_hidden: bool = False
+
+
+@once_per_stack
+def variables_of(container: ResolvedContainer, _: Stack) -> Mapping[str, Variable]:
+    """Return the variables of a container that are certain to have a value."""
+    found = {}
+    in_env = {declaration.name for declaration in container.spec.env}
+    for name, declaration in container.declarations.items():
+        if name not in in_env and name not in container.environment:
+            # An operator should create this key, but with `envFrom`, the pod starts without it.
+            continue
+        variable = _variable(declaration, container)
+        if variable.value:
+            found[name] = variable
+    return found
+
+
+def _variable(declaration: EnvVar, container: ResolvedContainer) -> Variable:
+    source = declaration.source
+    if source and _is_hidden(source, container):
+        identity = ascii((container.workload.namespace, source.name, source.key))
+        digest = sha256(identity.encode()).hexdigest()
+        return Variable(digest, declaration.value_from, is_hidden=True)
+    value = container.environment.get(declaration.name, "")
+    if declaration.name.endswith("_FILE") and isinstance(value, str):
+        content = container.mounted.get(value, "")
+        return Variable(revealed(content), declaration.value_from, path=value)
+    return Variable(revealed(value), declaration.value_from)
+
+
+def _is_hidden(source: Source, container: ResolvedContainer) -> bool:
+    """Return True for a Secret's key that is encrypted, or required but not in the input."""
+    if source.kind is not SourceKind.SECRET:
+        return False
+    value = container.values_from(source).get(source.key)
+    if isinstance(value, SecretValue):
+        return value.is_encrypted
+    return not source.is_optional
+
+
+@once_per_stack
+def shared_variables(container: ResolvedContainer, stack: Stack) -> Mapping[str, ValueFrom]:
+    """Return the variables that a gate can get by reference.
+
+    One gate serves all containers of a pod, so each name can have only one source.
+    """
+    shared = _references(container)
+    for other in resolved_containers(container.workload, stack):
+        for name, value_from in _references(other).items():
+            if shared.get(name) != value_from:
+                shared.pop(name, None)
+    return shared
+
+
+def _references(container: ResolvedContainer) -> dict[str, ValueFrom]:
+    variables = variables_of(container, container.stack)
+    return {name: found.value_from for name, found in variables.items() if found.value_from}

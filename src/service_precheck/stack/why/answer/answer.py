@@ -1,0 +1,88 @@
+"""The result of a search, for all output formats: causes, and the steps that lead to them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+from .steps import Diagnosis, Named, Step
+from .troubles import Trouble
+
+
+class Conclusion(StrEnum):
+    """The verdict of an answer."""
+
+    UP = "up"
+    STARTING = "starting"
+    BROKEN = "broken"
+    UNKNOWN = "unknown"
+
+
+@dataclass(frozen=True)
+class Explanation:
+    """A cause, and all steps that lead to it, those of waiters first."""
+
+    cause: Diagnosis
+    steps: tuple[Step, ...]
+
+    @property
+    def resources(self) -> list[Named]:
+        """All objects that are not up because of the cause."""
+        return list(dict.fromkeys(step.subject.resource for step in self.steps))
+
+
+@dataclass(frozen=True)
+class BlindSpot:
+    """A list of objects that kubectl could not get.
+
+    kinds: the argument of `kubectl get`.
+    namespace: "" for a kind without namespaces.
+    command: the command that has failed.
+    """
+
+    kinds: str
+    namespace: str
+    command: str
+
+    def __str__(self) -> str:
+        name = "workloads" if "," in self.kinds else self.kinds.partition(".")[0]
+        return f"{name} in {self.namespace}" if self.namespace else name
+
+
+@dataclass(frozen=True)
+class Answer:
+    """Why something is not up.
+
+    name: the name in the question, or "" for a whole namespace.
+    resources: the workloads, or the one other object, that the question is about.
+    down: those of them that are not up. If there are explanations all the same, others cannot use
+        the workloads.
+    ready_pods: how many pods of each of these are ready all the same, for example during a rollout.
+    explanations: the causes, the one with the most workloads first.
+    notes: sentences about what the search could not see, and about other causes that may matter.
+    checked: what the search has examined, such as "the selectors of 2 services".
+    exists: False if the question is about an object that Flux may have failed to create.
+    blind_spots: without explanations, the unreadable objects that may hide one.
+    """
+
+    namespace: str
+    name: str
+    resources: tuple[Named, ...]
+    down: tuple[Named, ...]
+    ready_pods: tuple[int, ...]
+    explanations: tuple[Explanation, ...]
+    notes: tuple[str, ...]
+    checked: tuple[str, ...]
+    exists: bool = True
+    blind_spots: tuple[BlindSpot, ...] = ()
+
+    @property
+    def verdict(self) -> Conclusion:
+        """The state of all that the question is about."""
+        if not self.explanations:
+            return Conclusion.UNKNOWN if self.blind_spots else Conclusion.UP
+        return (
+            Conclusion.STARTING
+            if self.explanations[0].cause.kind == Trouble.STARTING
+            else Conclusion.BROKEN
+        )

@@ -1,0 +1,82 @@
+"""The kinds of causes that an answer can name."""
+
+from enum import StrEnum
+
+
+class Trouble(StrEnum):
+    """The kind of a diagnosis."""
+
+    MISSING = "missing"
+    STORAGE = "storage"
+    SCHEDULING = "scheduling"
+    REJECTED = "rejected"
+    IMAGE = "image"
+    CONTAINER = "container"
+    CRASH = "crash"
+    PROBE = "probe"
+    OUTDATED = "outdated"
+    NODE = "node"
+    JOB = "job"
+    OFF = "off"
+    SELECTOR = "selector"
+    PORT = "port"
+    LOOKUP = "lookup"
+    POLICY = "policy"
+    PERMISSION = "permission"
+    TARGET = "target"
+    CYCLE = "cycle"
+    BACK_OFF = "back-off"
+    DEPENDENCY = "dependency"
+    FLUX = "flux"
+    OUTSIDE = "outside"
+    UNKNOWN = "unknown"
+    STARTING = "starting"
+
+
+# What each kind means. The documentation shows this table.
+TROUBLES = {
+    Trouble.MISSING: (
+        "An object does not exist, such as a Secret, a key in it, a claim, a Service, "
+        "an ingress class or a Job"
+    ),
+    Trouble.STORAGE: "A claim is not bound, or a volume cannot be mounted",
+    Trouble.SCHEDULING: "No node fits the pod",
+    Trouble.REJECTED: "Kubernetes refuses to create the pod, for example because of a quota",
+    Trouble.IMAGE: "The image cannot be pulled",
+    Trouble.CONTAINER: (
+        "The kubelet cannot create the container, its command or hook cannot run, "
+        "or an init container seems to be a server"
+    ),
+    Trouble.CRASH: "The container keeps exiting, or has run out of memory",
+    Trouble.PROBE: "A readiness, liveness or startup probe fails",
+    Trouble.OUTDATED: "A StatefulSet or DaemonSet has a new template, but keeps a broken old pod",
+    Trouble.NODE: "The node is lost, or the pod is stuck in Terminating",
+    Trouble.JOB: (
+        "A Job or one of its attempts has failed, or it keeps running after one of its containers "
+        "has finished"
+    ),
+    Trouble.OFF: "A workload is scaled to zero, suspended or paused, or a release is suspended",
+    Trouble.SELECTOR: "A selector matches no pod",
+    Trouble.PORT: "The Service does not have the port, or nothing listens behind it",
+    Trouble.LOOKUP: (
+        "The pod does not resolve the name of a Service to its address, for example because of "
+        "hostAliases"
+    ),
+    Trouble.POLICY: (
+        "A network policy or the Service's internalTrafficPolicy is probably in the way"
+    ),
+    Trouble.PERMISSION: "The gate may not read the object that it waits for",
+    Trouble.TARGET: "The gate rejects its arguments",
+    Trouble.CYCLE: "Workloads or releases wait for each other, or one waits for itself",
+    Trouble.BACK_OFF: (
+        "The dependency is ready now, but the kubelet has not restarted the container yet"
+    ),
+    Trouble.DEPENDENCY: (
+        "The pods are ready, but the gate or the monitor cannot use them, for example because a "
+        "login fails; or an operator's object is not ready"
+    ),
+    Trouble.FLUX: "Flux cannot fetch a source, or cannot build, apply or install a release",
+    Trouble.OUTSIDE: "The host is outside the cluster, or in a namespace that you may not read",
+    Trouble.UNKNOWN: "A pod is stuck, and neither its log nor the cluster shows why",
+    Trouble.STARTING: "Nothing is broken, it only takes time",
+}

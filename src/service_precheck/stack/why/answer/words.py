@@ -1,0 +1,43 @@
+"""Names, lists and durations in sentences."""
+
+from collections.abc import Iterable
+
+from service_precheck.targets.target import Target
+
+# A sentence lists at most this many names.
+MAX_NAMES = 4
+MAX_QUOTE_LENGTH = 300
+
+
+def described(target: Target) -> str:
+    """Return a short name for a target: its hosts, or its objects as kubectl names them."""
+    if target.scheme.name != "kube":
+        return target.where() or target.address()
+    selector = target.text("selector")
+    return f"{target.path}{selector and f' with {selector}'}"
+
+
+def first_few(names: list[str]) -> str:
+    """Return a list of names in words. If it is long, only count the last ones."""
+    if len(names) > MAX_NAMES:
+        names = [*names[: MAX_NAMES - 1], f"{len(names) - MAX_NAMES + 1} more"]
+    return listed(names)
+
+
+def listed(names: Iterable[object], word: str = "and") -> str:
+    """Return `a`, `a and b`, or `a, b and c`."""
+    *first, last = [*map(str, names)] or [""]
+    return f"{', '.join(first)} {word} {last}" if first else last
+
+
+def times(count: int) -> str:
+    """Return `once`, or a text such as `3 times`."""
+    return "once" if count <= 1 else f"{count} times"
+
+
+def duration(seconds: float) -> str:
+    """Return a duration in a single unit, such as `40 s` or `12 min`."""
+    for unit, length in (("days", 86_400), ("h", 3600), ("min", 60)):
+        if seconds >= 2 * length:
+            return f"{int(seconds / length)} {unit}"
+    return f"{int(seconds)} s" if seconds >= 1 else "less than 1 s"

@@ -1,0 +1,1 @@
+"""Read the logs of gates and of other programs."""

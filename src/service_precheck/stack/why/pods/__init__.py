@@ -1,0 +1,1 @@
+"""Why a pod cannot start, crashes, or is not ready."""

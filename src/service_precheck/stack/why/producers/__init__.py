@@ -1,0 +1,1 @@
+"""Why Flux or an operator has not brought its objects up."""

@@ -1,0 +1,1 @@
+"""Request the objects and logs of a cluster, and read their states. Start with `cluster`."""

@@ -1,0 +1,257 @@
+"""The objects of a cluster that are known so far, and how they belong together."""
+
+import shlex
+from collections.abc import Callable
+from typing import TypeVar
+
+from service_precheck.stack.inputs.kubectl import Kubectl
+from service_precheck.stack.model.names.hosts import lacking_svc, place_of, service_at
+from service_precheck.stack.model.needs.intent import meant_by
+from service_precheck.stack.model.needs.waits import ContainerWait, waits
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.events import Event
+from service_precheck.stack.model.objects.networking import Ingress, NetworkPolicy, Service
+from service_precheck.stack.model.objects.pods import Pod
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.routing.faults import NoService
+from service_precheck.stack.model.routing.policies import blocking_dns
+from service_precheck.stack.model.routing.route import Destination, Outside, Route, route
+from service_precheck.stack.model.routing.selectors import servers
+from service_precheck.stack.why.answer.steps import Blockers, Named, Subject, is_job
+from service_precheck.stack.why.answer.words import duration
+
+from .containers import LiveContainer, containers_of, is_in_newest_replica_set
+from .destinations import Unreadable, namespace_in, ready_pods_in, service_in
+from .releases import Releases
+from .requests import Requests, only
+
+Result = TypeVar("Result")
+
+
+class Cluster:
+    """A cluster at the time `now`. `home` is the namespace of the question."""
+
+    def __init__(self, kubectl: Kubectl, namespace: str, now: float, *, logs: bool) -> None:
+        """Read a namespace, by default that of kubectl's context. Raises OperatorError."""
+        self.now = now
+        self.requests = Requests(kubectl, namespace, logs=logs)
+        self.home = self.requests.home
+        self._options = kubectl.options
+        self._default = "" if namespace else self.home
+        # Comparing names is slow, and later rounds add only other namespaces.
+        self._meant: dict[Service, Workload | None] = {}
+        self._index()
+
+    def _index(self) -> None:
+        self.releases = Releases(self.requests)
+        self.stack = Stack(self.requests.objects())
+        self._configured: dict[str, Stack] = {}
+        self._resources: dict[tuple[str, str], dict[str, list[Object]]] = {}
+
+    @property
+    def ingresses(self) -> list[Ingress]:
+        """The Ingresses in the namespace of the question."""
+        return only(Ingress, self.requests.find("ingresses", self.home) or ())
+
+    @property
+    def home_services(self) -> list[Service]:
+        """The Services with a selector in the namespace of the question."""
+        selecting = (service for service in self.stack.services.values() if not service.is_external)
+        return [service for service in selecting if service.namespace == self.home]
+
+    def resources(self, kind: str, namespace: str, name: str) -> list[Object]:
+        """Return the readable objects with a name. `kind` is any spelling that kubectl accepts."""
+        if (kind, namespace) not in self._resources:
+            by_name = self._resources[kind, namespace] = {}
+            for item in self.requests.find(kind, namespace) or ():
+                resource = item.with_default_namespace(namespace)
+                by_name.setdefault(resource.name, []).append(resource)
+        return self._resources[kind, namespace].get(name, [])
+
+    def with_config_maps(self, workload: Workload) -> Stack:
+        """Return the stack with the ConfigMaps of a workload's namespace, if it uses any.
+
+        Use it only to find addresses. An answer quotes commands and targets, and these must not
+        contain the values of ConfigMaps.
+        """
+        if not workload.uses_config_maps:
+            return self.stack
+        if (namespace := workload.namespace) not in self._configured:
+            found = self.requests.get("configmaps", namespace)
+            self._configured[namespace] = Stack([*self.stack.objects, *found])
+        return self._configured[namespace]
+
+    def meant_by(self, service: Service) -> Workload | None:
+        """Return the workload that a Service without pods is probably for, or None."""
+        if service not in self._meant:
+            self._meant[service] = meant_by(service, self.stack)
+        return self._meant[service]
+
+    def settled(self, search: Callable[[], Result]) -> Result:
+        """Repeat a search until it lacks no reply of kubectl, and return its last result."""
+        result = search()
+        while self.requests.fetch():
+            self._index()
+            result = search()
+        return result
+
+    def route(
+        self, client: Object, host: str, port: int | str | None = None
+    ) -> Destination | Unreadable:
+        """Return where a connection goes, and request the namespaces on its way."""
+        place = place_of(host, client.namespace, self.stack)
+        if place and not self.requests.can_read(place.namespace):
+            return Unreadable(place)
+        if not place and (guess := namespace_in(lacking_svc(host) or host)):
+            # If there is such a namespace, the host has a place in the next round.
+            self.requests.can_read(guess)
+        destination = route(client, host, port, self.stack)
+        if not isinstance(destination, NoService):
+            return destination
+        if place is None:
+            # `db.corp` may resolve outside the cluster, although a Service has the name `db`.
+            return Outside()
+        if not self.requests.can_read(destination.place.namespace):
+            return Unreadable(destination.place)
+        return destination
+
+    def hidden_by_alias(self, pod: Pod, host: str) -> Service | None:
+        """Return the Service that a host would mean if `hostAliases` did not lead elsewhere."""
+        if host not in pod.aliases or service_in(self.route(pod, host)):
+            return None
+        return service_at(host, pod.namespace, self.stack)
+
+    def ready_at(self, client: Object, host: str) -> list[Pod]:
+        """Return the pods that a host name leads to, if Kubernetes reports them as ready."""
+        return ready_pods_in(self.route(client, host))
+
+    def policies_against(self, connection: Route) -> list[NetworkPolicy]:
+        """Request and return the NetworkPolicies in the way of a connection."""
+        self.requests.add_to_stack("networkpolicies", connection.client.namespace)
+        self.requests.add_to_stack("networkpolicies", connection.service.namespace)
+        return self._check_with_namespaces(connection.blocking_policies)
+
+    def policies_against_dns(self, client: Pod) -> list[NetworkPolicy]:
+        """Request and return the NetworkPolicies that keep a pod from the DNS server."""
+        self.requests.add_to_stack("networkpolicies", client.namespace)
+        return self._check_with_namespaces(blocking_dns(client, self.stack))
+
+    def _check_with_namespaces(self, suspects: list[NetworkPolicy]) -> list[NetworkPolicy]:
+        """In the next round, the labels of a namespace may show that a policy allows it."""
+        if suspects:
+            self.requests.add_to_stack("namespaces", "")
+        return suspects
+
+    def behind(self, service: Service) -> list[Workload]:
+        """Return the workloads that serve a Service, or should."""
+        return servers(service, self.stack)
+
+    def is_ready(self, pod: Pod) -> bool:
+        """Return True if a pod is ready, and not only for a moment between two crashes."""
+        if not pod.is_active or not pod.ready_since:
+            return False
+        return not any(container.is_crashing(self.now) for container in containers_of(pod))
+
+    def down_behind(self, service: Service | None) -> Blockers:
+        """Return the subjects behind a Service that are not up."""
+        return self.down_among(self.behind(service)) if service else []
+
+    def down_among(self, workloads: list[Workload]) -> Blockers:
+        """Return the subjects of those workloads that are not up."""
+        down = (workload for workload in workloads if not self.is_up(workload))
+        return list(dict.fromkeys(subject for item in down for subject in self.subjects(item)))
+
+    def count_ready(self, workload: Workload) -> int:
+        """Return how many pods of a workload are ready."""
+        return sum(self.is_ready(pod) for pod in self.stack.pods_of(workload))
+
+    def current_pods(self, workload: Workload) -> list[Pod]:
+        """Return a workload's active pods, without old ones if enough new ones are ready."""
+        active = [pod for pod in self.stack.pods_of(workload) if pod.is_active]
+        if not workload.traits.has_replica_sets or not active:
+            return active
+        new = [pod for pod in active if pod.revision == active[0].revision]
+        # The youngest pod may only replace an old one. The condition names the newest ReplicaSet.
+        progress = workload.condition("Progressing").message
+        is_newest = '"' not in progress or is_in_newest_replica_set(new[0], workload)
+        is_enough = sum(self.is_ready(pod) for pod in new) >= workload.replicas
+        return new if is_newest and is_enough else active
+
+    def waits(self, container: LiveContainer) -> list[ContainerWait]:
+        """Return what a container and its probes wait for, according to the pod's spec."""
+        found = waits(container.pod, self.stack)
+        return [wait for wait in found if wait.container == container.name]
+
+    def subject(self, pod: Pod) -> Subject:
+        """Return the subject that a pod belongs to."""
+        owner = self.stack.owner(pod)
+        return Subject(owner, pod.name if owner.traits.numbers_pods else "")
+
+    def subjects(self, workload: Workload) -> list[Subject]:
+        """Return the subjects to examine if a workload is not up."""
+        if isinstance(workload, Pod):
+            return [self.subject(workload)]
+        if not workload.traits.numbers_pods:
+            return [Subject(workload)]
+        pods = {pod.name: pod for pod in reversed(self.stack.pods_of(workload))}
+        # The pods that do not exist yet only wait for their turn.
+        names = sorted(name for name, pod in pods.items() if not self.is_ready(pod))
+        names = names or [name for name in workload.pod_names if name not in pods][:1]
+        return [Subject(workload, name) for name in names or [""]]
+
+    def is_up(self, workload: Workload, asked: str = "") -> bool:
+        """Return True if a workload is rolled out and does not crash, or has succeeded.
+
+        A DaemonSet that fits no node may be unused. So it is up, unless `asked` is its name.
+        """
+        if not workload.verdict.ready:
+            return False
+        if is_job(workload):
+            return True
+        if isinstance(workload, Pod) and workload.state.phase == "Succeeded":
+            return True
+        active = self.current_pods(workload)
+        needs_pods = workload.status.desired_number_scheduled != 0 or workload.name == asked
+        return all(self.is_ready(pod) for pod in active) and bool(active or not needs_pods)
+
+    def events(self, about: Object, selector: str = "type=Warning") -> list[Event]:
+        """Return the events about an object and its ReplicaSets, the newest first."""
+        events = self.requests.get("events", about.namespace, f"--field-selector={selector}")
+        own = (event for event in only(Event, events) if event.is_about(about))
+        return sorted(own, key=lambda event: -event.time)
+
+    def completed(self, namespace: str, job: str) -> float:
+        """Return when a job with this name last succeeded, or 0. Its events outlive it."""
+        events = self.requests.get("events", namespace, "--field-selector=reason=Completed")
+        of_jobs = (event for event in only(Event, events) if event.involved.kind == "Job")
+        own = (event for event in of_jobs if event.involved.name == job)
+        return max((event.time for event in own), default=0)
+
+    def since(self, time: float) -> str:
+        """Return how long ago a time was."""
+        return duration(self.now - time)
+
+    def called(self, resource: Named) -> str:
+        """Return the name of an object in a sentence."""
+        is_near = resource.namespace == self.home
+        return resource.name if is_near else f"{resource.name} in namespace {resource.namespace}"
+
+    def command(self, namespace: str, words: str) -> str:
+        """Return a kubectl command that reaches the same cluster and namespace as the search.
+
+        The `words` must be safe in a shell, as the names of objects are.
+        """
+        where = () if namespace in ("", self._default) else ("-n", namespace)
+        return " ".join(("kubectl", words, *map(shlex.quote, (*where, *self._options))))
+
+    def restart_command(self, workload: Workload) -> str:
+        """Return the command that replaces a workload's pods, or "" if its kind has none."""
+        if not workload.traits.restart:
+            return ""
+        return self.command(workload.namespace, workload.traits.restart.format(workload.name))
+
+    def logs_command(self, container: LiveContainer, *, previous: bool = False) -> str:
+        """Return the command that shows the log of a container."""
+        words = f"logs {container.pod.name} -c {container.name}{' --previous' * previous}"
+        return self.command(container.pod.namespace, words)

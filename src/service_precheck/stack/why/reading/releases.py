@@ -1,0 +1,143 @@
+"""Find Flux's releases and sources in a cluster, and read their status.
+
+For the fields, see https://fluxcd.io/flux/components/.
+"""
+
+import re
+from collections.abc import Iterator
+
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.graphs import reachable
+from service_precheck.stack.model.objects.base import RELEASES, Object
+from service_precheck.stack.model.objects.releases import (
+    FluxObject,
+    FluxSource,
+    Release,
+    source_reference,
+)
+
+from .requests import FLUX_KINDS, Requests, only
+
+FLUX_NAMESPACE = "flux-system"
+# Flux's errors name an object as `Deployment/NAMESPACE/NAME`.
+_NAMESPACE_IN_ERROR = re.compile(r"\b[A-Z]\w+/([a-z0-9-]+)/\w")
+
+
+class Releases:
+    """The objects of Flux that are known so far."""
+
+    def __init__(self, requests: Requests) -> None:
+        self._requests = requests
+        self._lists: dict[tuple[str, str], dict[str, FluxObject] | None] = {}
+        self.all: list[Release] = []
+        for kind in FLUX_KINDS:
+            self.all += only(Release, requests.everywhere(kind, (requests.home, FLUX_NAMESPACE)))
+        self._known = {release.reference: release for release in self.all}
+        self.namespaces: dict[tuple[str, str], list[str]] = {}
+        for known in self._known:
+            self.namespaces.setdefault((known.kind, known.name), []).append(known.namespace)
+
+    def _list(self, reference: Reference) -> dict[str, FluxObject] | None:
+        key = plural(reference), reference.namespace
+        if key not in self._lists:
+            items = self._requests.find(*key)
+            found = {item.name: item for item in only(FluxObject, items or ())}
+            self._lists[key] = None if items is None else found
+        return self._lists[key]
+
+    def get(self, reference: Reference | None) -> Release | None:
+        """Return a release, or None if it is missing or unreadable."""
+        found = self.find(reference)
+        return found if isinstance(found, Release) else None
+
+    def source(self, reference: Reference | None) -> FluxSource | None:
+        """Return a source, or None if it is missing or unreadable."""
+        found = self.find(reference)
+        return found if isinstance(found, FluxSource) else None
+
+    def find(self, reference: Reference | None) -> FluxObject | None:
+        """Return a release or a source, or None if it is missing or unreadable."""
+        if reference is None:
+            return None
+        return self._known.get(reference) or (self._list(reference) or {}).get(reference.name)
+
+    def is_missing(self, reference: Reference) -> bool:
+        """Return True if a release or a source certainly does not exist."""
+        return not self.find(reference) and self._list(reference) is not None
+
+    def appliers(self, resource: Object) -> Iterator[Release]:
+        """Yield the release of an object. For a HelmRelease, also yield the one with its values."""
+        if release := self.get(resource.applied_by):
+            yield release
+            if release.kind == "HelmRelease" and (parent := self.get(release.applied_by)):
+                yield parent
+
+    def upstream(self, release: Release) -> set[Release]:
+        """Return a release, and all that it depends on directly or indirectly."""
+        return {release, *reachable(release, lambda other: map(self.get, other.depends_on))}
+
+    def tree(self, root: Release) -> list[Release]:
+        """Return a release, and all that it applies directly or indirectly."""
+        below = reachable(root, lambda parent: map(self.get, children(parent)))
+        return list(dict.fromkeys((root, *sorted(below, key=str))))
+
+    def sources(self, release: Release) -> list[Reference]:
+        """Return the source of a release. A HelmChart is followed by its own source."""
+        source = release.fetches_from
+        if source is None:
+            return []
+        if source.kind == "helmchart" and (chart := self.source(source)):
+            written = chart.spec.source_ref
+            return [source, source_reference(written.kind, source.namespace, written.name)]
+        if name := release.status.helm_chart.partition("/")[2]:
+            return [source_reference("HelmChart", source.namespace, name), source]
+        return [source]
+
+    def is_current(self, release: Release) -> bool:
+        """Return True if a release is ready, with its latest spec and its source's revision."""
+        applied = release.status.last_applied_revision
+        source = self.source(next(iter(self.sources(release)), None))
+        artifact = source.status.artifact if source else None
+        latest = artifact.revision if artifact else ""
+        return release.is_ready and (not applied or latest in ("", applied))
+
+
+def plural(reference: Reference) -> str:
+    """Return the kind of a release or a source for `kubectl get`, with its group."""
+    return f"{re.sub('y$', 'ie', reference.kind)}s.{reference.group}"
+
+
+def children(release: Release) -> list[Reference]:
+    """Return the releases that a release has applied to this cluster."""
+    members = release.inventory if destinations(release) else []
+    return [member for member in members if member.group in RELEASES.values()]
+
+
+def health_checks(release: Release) -> list[Reference]:
+    """Return the objects that a Kustomization waits for."""
+    if release.spec.wait:
+        return release.inventory
+    return release.health_checks
+
+
+def destinations(release: Release) -> set[str]:
+    """Return the namespaces of a release's objects, as far as its spec and status show them."""
+    if release.spec.kube_config:
+        return set()
+    found = {reference.namespace for reference in release.inventory or health_checks(release)}
+    found.add(release.spec.target_namespace)
+    ready = release.condition("Ready")
+    if ready.reason == "ReconciliationFailed":
+        found.update(_NAMESPACE_IN_ERROR.findall(ready.message))
+    return found - {""} or {release.namespace}
+
+
+def is_unplaced(release: Release) -> bool:
+    """Return True for a central Kustomization whose objects may go to any namespace."""
+    is_free = not release.spec.target_namespace
+    return release.kind == "Kustomization" and is_free and destinations(release) == {FLUX_NAMESPACE}
+
+
+def names(release: Release) -> set[str]:
+    """Return the name of a release and that of its folder. Often, these name the application."""
+    return {release.name, release.spec.path.rstrip("/").rpartition("/")[2]}

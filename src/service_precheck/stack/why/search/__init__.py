@@ -1,0 +1,1 @@
+"""Get from a question to its causes. Start with `search`."""

@@ -1,0 +1,73 @@
+"""Find the objects that the answer "up" needs, but that kubectl could not list.
+
+Without a sign that Flux applies the objects in question, the user need not read Flux's objects.
+"""
+
+from collections.abc import Iterable, Iterator
+
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.networking import Ingress, Service
+from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.answer import BlindSpot
+from service_precheck.stack.why.reading import releases
+from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.reading.requests import KINDS
+
+from .question import Topic
+
+
+def blind_spots(cluster: Cluster, topic: Topic, examined: list[Object]) -> list[BlindSpot]:
+    """Return the lists that may hide a fault of the topic, or of the examined objects."""
+    needed: list[tuple[str, str]] = []
+    if isinstance(topic, Release):
+        tree = cluster.releases.tree(topic)
+        references = {release.reference for release in tree}
+        workloads = [item for item in cluster.stack.workloads if item.applied_by in references]
+        examined = [*tree, *workloads]
+        if topic.kind == "HelmRelease":
+            examined += cluster.releases.appliers(topic)
+        for release in tree:
+            needed += _below(cluster, release)
+    elif isinstance(topic, list | Service):
+        needed.append(("ingresses", cluster.home))
+    for resource in examined:
+        needed += _needed_for(cluster, resource)
+    return [
+        BlindSpot(kinds, namespace, cluster.command(namespace, f"get {kinds}"))
+        for kinds, namespace in dict.fromkeys(needed)
+        if cluster.requests.is_unreadable(kinds, namespace)
+    ]
+
+
+def _below(cluster: Cluster, release: Release) -> Iterator[tuple[str, str]]:
+    """Yield the kinds and namespaces of the workloads and releases that a release applies."""
+    for namespace in sorted(releases.destinations(release)):
+        for kinds in KINDS:
+            yield kinds, namespace
+    yield from _not_found(cluster, releases.children(release))
+
+
+def _needed_for(cluster: Cluster, resource: Object) -> Iterator[tuple[str, str]]:
+    """Yield the kinds and namespaces of the objects that can show a fault of this one."""
+    if isinstance(resource, Release):
+        yield from _not_found(cluster, cluster.releases.sources(resource))
+    # As in `Releases.appliers`, the parent of a Kustomization does not count.
+    if resource.applied_by and resource.kind != "Kustomization":
+        yield from _not_found(cluster, [resource.applied_by])
+    if isinstance(resource, Workload) and resource.uses_config_maps:
+        yield "configmaps", resource.namespace
+    # The role `view` does not cover classes. But an address shows that the class has a controller.
+    if (
+        isinstance(resource, Ingress)
+        and resource.spec.ingress_class_name
+        and not resource.has_address
+    ):
+        yield "ingressclasses", ""
+
+
+def _not_found(cluster: Cluster, references: Iterable[Reference]) -> Iterator[tuple[str, str]]:
+    for reference in references:
+        if not cluster.releases.find(reference):
+            yield releases.plural(reference), reference.namespace

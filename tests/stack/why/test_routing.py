@@ -1,0 +1,82 @@
+"""`why` gets its routes and its workload kinds from the model."""
+
+import json
+
+import pytest
+
+from service_precheck.stack.inputs.kubectl import Reply
+from service_precheck.stack.why.answer.troubles import Trouble
+from tests.stack.snapshot import Json, Snapshot
+from tests.stack.why.test_situations import waiting_for_api
+
+ROLLOUTS = "rollouts.argoproj.io"
+
+
+def from_team(name: str) -> Json:
+    return {"from": [{"namespaceSelector": {"matchLabels": {"team": name}}}]}
+
+
+def with_rollouts(stack: str) -> Snapshot:
+    """Return a snapshot in which each Deployment has become a Rollout."""
+    snapshot = Snapshot.of(stack)
+    text = json.dumps(snapshot.objects)
+    snapshot.objects = json.loads(text.replace("pod-template-hash", "rollouts-pod-template-hash"))
+    for manifest in snapshot.objects:
+        if manifest["kind"] == "Deployment":
+            manifest.update(apiVersion="argoproj.io/v1alpha1", kind="Rollout")
+            status = manifest["status"]
+            status["phase"] = "Healthy" if status.get("readyReplicas") else "Progressing"
+    return snapshot
+
+
+@pytest.mark.parametrize(
+    ("rule", "trouble"),
+    [
+        ({}, Trouble.DEPENDENCY),
+        (from_team("sales"), Trouble.DEPENDENCY),
+        (from_team("other"), Trouble.POLICY),
+    ],
+)
+def test_a_policy_that_allows_the_connection(rule: Json, trouble: Trouble) -> None:
+    """A policy is blamed only if none of its rules allows the client."""
+    snapshot = waiting_for_api("api:80: did not answer [connect-timeout]")
+    policy = {
+        "apiVersion": "networking.k8s.io/v1",
+        "kind": "NetworkPolicy",
+        "metadata": {"name": "allow", "namespace": "shop"},
+        "spec": {"policyTypes": ["Ingress"], "ingress": [rule]},
+    }
+    namespace = {"kind": "Namespace", "metadata": {"name": "shop", "labels": {"team": "sales"}}}
+    snapshot.objects += [policy, namespace]
+    (explanation,) = snapshot.answer("web").explanations
+    assert explanation.cause.kind == trouble
+
+
+def test_an_outside_host_with_the_name_of_a_service() -> None:
+    """`orders.corp` is not a missing Service, although there is a Service `orders`."""
+    snapshot = Snapshot.of("48")
+    (container,) = snapshot.manifest("Deployment", "shop")["spec"]["template"]["spec"]["containers"]
+    container["env"] = [{"name": "ORDERS_URL", "value": "http://orders.corp:80"}]
+    assert snapshot.answer("shop").verdict == "up"
+
+
+@pytest.mark.parametrize("question", ["", "web", "rollout/web", f"{ROLLOUTS}/web"])
+def test_rollouts_are_workloads(question: str) -> None:
+    """The search passes through Rollouts as it does through Deployments."""
+    (expected,) = Snapshot.of("04").answer("web").explanations
+    (found,) = with_rollouts("04").answer(question).explanations
+    assert found.cause == expected.cause
+    assert "rollout/web" in map(str, found.resources)
+
+
+@pytest.mark.parametrize(
+    "error", ["rollouts is forbidden", "the server doesn't have a resource type"]
+)
+def test_without_the_list_of_rollouts(error: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The answer is the same if kubectl cannot list a custom kind of workloads."""
+    snapshot = Snapshot.of("48")
+    expected, run = snapshot.text(), snapshot.run
+    monkeypatch.setattr(
+        snapshot, "run", lambda words: Reply(error=error) if ROLLOUTS in words else run(words)
+    )
+    assert snapshot.text() == expected
