@@ -21,6 +21,7 @@ HEAVY_MODULES = {
     "prometheus_client",
     "rich",
     "ssl",
+    "msgspec",
     "tree_sitter",
     "yaml",
 }

@@ -1,0 +1,61 @@
+"""A field of the wrong type is reported, and hides nothing else."""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.stack.model.api.containers import ContainerPort
+from service_precheck.stack.model.api.conversion import Expected, Flaw
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.objects.parsing import parse_object
+from service_precheck.stack.model.objects.workloads import Workload
+from tests.stack.builders import Json, with_pod, workload
+
+CONTAINER = "spec.template.spec.containers[0]"
+
+
+def parsed(**fields: object) -> Workload:
+    manifest = with_pod(workload("shop"), containers=[{"name": "main", **fields}])
+    found = parse_object(Document(manifest))
+    assert isinstance(found, Workload)
+    return found
+
+
+@pytest.mark.parametrize(
+    ("fields", "path", "expected"),
+    [
+        ({"env": {"A": "b"}}, "env", Expected.LIST),
+        ({"env": ["A=b"]}, "env[0]", Expected.MAPPING),
+        ({"args": "db:5432"}, "args", Expected.LIST),
+        ({"args": ["a", {"db": 5432}]}, "args[1]", Expected.TEXT),
+        ({"ports": [{"containerPort": "80"}]}, "ports[0].containerPort", Expected.NUMBER),
+        ({"readinessProbe": True}, "readinessProbe", Expected.MAPPING),
+    ],
+)
+def test_wrong_type(fields: Json, path: str, expected: Expected) -> None:
+    """The flaw names the field, and its neighbours survive."""
+    found = parsed(**fields, image="nginx")
+    assert found.flaws == [Flaw(f"{CONTAINER}.{path}", expected)]
+    assert found.container("main").image == "nginx"
+
+
+def test_missing_quotes() -> None:
+    """The value is clear, so the other rules still get it."""
+    found = parsed(args=[5432, True])
+    assert found.container("main").args == ("5432", "true")
+    assert {flaw.expected for flaw in found.flaws} == {Expected.QUOTES}
+
+
+@pytest.mark.parametrize("value", [None, "${PORT}", "{{ .Values.port }}"])
+def test_unknown_value(value: object) -> None:
+    """Null and placeholders are not mistakes."""
+    found = parsed(env=value, ports=[{"name": "web", "containerPort": value}])
+    assert not found.flaws
+    assert found.container("main").ports == (ContainerPort(0, "web"),)
+
+
+def test_foreign_status() -> None:
+    """A custom kind may use the common names for other things."""
+    manifest: Json = {"apiVersion": "example.org/v1", "kind": "Db", "status": {"conditions": "ok"}}
+    found = parse_object(Document(manifest))
+    assert (found.conditions, found.flaws) == ((), [])
