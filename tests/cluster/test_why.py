@@ -8,7 +8,6 @@ that `make test` uses.
 from __future__ import annotations
 
 import json
-import os
 import re
 import time
 from collections.abc import Iterator
@@ -22,8 +21,9 @@ import yaml
 from service_precheck.stack.why.reading.requests import KINDS
 from tests.bed.process import TOOLBOX, Finished, run
 from tests.cluster.bed import IMAGES, Cluster, Namespace, Object
+from tests.cluster.recorder import IS_RECORDING, record
 from tests.stack.broken import IN_CLUSTER, Broken
-from tests.stack.snapshot import HOME, Snapshot
+from tests.stack.twins.operators import GROUPS
 from tools.cluster.settings import BIN, STATE, kubeconfig
 
 pytestmark = [pytest.mark.timeout(1200)]
@@ -129,50 +129,6 @@ class Running:
         if text.status != (self.stack.line("verdict") != "up"):
             self.problems.append(f"the exit status is {text.status}")
 
-    def snapshot(self) -> str:
-        """Return the stack's objects and logs as the text of a snapshot."""
-        kubectl, logs = self.namespace.cluster.kubectl, {}
-        objects: list[Object] = []
-        for name in (self.namespace.name, self.elsewhere):
-            objects += json.loads(
-                kubectl("get", ",".join((*KINDS, "events", "ingresses")), "-n", name, "-o=json")
-            )["items"]
-        now = round(time.time())
-        for pod in (resource for resource in objects if resource["kind"] == "Pod"):
-            where, name = pod["metadata"]["namespace"], pod["metadata"]["name"]
-            for status in (
-                *pod["status"].get("initContainerStatuses", ()),
-                *pod["status"].get("containerStatuses", ()),
-            ):
-                has_run = (
-                    "waiting" not in status["state"]
-                    or status["restartCount"]
-                    or status["lastState"]
-                )
-                for option in ("", " --previous")[: bool(has_run) + bool(status["lastState"])]:
-                    words = [
-                        "logs",
-                        name,
-                        "-c",
-                        status["name"],
-                        "-n",
-                        where,
-                        "--tail=20",
-                        *option.split(),
-                    ]
-                    logs[f"{where}/{name}/{status['name']}{option}"] = kubectl(*words, check=False)
-        objects = [
-            resource
-            for resource in objects
-            if resource["kind"] != "Event"
-            or resource["involvedObject"]["kind"] != "Pod"
-            or resource["type"] == "Warning"
-        ]
-        text = Snapshot(now, objects, logs).lines()
-        # The address of this machine's DNS server does not belong in the project.
-        text = re.sub(r"(?<![\d.])(?!10\.96\.)[\d.]{7,}:53\b", "192.0.2.53:53", text)
-        return text.replace(self.elsewhere, "elsewhere").replace(self.namespace.name, HOME)
-
 
 @pytest.fixture(scope="module")
 def viewer(cluster: Cluster) -> Iterator[User]:
@@ -207,8 +163,9 @@ def stacks(cluster: Cluster, viewer: User) -> Iterator[dict[str, Running]]:
             trial.ask(viewer)
             # The back-off lasts only for a while, so it keeps its place at the front.
             trial.due = 0 if trial is back_off and trial.asked < 5 else time.monotonic() + 5
-            if not trial.problems and os.environ.get("PRECHECK_SNAPSHOTS") == "write":
-                (trial.stack.folder / "snapshot.jsonl").write_text(trial.snapshot())
+            if not trial.problems and IS_RECORDING:
+                text = record(cluster, trial.namespace.name, trial.elsewhere)
+                (trial.stack.folder / "snapshot.jsonl").write_text(text)
         yield {str(trial.stack)[:2]: trial for trial in every}
     finally:
         names = [name for trial in every for name in (trial.namespace.name, trial.elsewhere)]
@@ -244,8 +201,9 @@ def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
         for event in cluster.audit(":viewer")
         if re.search(r":(viewer|why)-[\w-]+:viewer$", event["user"].get("username", ""))
         and "objectRef" in event
-        # Whether kubectl knows the kinds of Flux and Argo depends on the tests before this one.
-        and not event["objectRef"].get("apiGroup", "").endswith((".fluxcd.io", "argoproj.io"))
+        # Whether kubectl knows custom kinds depends on the tests before this one.
+        and not event["objectRef"].get("apiGroup", "").endswith(".fluxcd.io")
+        and event["objectRef"].get("apiGroup") not in GROUPS.values()
     }
     assert requests == {
         ("get", "pods"),

@@ -1,6 +1,6 @@
 """Snapshots of a real cluster, and a kubectl that answers from them.
 
-`tests/cluster/test_why.py` takes the snapshots. A test may change one to show what our cluster
+`tests/cluster/recorder.py` takes the snapshots. A test may change one to show what our cluster
 cannot, such as a node that is lost.
 """
 
@@ -46,7 +46,6 @@ NOISE = frozenset(
             "ipFamilies",
             "lastProbeTime",
             "preemptionPolicy",
-            "source",
         ),
         *(
             "recursiveReadOnly",
@@ -65,7 +64,8 @@ class Snapshot:
     The keys of `logs` are `NAMESPACE/POD/CONTAINER`, followed by ` --previous` for the run before
     the current one. A key that ends with ` --since-time` has the recent lines, if these differ from
     the whole log. `forbidden` contains words such as `logs` or `--namespace=x`. Requests with one
-    of these words fail.
+    of these words fail. `discovery` has the output of `api-resources --output=name` and of
+    `api-versions`. Without it, the cluster has every kind.
     """
 
     now: float
@@ -73,17 +73,24 @@ class Snapshot:
     logs: dict[str, str]
     forbidden: set[str] = field(default_factory=set)
     requests: list[str] = field(default_factory=list)
+    discovery: dict[str, str] = field(default_factory=dict)
 
     @classmethod
     def of(cls, name: str) -> Snapshot:
         """Read the snapshot of a stack. `name` is the start of its folder's name."""
         (path,) = STACKS.glob(f"{name}*/snapshot.jsonl")
+        return cls.read(path)
+
+    @classmethod
+    def read(cls, path: Path) -> Snapshot:
+        """Read a snapshot's file."""
         first, *objects = map(json.loads, path.read_text().splitlines())
-        return cls(first["now"], objects, first["logs"])
+        return cls(first["now"], objects, first["logs"], discovery=first.get("discovery", {}))
 
     def lines(self) -> str:
         """Return the text of a snapshot's file."""
-        rows = ({"now": self.now, "logs": self.logs}, *map(_without_noise, self.objects))
+        first = {"now": self.now, "logs": self.logs, "discovery": self.discovery}
+        rows = (first, *map(_without_noise, self.objects))
         return "".join(json.dumps(row, separators=(",", ":")) + "\n" for row in rows)
 
     def manifest(self, kind: str, start: str) -> Json:
@@ -100,6 +107,8 @@ class Snapshot:
         self.requests.append(" ".join(words))
         if self.forbidden & set(words):
             return Reply(error=f"Error from server (Forbidden): {words[1]} is forbidden")
+        if words[0] in self.discovery:
+            return Reply(self.discovery[words[0]])
         options = dict(word.partition("=")[::2] for word in words[2:])
         namespace = options.get("--namespace", HOME)
         if words[0] == "logs":
@@ -113,6 +122,9 @@ class Snapshot:
                 else Reply(error="Error from server (BadRequest): no such log")
             )
         kinds = {word.partition(".")[0] for word in words[1].split(",")}
+        for word in words[1].split(","):
+            if self._lacks_group(word.partition(".")[2]):
+                return Reply(error=f'error: the server doesn\'t have a resource type "{word}"')
         kinds |= {kind.name for word in kinds if (kind := built_in(word))}
         kinds |= {f"{word[:-3]}y" for word in kinds if word.endswith("ies")}
         items = [
@@ -127,6 +139,11 @@ class Snapshot:
             and _has_labels(resource, options.get("--selector", ""))
         ]
         return Reply(json.dumps({"items": items}))
+
+    def _lacks_group(self, group: str) -> bool:
+        if not group or not self.discovery:
+            return False
+        return f"{group}/" not in self.discovery["api-versions"]
 
     def answer(self, question: str = "", *, logs: bool = True) -> Answer:
         from service_precheck.stack.why.reading.cluster import Cluster
