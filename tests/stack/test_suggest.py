@@ -347,13 +347,6 @@ def test_database_of_an_operator(tmp_path: Path, metadata: Object) -> None:
     assert list(gates(output)) == ([] if metadata else ["shop"])
 
 
-def test_unknown_api_version(tmp_path: Path) -> None:
-    """No patch replaces the init containers of a kind whose schema kustomize lacks."""
-    shop = pod("shop", LOGIN) | {"apiVersion": "v1beta1"}
-    shop["spec"]["initContainers"] = [{"name": "setup"}]
-    assert "would replace" in suggested(tmp_path, [*DB, shop])
-
-
 @pytest.mark.parametrize("image", ["rabbitmq", "zookeeper"])
 def test_stores_with_shared_settings(tmp_path: Path, image: str) -> None:
     """Of stores that all name each other, only the queue waits, for its coordination service."""

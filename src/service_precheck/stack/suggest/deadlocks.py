@@ -17,10 +17,11 @@ def on_cycles(suggestions: list[Suggestion], stack: Stack) -> list[Suggestion]:
     # The name of each target leads back to its suggestion.
     names = {suggestion: str(index) for index, suggestion in enumerate(suggestions)}
     gated = []
-    for workload, gate in gates_in(suggestions).items():
+    for owner, gate in gates_in(suggestions).items():
         targets = tuple(f"{any_of(found.checks)}#name={names[found]}" for found in gate)
         trial = Container(_TRIAL, "service-precheck", args=targets)
-        gated.append(workload.with_init_container(trial))
+        for workload in stack.template_users[owner]:
+            gated.append(workload.with_init_container(trial))
 
     startup = Startup(Stack([*stack.objects, *gated]))
     stuck = set()

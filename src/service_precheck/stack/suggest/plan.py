@@ -45,7 +45,7 @@ class _Alternatives:
 def plan(stack: Stack, *, with_services: bool = False) -> list[Suggestion]:
     """Return a suggestion for each server that a workload names."""
     suggestions: list[Suggestion] = []
-    for workload in stack.workloads:
+    for workload, *_ in stack.template_users.values():
         suggestions += _for_known_addresses(workload, stack, with_services=with_services)
         suggestions += _for_hidden_addresses(workload, stack)
     for suggestion in on_cycles(suggestions, stack):
@@ -133,7 +133,7 @@ def _add_checks(suggestion: Suggestion, listed: _Alternatives, stack: Stack) -> 
     container = resolved_container(listed.evidence.container, workload, stack)
     reason = ""
     for edge in listed.edges:
-        reason = next(risks(edge, server, workload, stack), "")
+        reason = _first_risk(edge, server, workload, stack)
         if reason:
             continue
         check = strongest(ClientSettings(edge, server, container))
@@ -143,6 +143,14 @@ def _add_checks(suggestion: Suggestion, listed: _Alternatives, stack: Stack) -> 
             reason = "the host is a part of a Secret, or the port is unknown"
     if not suggestion.checks:
         suggestion.reason = reason
+
+
+def _first_risk(edge: Edge, server: Server, workload: Workload, stack: Stack) -> str:
+    """Return the clearest risk for any workload that would get the same gate, or ""."""
+    for client in stack.template_users[workload.template_owner]:
+        for risk in risks(edge, server, client, stack):
+            return risk
+    return ""
 
 
 def _for_hidden_addresses(workload: Workload, stack: Stack) -> Iterator[Suggestion]:

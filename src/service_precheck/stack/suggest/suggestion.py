@@ -16,6 +16,7 @@ from service_precheck.stack.suggest.checks.check import Strength, TargetCheck
 class Suggestion:
     """One dependency of a workload. It is left out if there is a `reason`.
 
+    workload: the first of those that run one pod template, and so get the same gate.
     name: what the output calls the server. It contains no part of a Secret.
     checks: one for each `HOST:PORT` that the setting lists for this Service. Any one is enough.
     """
@@ -36,11 +37,11 @@ Plans = Mapping[Stack, list[Suggestion]]
 
 
 def gates_in(suggestions: list[Suggestion]) -> dict[Workload, list[Suggestion]]:
-    """Return the suggestions that are not left out, by the workload that gets their gate."""
+    """Return the suggestions that are not left out, by the owner of their pod template."""
     gates = defaultdict(list)
     for suggestion in suggestions:
         if not suggestion.reason:
-            gates[suggestion.workload].append(suggestion)
+            gates[suggestion.workload.template_owner].append(suggestion)
     return dict(gates)
 
 

@@ -12,7 +12,7 @@ import msgspec
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Labels
-from service_precheck.stack.model.api.pods import PodSpec, PodTemplate
+from service_precheck.stack.model.api.pods import PodLists, PodSpec, PodTemplate
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind
 from service_precheck.stack.model.api.workloads import WorkloadSpec, WorkloadStatus
 
@@ -86,6 +86,12 @@ class Workload(Object):
     def pod(self) -> PodSpec:
         """The spec of the workload's pods."""
         return self.template.spec
+
+    @property
+    def lists_init_containers(self) -> bool:
+        """True if the manifest has the list `initContainers`, even an empty one."""
+        lists = self._try_to_read(PodLists, *self.traits.template, "spec")
+        return lists.init_containers is not None
 
     @property
     def labels(self) -> Labels:

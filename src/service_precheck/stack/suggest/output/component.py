@@ -36,7 +36,7 @@ def component(plans: Plans, image: str) -> str:
 
     outcomes = []
     for suggestion in chain(*plans.values()):
-        if not suggestion.reason and _key(suggestion.workload) not in agreed:
+        if not suggestion.reason and _key(suggestion.workload.template_owner) not in agreed:
             suggestion = replace(suggestion, reason=_DIFFERS)
         outcomes.append(suggestion)
 
@@ -51,7 +51,8 @@ def _key(workload: Workload) -> _PatchKey:
 
 def _patches(suggestions: list[Suggestion], image: str, stack: Stack) -> dict[_PatchKey, str]:
     """Return the items of `patches` for each workload of a stack, or "" if it gets no gate."""
-    namesakes = Counter(map(_key, stack.workloads))
+    # A patch would also find a namesake that has no template of its own.
+    namesakes = Counter(map(_key, dict.fromkeys((*stack.workloads, *stack.template_users))))
     patches = dict.fromkeys(namesakes, "")
     for workload, gate in gates_in(suggestions).items():
         key = _key(workload)
@@ -66,6 +67,9 @@ def _target(workload: Workload, *, is_unique: bool) -> dict[str, str]:
     names = dict.fromkeys((workload.patch_name, workload.name))
     pattern = "|".join(names).replace(".", r"\.")
     target = {"kind": workload.kind, "name": pattern}
+    if workload.traits.is_custom:
+        # Other operators may use the same name for a kind.
+        target["group"] = workload.traits.group
     if not is_unique:
         target["namespace"] = workload.namespace
     return target

@@ -11,7 +11,10 @@ from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.suggest.suggestion import Suggestion
 
 from .container import gate_container, gate_variables
-from .text import as_yaml, list_item, nested
+from .text import as_yaml, comment, list_item, nested
+
+# With any other version, a strategic merge would replace the list of init containers.
+_MERGEABLE_VERSIONS = ("apps/v1", "batch/v1", "v1")
 
 
 def patch(workload: Workload, gate: list[Suggestion], image: str, stack: Stack) -> str:
@@ -19,7 +22,9 @@ def patch(workload: Workload, gate: list[Suggestion], image: str, stack: Stack) 
     variables = [_for_patch(variable, workload, stack) for variable in gate_variables(gate)]
     container = gate_container(gate, image, variables)
     position = _position(workload, gate)
-    return _strategic_merge(workload, container, position)
+    if workload.api_version in _MERGEABLE_VERSIONS:
+        return _strategic_merge(workload, container, position)
+    return _json_patch(workload, container, position)
 
 
 def _for_patch(variable: EnvVar, workload: Workload, stack: Stack) -> EnvVar:
@@ -67,3 +72,18 @@ def _strategic_merge(workload: Workload, container: str, position: int) -> str:
         "metadata": {"name": workload.patch_name},
     }
     return as_yaml(head) + body
+
+
+def _json_patch(workload: Workload, container: str, position: int) -> str:
+    """Return the operations that insert a container. See RFC 6902."""
+    path = "/" + "/".join(_path(workload))
+    if workload.lists_init_containers:
+        return _add(f"{path}/{position}", container)
+    # The new list must not replace one that somebody adds later. For kustomize, absent is null.
+    guard = comment("If this test fails, run precheck suggest again.")
+    guard += list_item(as_yaml({"op": "test", "path": path, "value": None}))
+    return guard + _add(path, list_item(container))
+
+
+def _add(path: str, value: str) -> str:
+    return list_item(f"op: add\npath: {path}\n" + nested("value", value))

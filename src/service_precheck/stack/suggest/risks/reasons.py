@@ -27,8 +27,6 @@ from .order import is_created_in_time, may_run_alone, risks_of_order
 from .stores import risks_between_stores
 
 _MESH_SWITCHES = ("istio-injection", "linkerd.io/inject", "sidecar.istio.io/inject")
-# For other versions, kustomize does not know how to merge lists.
-_API_VERSIONS = ("apps/v1", "batch/v1", "v1")
 
 _BLOCKED = "a NetworkPolicy may block the connection"
 _NO_PODS = "the input has no running pods for this Service"
@@ -49,8 +47,6 @@ def risks(edge: Edge, server: Server, client: Workload, stack: Stack) -> Iterato
     if edge.address in client.aliases:
         yield "this name in hostAliases may lead to a sidecar"
     yield from _of_destination(edge, server, client, stack)
-    if client.pod.init_containers and client.api_version not in _API_VERSIONS:
-        yield "with this apiVersion, a patch would replace the other init containers"
     if _is_in_mesh(client, stack):
         yield "the proxy of a service mesh may start only after the gate"
 
