@@ -88,6 +88,21 @@ def test_later_init_container(tmp_path: Path, kustomize: str) -> None:
     assert "test failed" in build.stderr
 
 
+@pytest.mark.system
+def test_own_schema(tmp_path: Path, kustomize: str) -> None:
+    """A Deployment keeps its init containers if a schema for Rollouts replaces the built-in one."""
+    shop = rollout("shop", {"A_URL": "redis://a.example.org"}, initContainers=[MIGRATE])
+    suggested(tmp_path, [shop | {"apiVersion": "apps/v1", "kind": "Deployment"}])
+    (tmp_path / "schema.json").write_text('{"definitions": {}}')
+    fields = "resources: [stack.yaml]\nopenapi: {path: schema.json}\n"
+    (tmp_path / "kustomization.yaml").write_text(fields)
+    (tmp_path / "precheck").mkdir()
+    (tmp_path / "precheck/kustomization.yaml").write_text(run(tmp_path))
+    (tmp_path / "kustomization.yaml").write_text(fields + "components: [precheck]")
+    built = yaml.safe_load(subprocess.check_output([kustomize, "build", tmp_path]))
+    assert built["spec"]["template"]["spec"]["initContainers"][1:] == [MIGRATE]
+
+
 @pytest.mark.parametrize("replicas", [0, 2])
 def test_shared_template(tmp_path: Path, replicas: int) -> None:
     """The Deployment gets the target once, however many workloads run its template."""

@@ -8,12 +8,13 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from enum import Enum, IntEnum
+from itertools import chain
 from pathlib import PurePath
 
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.stack.model.api.documents import Document
-from service_precheck.stack.model.objects.base import PATCH_NAME
+from service_precheck.stack.model.objects.base import OWN_SCHEMA, PATCH_NAME
 from service_precheck.stack.model.objects.workload_kinds import workload_kind
 from service_precheck.system import programs
 
@@ -122,6 +123,7 @@ class Kustomize:
 
     def _objects(self, output: str, layer: Layer) -> Iterator[Document]:
         sources = {resource.source for resource in layer.raw.objects}
+        has_own_schema = _has_own_schema(layer)
         for manifest, line in load(output):
             source = str(part(manifest, "metadata", "annotations").pop(_SOURCE, ""))
             if source and source not in sources:
@@ -129,6 +131,8 @@ class Kustomize:
             name = text(manifest, "metadata", "name")
             if workload_kind(Document(manifest).reference):
                 known = _without_affixes(name, layer)
+                if has_own_schema:
+                    manifest = with_metadata(manifest, "annotations", {OWN_SCHEMA: "true"})
             else:
                 known = name if source else _HASH.sub("", name)
             if known != name:
@@ -155,6 +159,14 @@ def _has_strict_plugins(layer: Layer, outer: Gaps) -> bool:
         return True
     children = (child for children in layer.children.values() for child in children)
     return any(isinstance(child, Layer) and _has_strict_plugins(child, gaps) for child in children)
+
+
+def _has_own_schema(layer: Layer) -> bool:
+    """Return True if a layer or one of its children replaces kustomize's built-in schema."""
+    if "openapi" in layer.fields:
+        return True
+    children = chain(*layer.children.values())
+    return any(isinstance(child, Layer) and _has_own_schema(child) for child in children)
 
 
 def _gaps_in_reach(layer: Layer, outer: Gaps) -> Gaps:

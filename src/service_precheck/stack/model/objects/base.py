@@ -19,6 +19,8 @@ from service_precheck.stack.model.api.meta import Condition, ObjectMeta, Referen
 HOOK = "helm.sh/hook"
 # Our reader of kustomize folders sets this annotation. See `Object.patch_name`.
 PATCH_NAME = "service-precheck/patch-name"
+# It sets this one on the workloads of a kustomization with the field `openapi`.
+OWN_SCHEMA = "service-precheck/own-schema"
 # The kinds with which Flux applies objects, and their API groups.
 RELEASES = {"HelmRelease": "helm.toolkit.fluxcd.io", "Kustomization": "kustomize.toolkit.fluxcd.io"}
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from service_precheck.stack.model.api.sources import EnvVar
 from service_precheck.stack.model.containers.gates import has_gate_image
+from service_precheck.stack.model.objects.base import OWN_SCHEMA
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.suggest.suggestion import Suggestion
@@ -13,8 +14,8 @@ from service_precheck.stack.suggest.suggestion import Suggestion
 from .container import gate_container, gate_variables
 from .text import as_yaml, comment, list_item, nested
 
-# With any other version, a strategic merge would replace the list of init containers.
-_MERGEABLE_VERSIONS = ("apps/v1", "batch/v1", "v1")
+# The versions in kustomize's built-in schema.
+_KNOWN_VERSIONS = ("apps/v1", "batch/v1", "v1")
 
 
 def patch(workload: Workload, gate: list[Suggestion], image: str, stack: Stack) -> str:
@@ -22,9 +23,17 @@ def patch(workload: Workload, gate: list[Suggestion], image: str, stack: Stack) 
     variables = [_for_patch(variable, workload, stack) for variable in gate_variables(gate)]
     container = gate_container(gate, image, variables)
     position = _position(workload, gate)
-    if workload.api_version in _MERGEABLE_VERSIONS:
+    if _can_merge(workload):
         return _strategic_merge(workload, container, position)
     return _json_patch(workload, container, position)
+
+
+def _can_merge(workload: Workload) -> bool:
+    """Return False if a strategic merge may replace the list of init containers."""
+    if OWN_SCHEMA in workload.annotations:
+        # Argo's schema for Rollouts, for example, makes kustomize forget that of Deployments.
+        return False
+    return workload.api_version in _KNOWN_VERSIONS
 
 
 def _for_patch(variable: EnvVar, workload: Workload, stack: Stack) -> EnvVar:
