@@ -5,6 +5,7 @@ For the fields, see https://fluxcd.io/flux/components/.
 
 import re
 from collections.abc import Iterator
+from functools import cache
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.graphs import reachable
@@ -28,7 +29,7 @@ class Releases:
 
     def __init__(self, requests: Requests) -> None:
         self._requests = requests
-        self._lists: dict[tuple[str, str], dict[str, FluxObject] | None] = {}
+        self._list = cache(self._find_all)
         self.all: list[Release] = []
         for kind in FLUX_KINDS:
             self.all += only(Release, requests.everywhere(kind, (requests.home, FLUX_NAMESPACE)))
@@ -37,13 +38,9 @@ class Releases:
         for known in self._known:
             self.namespaces.setdefault((known.kind, known.name), []).append(known.namespace)
 
-    def _list(self, reference: Reference) -> dict[str, FluxObject] | None:
-        key = plural(reference), reference.namespace
-        if key not in self._lists:
-            items = self._requests.find(*key)
-            found = {item.name: item for item in only(FluxObject, items or ())}
-            self._lists[key] = None if items is None else found
-        return self._lists[key]
+    def _find_all(self, kind: str, namespace: str) -> dict[str, FluxObject]:
+        found = self._requests.readable(kind, namespace)
+        return {resource.name: resource for resource in only(FluxObject, found)}
 
     def get(self, reference: Reference | None) -> Release | None:
         """Return a release, or None if it is missing or unreadable."""
@@ -59,17 +56,25 @@ class Releases:
         """Return a release or a source, or None if it is missing or unreadable."""
         if reference is None:
             return None
-        return self._known.get(reference) or (self._list(reference) or {}).get(reference.name)
+        if reference in self._known:
+            return self._known[reference]
+        return self._list(plural(reference), reference.namespace).get(reference.name)
 
     def is_missing(self, reference: Reference) -> bool:
         """Return True if a release or a source certainly does not exist."""
-        return not self.find(reference) and self._list(reference) is not None
+        if self.find(reference):
+            return False
+        return self._requests.find(plural(reference), reference.namespace) is not None
 
     def appliers(self, resource: Object) -> Iterator[Release]:
         """Yield the release of an object. For a HelmRelease, also yield the one with its values."""
-        if release := self.get(resource.applied_by):
-            yield release
-            if release.kind == "HelmRelease" and (parent := self.get(release.applied_by)):
+        release = self.get(resource.applied_by)
+        if release is None:
+            return
+        yield release
+        if release.kind == "HelmRelease":
+            parent = self.get(release.applied_by)
+            if parent:
                 yield parent
 
     def upstream(self, release: Release) -> set[Release]:
@@ -89,17 +94,27 @@ class Releases:
         if source.kind == "helmchart" and (chart := self.source(source)):
             written = chart.spec.source_ref
             return [source, source_reference(written.kind, source.namespace, written.name)]
-        if name := release.status.helm_chart.partition("/")[2]:
+        _, _, name = release.status.helm_chart.partition("/")
+        if name:
             return [source_reference("HelmChart", source.namespace, name), source]
         return [source]
 
     def is_current(self, release: Release) -> bool:
         """Return True if a release is ready, with its latest spec and its source's revision."""
         applied = release.status.last_applied_revision
-        source = self.source(next(iter(self.sources(release)), None))
-        artifact = source.status.artifact if source else None
-        latest = artifact.revision if artifact else ""
-        return release.is_ready and (not applied or latest in ("", applied))
+        latest = self._latest_revision(release)
+        if applied and latest and applied != latest:
+            return False
+        return release.is_ready
+
+    def _latest_revision(self, release: Release) -> str | None:
+        sources = self.sources(release)
+        if not sources:
+            return None
+        source = self.source(sources[0])
+        if source is None or source.status.artifact is None:
+            return None
+        return source.status.artifact.revision
 
 
 def plural(reference: Reference) -> str:
@@ -109,8 +124,9 @@ def plural(reference: Reference) -> str:
 
 def children(release: Release) -> list[Reference]:
     """Return the releases that a release has applied to this cluster."""
-    members = release.inventory if destinations(release) else []
-    return [member for member in members if member.group in RELEASES.values()]
+    if release.spec.kube_config:
+        return []
+    return [member for member in release.inventory if member.group in RELEASES.values()]
 
 
 def health_checks(release: Release) -> list[Reference]:
@@ -129,13 +145,23 @@ def destinations(release: Release) -> set[str]:
     ready = release.condition("Ready")
     if ready.reason == "ReconciliationFailed":
         found.update(_NAMESPACE_IN_ERROR.findall(ready.message))
-    return found - {""} or {release.namespace}
+    found.discard("")
+    if not found:
+        return {release.namespace}
+    return found
 
 
 def is_unplaced(release: Release) -> bool:
     """Return True for a central Kustomization whose objects may go to any namespace."""
     is_free = not release.spec.target_namespace
     return release.kind == "Kustomization" and is_free and destinations(release) == {FLUX_NAMESPACE}
+
+
+def is_for(release: Release, namespace: str) -> bool:
+    """Return True if a release applies objects to a namespace, or its name suggests so."""
+    if namespace in destinations(release):
+        return True
+    return is_unplaced(release) and namespace in names(release)
 
 
 def names(release: Release) -> set[str]:

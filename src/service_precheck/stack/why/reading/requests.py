@@ -165,6 +165,10 @@ class Requests:
         reply = self._ask(_get(kind, namespace, *options))
         return None if reply.error else reply.objects
 
+    def readable(self, kind: str, namespace: str) -> list[Object]:
+        """Like `find`, but the list is empty if the objects are unknown."""
+        return self.find(kind, namespace) or []
+
     def everywhere(self, kind: str, fallback: Iterable[str]) -> list[Object]:
         """Return the objects of a kind in all namespaces, or else in the `fallback` namespaces."""
         reply = self._ask(_get_all(kind))
@@ -211,7 +215,13 @@ class Requests:
         """Yield a sentence for each kind of information that the search has lacked."""
         if self._lacks_log:
             yield "Without --no-logs, this answer may be more precise."
-        for word in ("logs", "events", "configmaps", *self._optional):
+        yield from self.notes_about(("logs", "events", "configmaps", *self._optional))
+
+    def notes_about(self, words: Iterable[str]) -> Iterator[str]:
+        """Yield a sentence for each of these kinds that kubectl has failed to get."""
+        for word in words:
+            if word not in ("logs", "events", "configmaps", *self._optional):
+                continue
             replies = [reply for request, reply in self._replies.items() if word in request[:2]]
             if any(reply.is_forbidden for reply in replies):
                 at_home = self._replies.get(_get(word, self.home), _LATER)
@@ -222,7 +232,7 @@ class Requests:
                 yield f"kubectl could not get all {word}, so this answer may be incomplete."
 
 
-def only(wanted: type[SomeObject], objects: Iterable[Object]) -> list[SomeObject]:
+def only(wanted: type[SomeObject], objects: Iterable[object]) -> list[SomeObject]:
     """Return the objects of a class."""
     return [resource for resource in objects if isinstance(resource, wanted)]
 

@@ -4,6 +4,7 @@ Without a sign that Flux applies the objects in question, the user need not read
 """
 
 from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
@@ -18,9 +19,14 @@ from service_precheck.stack.why.reading.requests import KINDS
 from .question import Topic
 
 
+class _Listing(NamedTuple):
+    kinds: str
+    namespace: str
+
+
 def blind_spots(cluster: Cluster, topic: Topic, examined: list[Object]) -> list[BlindSpot]:
     """Return the lists that may hide a fault of the topic, or of the examined objects."""
-    needed: list[tuple[str, str]] = []
+    needed: list[_Listing] = []
     if isinstance(topic, Release):
         tree = cluster.releases.tree(topic)
         references = {release.reference for release in tree}
@@ -31,7 +37,7 @@ def blind_spots(cluster: Cluster, topic: Topic, examined: list[Object]) -> list[
         for release in tree:
             needed += _below(cluster, release)
     elif isinstance(topic, list | Service):
-        needed.append(("ingresses", cluster.home))
+        needed.append(_Listing("ingresses", cluster.home))
     for resource in examined:
         needed += _needed_for(cluster, resource)
     return [
@@ -41,15 +47,15 @@ def blind_spots(cluster: Cluster, topic: Topic, examined: list[Object]) -> list[
     ]
 
 
-def _below(cluster: Cluster, release: Release) -> Iterator[tuple[str, str]]:
+def _below(cluster: Cluster, release: Release) -> Iterator[_Listing]:
     """Yield the kinds and namespaces of the workloads and releases that a release applies."""
     for namespace in sorted(releases.destinations(release)):
         for kinds in KINDS:
-            yield kinds, namespace
+            yield _Listing(kinds, namespace)
     yield from _not_found(cluster, releases.children(release))
 
 
-def _needed_for(cluster: Cluster, resource: Object) -> Iterator[tuple[str, str]]:
+def _needed_for(cluster: Cluster, resource: Object) -> Iterator[_Listing]:
     """Yield the kinds and namespaces of the objects that can show a fault of this one."""
     if isinstance(resource, Release):
         yield from _not_found(cluster, cluster.releases.sources(resource))
@@ -57,17 +63,17 @@ def _needed_for(cluster: Cluster, resource: Object) -> Iterator[tuple[str, str]]
     if resource.applied_by and resource.kind != "Kustomization":
         yield from _not_found(cluster, [resource.applied_by])
     if isinstance(resource, Workload) and resource.uses_config_maps:
-        yield "configmaps", resource.namespace
+        yield _Listing("configmaps", resource.namespace)
     # The role `view` does not cover classes. But an address shows that the class has a controller.
     if (
         isinstance(resource, Ingress)
         and resource.spec.ingress_class_name
         and not resource.has_address
     ):
-        yield "ingressclasses", ""
+        yield _Listing("ingressclasses", "")
 
 
-def _not_found(cluster: Cluster, references: Iterable[Reference]) -> Iterator[tuple[str, str]]:
+def _not_found(cluster: Cluster, references: Iterable[Reference]) -> Iterator[_Listing]:
     for reference in references:
         if not cluster.releases.find(reference):
-            yield releases.plural(reference), reference.namespace
+            yield _Listing(releases.plural(reference), reference.namespace)

@@ -1,5 +1,7 @@
 """Find the workloads that a question is about."""
 
+from dataclasses import dataclass
+
 from service_precheck.core.errors import Mistake, OperatorError, closest
 from service_precheck.kubernetes.discovery import split_kind
 from service_precheck.kubernetes.kinds import built_in
@@ -10,7 +12,7 @@ from service_precheck.stack.model.objects.workload_kinds import workload_kind_na
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import is_job
 from service_precheck.stack.why.producers import operators
-from service_precheck.stack.why.producers.flux import Flux
+from service_precheck.stack.why.producers.flux.overview import Flux
 from service_precheck.stack.why.reading import releases
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
@@ -19,12 +21,37 @@ from service_precheck.stack.why.reading.requests import FLUX_KINDS, LISTED_WORKL
 # Several workloads or pods; or one Service, Ingress, release or object of an operator.
 # A mere reference is an object that Flux may have failed to create.
 Topic = list[Workload] | Object | Reference
-_KINDS = ("", "ingress", "service", *(kind.name.lower() for kind in LISTED_WORKLOADS))
+_KINDS = ("ingress", "service", *(kind.name.lower() for kind in LISTED_WORKLOADS))
 # The spellings of kubectl and of Flux's own command.
 RELEASE_KINDS = {
     **dict.fromkeys(("ks", "kustomization", "kustomizations"), "Kustomization"),
     **dict.fromkeys(("hr", "helmrelease", "helmreleases"), "HelmRelease"),
 }
+
+
+@dataclass(frozen=True)
+class _Question:
+    """A name, with the `word` for its kind as the user has written it, if any."""
+
+    word: str
+    name: str
+
+    @property
+    def kind(self) -> str:
+        """The kind in lower case, without its group. A known kind is in the singular."""
+        traits = workload_kind_named(self.word)
+        if traits:
+            return traits.name.lower()
+        known = built_in(self.word)
+        if known:
+            return known.name
+        return self.word.lower().partition(".")[0]
+
+    def means(self, other: Reference | None) -> bool:
+        """Return True if an object has this name, and the kind if there is one."""
+        if other is None or other.name != self.name:
+            return False
+        return not self.word or self.kind == other.kind
 
 
 def active(cluster: Cluster) -> list[Workload]:
@@ -42,56 +69,139 @@ def empty_namespace(cluster: Cluster) -> Reference:
     return _absent(cluster, "Namespace", cluster.home, problem, remedy)
 
 
-def asked(cluster: Cluster, question: str) -> Topic:
+def asked(cluster: Cluster, text: str) -> Topic:
     """Return the objects that `NAME` or `KIND/NAME` means. Raises OperatorError."""
-    word, _, name = question.rpartition("/")
-    known = built_in(word)
-    kind = known.name if known else word.lower().partition(".")[0]
-    if traits := workload_kind_named(word):
-        kind = traits.name.lower()
-    if kind in RELEASE_KINDS:
-        kind, remedy = RELEASE_KINDS[kind], "choose its namespace with -n NAMESPACE"
-        problem = f"kubectl finds no {kind} {name}"
-        return _release(cluster, kind, name) or _absent(cluster, kind, name, problem, remedy)
-    if word and not known and (topic := _custom(cluster, word.lower(), name)):
-        return topic
-    workloads = cluster.stack.workloads
+    word, _, name = text.rpartition("/")
+    question = _Question(word, name)
+    if question.kind in RELEASE_KINDS:
+        return _release_of_kind(cluster, RELEASE_KINDS[question.kind], name)
+    for find in (_custom, _workloads, _owned_pods, _owned_workloads, _entrance, _release):
+        topic = find(cluster, question)
+        if topic:
+            return topic
+    return _not_found(cluster, question)
 
-    def fits(other: Reference | None) -> bool:
-        return other is not None and other.name == name and kind in ("", other.kind)
 
-    found = [item for item in (*workloads, *cluster.stack.pods) if fits(item.reference)]
-    # An operator's object stands for its pods and workloads, and a CronJob for its last job.
-    owned = [pod for pod in cluster.stack.pods if fits(pod.owner) or fits(pod.controller)]
-    found = found or [pod for pod in owned if pod.is_active] or list(owned)
-    owners = [candidate for candidate in workloads if fits(candidate.controller)]
-    found = found or (owners[-1:] if owners and is_job(owners[0]) else owners)
-    if found:
-        return list(dict.fromkeys(found))
-    service = cluster.stack.services.get((cluster.home, name))
-    if service and fits(service.reference):
+def _custom(cluster: Cluster, question: _Question) -> Topic | None:
+    """Return an operator's object, or its workloads if its own status shows no fault."""
+    word = question.word.lower()
+    if not word or built_in(word):
+        return None
+    found = cluster.settled(lambda: cluster.resources(word, cluster.home, question.name))
+    if not found:
+        return _owned_by_unseen(cluster, word, question.name)
+    resource = found[0]
+    workload = cluster.stack.get(resource.reference)
+    if isinstance(workload, Workload):
+        return [workload]
+    owned = cluster.settled(lambda: operators.owned_by(cluster, resource.reference))
+    needed = list(filter(should_be_up, owned))
+    if needed and operators.verdict_on(resource).ready:
+        return needed
+    return resource
+
+
+def _owned_by_unseen(cluster: Cluster, word: str, name: str) -> list[Workload]:
+    """Return the workloads of an operator's object that kubectl has not returned."""
+    kind, _, group = split_kind(word)
+    owner = Reference(group, kind, cluster.home, name)
+    owned = cluster.settled(lambda: operators.owned_by(cluster, owner))
+    is_unreadable = cluster.requests.find(word, cluster.home) is None
+    if is_unreadable and owned and all(map(cluster.is_up, owned)):
+        problem = f"the pods of {word}/{name} are up, but kubectl cannot read its status"
+        raise _error(cluster, problem, f"check that kubectl get {word} works")
+    return owned
+
+
+def _workloads(cluster: Cluster, question: _Question) -> list[Workload]:
+    candidates = dict.fromkeys((*cluster.stack.workloads, *cluster.stack.pods))
+    return [workload for workload in candidates if question.means(workload.reference)]
+
+
+def _owned_pods(cluster: Cluster, question: _Question) -> list[Workload]:
+    """An operator's object or a ReplicaSet stands for its pods."""
+    running: list[Workload] = []
+    ended: list[Workload] = []
+    for pod in cluster.stack.pods:
+        if not question.means(pod.owner) and not question.means(pod.controller):
+            continue
+        if pod.is_active:
+            running.append(pod)
+        else:
+            ended.append(pod)
+    return running or ended
+
+
+def _owned_workloads(cluster: Cluster, question: _Question) -> list[Workload]:
+    """An operator's object stands for its workloads, and a CronJob for its last job."""
+    owned = [item for item in cluster.stack.workloads if question.means(item.controller)]
+    if owned and is_job(owned[0]):
+        return owned[-1:]
+    return owned
+
+
+def _entrance(cluster: Cluster, question: _Question) -> Object | None:
+    service = cluster.stack.services.get((cluster.home, question.name))
+    if service and question.means(service.reference):
         if service.is_external:
             remedy = "name a workload that waits for it"
-            raise _none(cluster, f"the service {name} selects no pods", remedy)
+            raise _error(cluster, f"the service {service.name} selects no pods", remedy)
         return service
     for ingress in cluster.ingresses:
-        if fits(ingress.reference):
+        if question.means(ingress.reference):
             return ingress
-    return (None if word else _release(cluster, "", name)) or _not_found(cluster, kind, question)
+    return None
 
 
-def _not_found(cluster: Cluster, kind: str, question: str) -> Reference:
+def _release(cluster: Cluster, question: _Question) -> Release | None:
+    if question.word:
+        return None
+    return _nearest(cluster, _releases_named(cluster, question.name))
+
+
+def _release_of_kind(cluster: Cluster, kind: str, name: str) -> Topic:
+    """With a kind, a unique name also finds the release of another namespace."""
+    found = [release for release in _releases_named(cluster, name) if release.kind == kind]
+    if len(found) == 1:
+        return found[0]
+    nearest = _nearest(cluster, found)
+    if nearest:
+        return nearest
+    problem = f"kubectl finds no {kind} {name}"
+    return _absent(cluster, kind, name, problem, "choose its namespace with -n NAMESPACE")
+
+
+def _releases_named(cluster: Cluster, name: str) -> list[Release]:
+    known = cluster.settled(lambda: cluster.releases.all)
+    return [release for release in known if release.name == name]
+
+
+def _nearest(cluster: Cluster, candidates: list[Release]) -> Release | None:
+    """Return a release in the namespace, or else one that applies objects to it."""
+    for release in candidates:
+        if release.namespace == cluster.home:
+            return release
+    for release in candidates:
+        if cluster.home in releases.destinations(release):
+            return release
+    return None
+
+
+def _not_found(cluster: Cluster, question: _Question) -> Reference:
+    name = question.name
+    kind = question.kind if question.word else "workload"
     if kind == "ingress" and cluster.requests.find("ingresses", cluster.home) is None:
         remedy = "check that you have the role view"
-        raise _none(cluster, "kubectl cannot list the ingresses", remedy)
-    name, by_name = question.rpartition("/")[2], {item.name: item for item in _at_home(cluster)}
-    problem = f"no pods belong to {question}"
+        raise _error(cluster, "kubectl cannot list the ingresses", remedy)
+    problem = f"there is no {kind} {name}"
+    if question.word and kind not in _KINDS:
+        problem = f"no pods belong to {question.word}/{name}"
     remedy = "leave out the name to explain the whole namespace"
-    if kind in _KINDS:
-        problem = f"there is no {kind or 'workload'} {name}"
-    if meant := by_name.get(closest(name, by_name)):
+    by_name = {workload.name: workload for workload in _at_home(cluster)}
+    meant = by_name.get(closest(name, by_name))
+    if meant:
         remedy = f"did you mean {meant}?"
-    return _absent(cluster, kind or "workload", name, problem, remedy)
+    return _absent(cluster, kind, name, problem, remedy)
 
 
 def _absent(cluster: Cluster, kind: str, name: str, problem: str, remedy: str) -> Reference:
@@ -99,38 +209,13 @@ def _absent(cluster: Cluster, kind: str, name: str, problem: str, remedy: str) -
     absent = Reference(RELEASES.get(kind, ""), kind.lower(), cluster.home, name)
     if cluster.settled(lambda: Flux(cluster).absent_steps(absent)):
         return absent
-    unseen = (note for note in cluster.requests.notes() if any(kind in note for kind in FLUX_KINDS))
-    raise _none(cluster, problem, ". ".join(part.rstrip(".") for part in (remedy, *unseen)))
+    for note in cluster.requests.notes_about(FLUX_KINDS):
+        remedy += f". {note.removesuffix('.')}"
+    raise _error(cluster, problem, remedy)
 
 
-def _release(cluster: Cluster, kind: str, name: str) -> Release | None:
-    """Return the release with a name in or for the namespace. With a kind, look everywhere."""
-    known = cluster.settled(lambda: cluster.releases.all)
-    same = [release for release in known if release.name == name and kind in ("", release.kind)]
-    near = [release for release in same if release.namespace == cluster.home]
-    near += [release for release in same if cluster.home in releases.destinations(release)]
-    return next(iter(near), same[0] if kind and len(same) == 1 else None)
-
-
-def _custom(cluster: Cluster, word: str, name: str) -> Topic:
-    """Return an operator's object, or its workloads if its own status shows no fault."""
-    kind, _, group = split_kind(word)
-    found = cluster.settled(lambda: cluster.resources(word, cluster.home, name))
-    reference = found[0].reference if found else Reference(group, kind, cluster.home, name)
-    workload = cluster.stack.get(reference)
-    if isinstance(workload, Workload):
-        return [workload]
-    owned = cluster.settled(lambda: operators.owned_by(cluster, reference))
-    if found:
-        needed = list(filter(should_be_up, owned))
-        return needed if needed and operators.verdict_on(found[0]).ready else found[0]
-    is_unreadable = cluster.requests.find(word, cluster.home) is None
-    if is_unreadable and owned and all(map(cluster.is_up, owned)):
-        problem = f"the pods of {word}/{name} are up, but kubectl cannot read its status"
-        raise _none(cluster, problem, f"check that kubectl get {word} works")
-    return owned
-
-
-def _none(cluster: Cluster, problem: str, remedy: str) -> OperatorError:
-    namespace = cluster.home or "of kubectl's context"
+def _error(cluster: Cluster, problem: str, remedy: str) -> OperatorError:
+    namespace = "of kubectl's context"
+    if cluster.home:
+        namespace = cluster.home
     return OperatorError((Mistake("", f"{problem} in the namespace {namespace}", remedy),))

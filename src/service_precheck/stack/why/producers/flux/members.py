@@ -1,0 +1,97 @@
+"""Examine the objects that a release has applied."""
+
+from collections import defaultdict
+
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.base import RELEASES
+from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.steps import Step, Subject
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.words import first_few
+from service_precheck.stack.why.producers.reports import report
+from service_precheck.stack.why.reading import releases
+from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.reading.containers import should_be_up
+
+
+def applied_workloads(cluster: Cluster, release: Release) -> list[Workload]:
+    """Return the workloads that a release has applied, and that should be up."""
+    return _workloads_by_release(cluster.stack).get(release.reference, [])
+
+
+@once_per_stack
+def _workloads_by_release(stack: Stack) -> dict[Reference | None, list[Workload]]:
+    index = defaultdict(list)
+    for workload in filter(should_be_up, stack.workloads):
+        index[workload.applied_by].append(workload)
+    return index
+
+
+def member_steps(cluster: Cluster, release: Release, members: list[Reference]) -> list[Step]:
+    """Return a step to each of these objects, or of a chart's workloads, that is not up."""
+    namespaces = releases.destinations(release)
+    if not namespaces:
+        return []
+    namespaces |= {member.namespace for member in members}
+    for namespace in sorted(namespaces):
+        cluster.requests.include(namespace)
+    if release.kind == "HelmRelease":
+        members = [workload.reference for workload in applied_workloads(cluster, release)]
+    steps = []
+    for member in members:
+        if member == release.reference:
+            continue
+        for subject in _down(cluster, member):
+            steps.append(Step(Subject(release), f"waits for {subject}", subject))
+    return steps
+
+
+def _down(cluster: Cluster, member: Reference) -> list[Subject]:
+    if member.group in RELEASES.values():
+        child = cluster.releases.get(member)
+        if child and not child.is_ready:
+            return [Subject(child)]
+    found = cluster.stack.named(member.kind, member.namespace, member.name)
+    if isinstance(found, Workload) and should_be_up(found) and not cluster.is_up(found):
+        return cluster.subjects(found)
+    return []
+
+
+def deletion_steps(
+    cluster: Cluster, release: Release, namespace: str, name: str | None = None
+) -> list[Step]:
+    """Return a step if workloads of a ready release are gone, or the one with this name."""
+    if not cluster.releases.is_current(release):
+        return []
+    gone = []
+    for member in release.inventory:
+        is_meant = member.namespace == namespace and name in (None, member.name)
+        if is_meant and _is_gone(cluster, member):
+            gone.append(str(member))
+    if not gone:
+        return []
+    state = f"has not restored the deleted {first_few(gone)}"
+    advice = f"then run {_restore_command(release)}"
+    return [report(cluster, release, Trouble.MISSING, state, advice=advice)]
+
+
+def _restore_command(release: Release) -> str:
+    which = f"{release.kind.lower()} {release.name} -n {release.namespace}"
+    if release.is_suspended:
+        return f"flux resume {which}"
+    if release.kind == "HelmRelease":
+        return f"flux reconcile {which} --force"
+    return f"flux reconcile {which}"
+
+
+def _is_gone(cluster: Cluster, member: Reference) -> bool:
+    """Return True for a workload that should run for ever, but certainly does not exist."""
+    kind = workload_kind(member)
+    if kind is None or kind.group != member.group or kind.lifetime is not Lifetime.ENDLESS:
+        return False
+    if cluster.stack.get(member):
+        return False
+    return cluster.requests.has_listed(kind, member.namespace)

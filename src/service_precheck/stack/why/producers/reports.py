@@ -1,0 +1,39 @@
+"""Turn what a controller reports about its object into a step."""
+
+import re
+
+from service_precheck.kubernetes.masking import masked_message
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.words import MAX_QUOTE_LENGTH
+from service_precheck.stack.why.reading.cluster import Cluster
+
+# Errors may repeat a whole object, or a value that the API server has rejected.
+_DUMP = re.compile(r'(?:map\[|&?\w+\.\w+\{|\{\\*")(?:.*[\]}]|.*)')
+_SECRET_VALUE = re.compile(r"(\bSecret\b.*?(?:Invalid value:|, got) ).*")
+
+
+def report(
+    cluster: Cluster, resource: Object, kind: Trouble, state: str, *messages: str, advice: str = ""
+) -> Step:
+    """Return the step from an object to its own `state`, such as "cannot be built"."""
+    sentence = f"the {resource.kind} {cluster.called(resource)} {state}"
+    command = cluster.command(resource.namespace, f"describe {resource}")
+    objects = () if kind == Trouble.STARTING else (resource.reference,)
+    cause = Diagnosis(kind, sentence, objects, command, advice)
+    distinct = dict.fromkeys(filter(None, messages))
+    return Step(Subject(resource), state, cause, tuple(map(quote_message, distinct)))
+
+
+def quote_message(message: str) -> str:
+    """Return a message in one line without secrets. A long one keeps its end, with the reason."""
+    without_log = message.partition("\n\nLast Helm logs:")[0]
+    line = " ".join(without_log.split())
+    line = _DUMP.sub("***", line)
+    line = _SECRET_VALUE.sub(r"\1***", line)
+    line = masked_message(line)
+    if len(line) <= MAX_QUOTE_LENGTH:
+        return line
+    half = MAX_QUOTE_LENGTH // 2 - 5
+    return f"{line[:half]} ... {line[-half:]}"

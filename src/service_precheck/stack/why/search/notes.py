@@ -1,0 +1,121 @@
+"""The sentences after the causes: what the search has checked, its doubts, and other failures."""
+
+from collections import Counter
+from collections.abc import Iterator
+
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.networking import Ingress, Service
+from service_precheck.stack.model.objects.pods import Pod
+from service_precheck.stack.model.objects.releases import FluxObject, Release
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.answer import Explanation
+from service_precheck.stack.why.answer.words import times
+from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.reading.containers import STABLE_SECONDS, containers_of
+from service_precheck.stack.why.reading.requests import only
+from service_precheck.stack.why.traffic import entrances
+from service_precheck.stack.why.waits import calls
+
+from .walk import Walk, find_causes, is_symptom, only_broken
+
+# The note about other causes names at most this many.
+MAX_OTHERS = 3
+# The singular, the plural and the examined aspects of each kind of object.
+_CHECKS = {
+    Workload: ("workload", "workloads", "status, restarts"),
+    Service: ("service", "services", "selector"),
+    Ingress: ("ingress", "ingresses", "backends"),
+    Release: ("Flux release", "Flux releases", "status, source"),
+    Object: ("custom resource", "custom resources", "status"),
+}
+
+
+def checked(examined: list[Object]) -> Iterator[str]:
+    """Yield a phrase for each kind of object that the search has examined."""
+    counts = Counter(map(_checked_as, set(examined)))
+    for kind, (singular, plural, aspects) in _CHECKS.items():
+        if counts[kind] == 1:
+            yield f"1 {singular} ({aspects})"
+        elif counts[kind]:
+            yield f"{counts[kind]} {plural} ({aspects})"
+
+
+def _checked_as(resource: Object) -> type[Object]:
+    return next(kind for kind in type(resource).mro() if kind in _CHECKS)
+
+
+def doubts(cluster: Cluster, examined: list[Object]) -> list[str]:
+    """Return the reasons to distrust the answer "up"."""
+    workloads = only(Workload, examined)
+    return [
+        *_recent_restarts(cluster, workloads),
+        *entrances.notes(cluster, only(Ingress, examined)),
+        *_suspended(cluster, only(Release, examined)),
+        *_unread_callees(cluster, workloads),
+    ]
+
+
+def _recent_restarts(cluster: Cluster, workloads: list[Workload]) -> list[str]:
+    sentences: list[str] = []
+    for workload in workloads:
+        for pod in cluster.current_pods(workload):
+            sentences += _restarts_in(cluster, pod)
+    return _note("Restarted recently", sentences)
+
+
+def _restarts_in(cluster: Cluster, pod: Pod) -> Iterator[str]:
+    for container in containers_of(pod):
+        started = container.running_since
+        if container.restarts and started > cluster.now - STABLE_SECONDS:
+            yield f"{pod.name} ({times(container.restarts)}, last {cluster.since(started)} ago)"
+
+
+def _suspended(cluster: Cluster, releases: list[Release]) -> list[str]:
+    objects = set[FluxObject](releases)
+    for release in releases:
+        sources = map(cluster.releases.source, cluster.releases.sources(release))
+        objects.update(filter(None, sources))
+    names = [str(resource) for resource in objects if resource.is_suspended]
+    return _note("Flux applies no changes while these are suspended", sorted(names))
+
+
+def _unread_callees(cluster: Cluster, workloads: list[Workload]) -> list[str]:
+    hosts: set[str] = set()
+    for workload in workloads:
+        hosts.update(calls.unread_hosts(cluster, workload))
+    return _note("Not checked, because kubectl cannot read their namespaces", sorted(hosts))
+
+
+def other_causes(cluster: Cluster, shown: list[Explanation]) -> list[str]:
+    """Return a sentence about the causes in the namespace that no known wait leads to, if any.
+
+    A workload may stay ready although it has lost a dependency. But a clear answer needs no guess.
+    """
+    if shown and not any(is_symptom(explanation.cause) for explanation in shown):
+        return []
+    explained = set()
+    for explanation in shown:
+        explained.update(explanation.resources)
+    broken = only_broken(find_causes(cluster, Walk.from_namespace))
+    others = [other.cause for other in broken if explained.isdisjoint(other.resources)]
+    sentences = [cause.sentence for cause in sorted(others, key=is_symptom)]
+    if shown:
+        return _note("Also broken in this namespace", sentences)
+    return _note("Broken in this namespace", sentences)
+
+
+def unplaced_causes(cluster: Cluster, shown: list[Explanation]) -> list[str]:
+    """Return a sentence about Flux's failures in releases whose namespace is unknown, if any."""
+    known = {explanation.cause for explanation in shown}
+    broken = only_broken(find_causes(cluster, Walk.from_unplaced_releases))
+    sentences = [other.cause.sentence for other in broken if other.cause not in known]
+    return _note("Flux has failures that may not concern this namespace", sentences)
+
+
+def _note(title: str, sentences: list[str]) -> list[str]:
+    """Return one line with the first few sentences, if there are any."""
+    if not sentences:
+        return []
+    if len(sentences) > MAX_OTHERS:
+        sentences = [*sentences[:MAX_OTHERS], f"and {len(sentences) - MAX_OTHERS} more"]
+    return [f"{title}: {'; '.join(sentences)}."]

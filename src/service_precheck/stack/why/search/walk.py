@@ -1,0 +1,149 @@
+"""Follow some first steps, from subject to subject, until each way ends at a cause."""
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.networking import Ingress, Service
+from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.answer import Explanation
+from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.producers import operators
+from service_precheck.stack.why.producers.flux.members import applied_workloads
+from service_precheck.stack.why.producers.flux.overview import Flux
+from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.traffic import entrances
+from service_precheck.stack.why.waits import calls
+
+from .explanations import explanations_in
+from .question import Topic, active
+from .workloads import workload_steps
+
+
+class Walk:
+    """One round of the search, with the objects that kubectl has returned so far."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._flux = Flux(cluster)
+
+    def follow(self, first: list[Step]) -> list[Step]:
+        """Return some steps, and those of all subjects that they lead to."""
+        found = []
+        queue = list(first)
+        seen = {step.subject for step in first if step.waits}
+        for queued in queue:
+            for step in self._flux.redirected(queued):
+                found.append(step)
+                if isinstance(step.to, Subject) and step.to not in seen:
+                    seen.add(step.to)
+                    queue += self._next_steps(step.to)
+        return list(dict.fromkeys(found))
+
+    def from_namespace(self) -> list[Step]:
+        """Return the first steps of all workloads and producers, and of routes with mistakes."""
+        steps = self.from_topic(active(self._cluster))
+        steps += self._flux.namespace_steps()
+        causes = {step.to for step in steps}
+        for step in entrances.faults(self._cluster):
+            # A Service needs no step of its own if one of its clients leads to the same cause.
+            if isinstance(step.subject.resource, Service) and step.to in causes:
+                continue
+            steps.append(step)
+            causes.add(step.to)
+        return steps
+
+    def from_unplaced_releases(self) -> list[Step]:
+        """Return the first steps of the blocked releases whose namespace is unknown."""
+        steps = []
+        for release in self._flux.blocked_anywhere:
+            steps += self._flux.steps(release)
+        return steps
+
+    def from_topic(self, topic: Topic, name: str = "") -> list[Step]:
+        """Return the first steps of the objects that the `name` in a question means."""
+        if isinstance(topic, Release):
+            return self._from_release(topic)
+        if not isinstance(topic, list):
+            return self._next_steps(Subject(topic))
+        steps = []
+        for workload in topic:
+            if self._cluster.is_up(workload, name):
+                steps += self._flux.update_steps(Subject(workload))
+                steps += self._call_steps(workload, is_asked=bool(name))
+                continue
+            for subject in self._subjects(workload):
+                steps += self._next_steps(subject)
+        return steps
+
+    def _subjects(self, workload: Workload) -> list[Subject]:
+        owner = self._cluster.stack.owner(workload)
+        if owner != workload:
+            # The question is about this pod, and not about the others of its workload.
+            return [Subject(owner, workload.name)]
+        return self._cluster.subjects(workload)
+
+    def _from_release(self, root: Release) -> list[Step]:
+        """Return what is wrong with a release, or with anything below it."""
+        steps = []
+        for release in self._cluster.releases.tree(root):
+            steps += self._flux.deep_steps(release)
+            for workload in filter(self._cluster.is_up, applied_workloads(self._cluster, release)):
+                steps += self._call_steps(workload, is_asked=False)
+        if root.kind == "HelmRelease":
+            steps += self._flux.update_steps(Subject(root))
+        return steps
+
+    def _call_steps(self, workload: Workload, *, is_asked: bool) -> list[Step]:
+        if not self._cluster.current_pods(workload):
+            return []
+        return calls.steps(self._cluster, workload, is_asked=is_asked)
+
+    def _next_steps(self, subject: Subject) -> list[Step]:
+        resource = subject.resource
+        match resource:
+            case Workload():
+                return self._workload_steps(resource, subject)
+            case Service():
+                return entrances.service_steps(self._cluster, resource)
+            case Ingress():
+                return entrances.ingress_steps(self._cluster, resource)
+            case Reference():
+                return self._flux.absent_steps(resource)
+            case Release():
+                return self._flux.steps(resource)
+            case _:
+                return operators.steps(self._cluster, resource)
+
+    def _workload_steps(self, workload: Workload, subject: Subject) -> list[Step]:
+        steps = workload_steps(self._cluster, workload, subject.pod)
+        if all(is_symptom(step.to) for step in steps):
+            steps = calls.steps(self._cluster, workload, is_asked=False) + steps
+        steps = [replace(step, subject=subject) for step in steps]
+        return steps + self._flux.update_steps(subject)
+
+
+def find_causes(cluster: Cluster, start: Callable[[Walk], list[Step]]) -> list[Explanation]:
+    """Walk from some first steps, again and again, until kubectl has returned all that it needs."""
+
+    def one_round() -> list[Step]:
+        walk = Walk(cluster)
+        return walk.follow(start(walk))
+
+    return explanations_in(cluster, cluster.settled(one_round))
+
+
+def is_symptom(end: Subject | Diagnosis) -> bool:
+    """Return True for a failing probe or a crash that may only follow from another cause."""
+    if not isinstance(end, Diagnosis):
+        return False
+    if end.kind == Trouble.CRASH:
+        return not end.advice
+    return end.kind == Trouble.PROBE
+
+
+def only_broken(explanations: list[Explanation]) -> list[Explanation]:
+    """Return the explanations without those that only need time."""
+    return [item for item in explanations if item.cause.kind != Trouble.STARTING]
