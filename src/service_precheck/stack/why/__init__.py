@@ -8,6 +8,7 @@ Each folder imports only those below it.
 | folder | what it knows |
 |---|---|
 | `search` | how to get from a question to its causes |
+| `workloads` | whether a workload's pods or its controller keep it from being up |
 | `waits` | what a container waits for right now, and how to follow each target |
 | `traffic` | why a connection through a Service or an Ingress fails |
 | `producers` | why Flux or an operator has not brought its objects up |

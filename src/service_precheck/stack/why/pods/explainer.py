@@ -1,12 +1,17 @@
 """The words, causes and steps that the explanations of pods and containers share."""
 
+import re
+
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind
 
 # After this many seconds, something that Kubernetes usually does at once counts as stuck.
 STUCK = 120
+# Kubernetes may need this many seconds to react to a change.
+MOMENT = 10
 ASK_AGAIN = "if you have just fixed something, ask again"
 
 
@@ -36,7 +41,8 @@ class Explainer:
         evidence: tuple[str, ...] = (),
     ) -> Diagnosis:
         objects = () if kind == Trouble.STARTING else (self._workload.reference,)
-        command = command or self._kubectl(f"describe pod {self._pod.name}")
+        if not command:
+            command = self._kubectl(f"describe pod {self._pod.name}")
         return Diagnosis(kind, sentence, objects, command, advice, evidence)
 
     def _starting(self, state: str = "is starting", command: str = "") -> Diagnosis:
@@ -54,6 +60,48 @@ class Explainer:
 
     def _event(self, *reasons: str, start: str = "", container: str = "") -> str:
         """Return the last warning about the pod with one of these reasons, or ""."""
-        events = (event for event in self._cluster.events(self._pod) if event.reason in reasons)
-        messages = (event.message for event in events if container in ("", event.container))
-        return next((message for message in messages if message.startswith(start)), "")
+        for event in self._cluster.events(self._pod):
+            is_wanted = event.reason in reasons and container in ("", event.container)
+            if is_wanted and event.message.startswith(start):
+                return event.message
+        return ""
+
+
+class ContainerExplainer(Explainer):
+    """The base of the classes that explain a container which has started at least once."""
+
+    def __init__(self, cluster: Cluster, container: LiveContainer) -> None:
+        super().__init__(cluster, container.pod)
+        self._container = container
+        self._which = container.which
+        self._logs = cluster.logs_command(container)
+        self._runs = cluster.now - container.running_since
+
+    def last_log(self) -> str:
+        """Return the log of the last run that has ended, or else its termination message."""
+        container = self._container
+        log = self._cluster.requests.log(container, previous=bool(container.running_since))
+        if not log:
+            return container.end.message
+        return log
+
+    def _failure_of(self, probe: ProbeKind) -> str:
+        """Return the last failure of a `readiness`, `liveness` or `startup` probe, or ""."""
+        container = self._container
+        message = self._event("Unhealthy", start=f"{probe.title()} probe", container=container.name)
+        # The message contains the output of the probe's command, or the reason why the command
+        # cannot run.
+        message = re.sub(r"rpc error: .*process: ", "", message[:2000])
+        return " ".join(container.quoted(message.splitlines()[:3])).removesuffix(":")
+
+    def _cannot_run(self, words: str, what: str, message: str, command: str = "") -> Step:
+        advice = self._edit("then correct the command or the image")
+        evidence = (self._container.image, message)
+        cause = self._cause(Trouble.CONTAINER, f"{what} cannot run", advice, command, evidence)
+        return self._step(f"{words}{self._which}", cause, *self._container.quoted([message]))
+
+
+def refused_port(message: str) -> int | None:
+    """Return the port that has refused a probe, according to the kubelet's message; or None."""
+    found = re.search(r":(\d{1,5}): connect: connection refused", message)
+    return int(found[1]) if found else None

@@ -66,6 +66,13 @@ def edit_name(cluster: Cluster, waiter: Object, name: str, action: str) -> Advic
 
 def restart_advice(cluster: Cluster, users: list[Workload]) -> str:
     """Return the end of advice to change a source of the variables of `users`, or ""."""
-    ways = [cluster.restart_command(user) or f"recreate {user}" for user in dict.fromkeys(users)]
-    reason = "variables keep their old values until the pods restart"
-    return f"; {reason}: {listed(ways, 'or')}" if ways else ""
+    if not users:
+        return ""
+    ways = [_way_to_restart(cluster, user) for user in dict.fromkeys(users)]
+    return f"; variables keep their old values until the pods restart: {listed(ways, 'or')}"
+
+
+def _way_to_restart(cluster: Cluster, workload: Workload) -> str:
+    if workload.traits.restart:
+        return cluster.restart_command(workload)
+    return f"recreate {workload}"

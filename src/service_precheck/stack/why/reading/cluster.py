@@ -245,6 +245,10 @@ class Cluster:
         where = () if namespace in ("", self._default) else ("-n", namespace)
         return " ".join(("kubectl", words, *map(shlex.quote, (*where, *self._options))))
 
+    def describe_command(self, resource: Named) -> str:
+        """Return the command that shows an object with its events."""
+        return self.command(resource.namespace, f"describe {resource}")
+
     def restart_command(self, workload: Workload) -> str:
         """Return the command that replaces a workload's pods, or "" if its kind has none."""
         if not workload.traits.restart:

@@ -173,6 +173,11 @@ class LiveContainer:
             case ProbeKind.LIVENESS:
                 return self.spec.liveness_probe
 
+    def time_allowed(self, kind: ProbeKind) -> int:
+        """Return the seconds after the start at which a probe has used up its attempts."""
+        probe = self.probe_spec(kind) or Probe()
+        return probe.initial_delay_seconds + probe.failure_threshold * probe.period_seconds
+
     def probed_path(self, kind: ProbeKind) -> str:
         """Return the path that an HTTP probe requests, or ""."""
         probe = self.probe_spec(kind)

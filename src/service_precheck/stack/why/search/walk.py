@@ -16,10 +16,10 @@ from service_precheck.stack.why.producers.flux.overview import Flux
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.traffic import entrances
 from service_precheck.stack.why.waits import calls
+from service_precheck.stack.why.workloads.workload import workload_steps
 
 from .explanations import explanations_in
 from .question import Topic, active
-from .workloads import workload_steps
 
 
 class Walk:

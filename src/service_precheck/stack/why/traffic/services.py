@@ -29,7 +29,7 @@ from service_precheck.stack.model.routing.selectors import as_selector, labels_f
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import listed
-from service_precheck.stack.why.pods.pending import reference_to
+from service_precheck.stack.why.pods.missing import reference_to
 from service_precheck.stack.why.pods.settings import edit_name
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import main_containers

@@ -16,8 +16,9 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import described, listed
+from service_precheck.stack.why.pods.claims import unbound
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN, Explainer
-from service_precheck.stack.why.pods.pending import missing, reference_to, unbound
+from service_precheck.stack.why.pods.missing import missing, reference_to
 from service_precheck.stack.why.producers import operators
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import LISTED_WORKLOADS, only

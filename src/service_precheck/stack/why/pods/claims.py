@@ -1,0 +1,88 @@
+"""Find out from its events why a PersistentVolumeClaim has no volume."""
+
+import re
+from dataclasses import replace
+
+from service_precheck.stack.model.objects.claims import Claim
+from service_precheck.stack.model.objects.events import Event
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.steps import Diagnosis, Edit
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.reading.cluster import Cluster
+
+from .explainer import STUCK
+
+_NO_CLASS = re.compile(r'storageclass\S* "([^"]+)" not found')
+_RESERVED = re.compile(r'volume "([\w.-]+)" already bound to a different claim')
+_RELEASED = "is Released and its data belongs to this claim, remove its claimRef; otherwise"
+
+
+def unbound(cluster: Cluster, claim: Claim, user: Workload) -> Diagnosis | None:
+    """Return why a claim is not bound. Return None if it is, or waits for its pod."""
+    if claim.is_bound:
+        return None
+    event = _main_event(cluster, claim)
+    if event is None:
+        return _without_volume(cluster, claim, user, may_be_slow=True)
+    if event.reason in ("WaitForFirstConsumer", "WaitForPodScheduled"):
+        return None
+    return replace(_cause_in(cluster, event, claim, user), quotes=(event.message,))
+
+
+def _main_event(cluster: Cluster, claim: Claim) -> Event | None:
+    """Return the last failure, or else the last event. A failing provisioner reports both."""
+    events = cluster.events(claim, "involvedObject.kind=PersistentVolumeClaim")
+    for event in events:
+        if "Failed" in event.reason:
+            return event
+    return next(iter(events), None)
+
+
+def _cause_in(cluster: Cluster, event: Event, claim: Claim, user: Workload) -> Diagnosis:
+    if found := _NO_CLASS.search(event.message):
+        return _no_class(cluster, claim, found[1])
+    if found := _RESERVED.search(event.message):
+        return _reserved(cluster, claim, found[1])
+    cause = _without_volume(cluster, claim, user, may_be_slow="Failed" not in event.reason)
+    if cause.kind is Trouble.STORAGE and "no storage class" in event.message:
+        command = cluster.command("", "get pv")
+        advice = f"if a volume {_RELEASED} create a matching volume or a default storage class"
+        return replace(cause, command=command, advice=advice, missing_in=claim.namespace)
+    return cause
+
+
+def _without_volume(
+    cluster: Cluster, claim: Claim, user: Workload, *, may_be_slow: bool
+) -> Diagnosis:
+    command = cluster.command(claim.namespace, f"describe pvc {claim.name}")
+    if may_be_slow and cluster.now - claim.created < STUCK:
+        sentence = f"{cluster.called(user)} waits for a new volume"
+        return Diagnosis(Trouble.STARTING, sentence, (), command)
+    sentence = f"the claim {cluster.called(claim)} has no volume"
+    return Diagnosis(Trouble.STORAGE, sentence, (claim.reference,), command)
+
+
+def _no_class(cluster: Cluster, claim: Claim, name: str) -> Diagnosis:
+    sentence = f'there is no storage class "{name}"'
+    command = cluster.command("", "get storageclass")
+    advice = _edit_claim(cluster, claim, "then create it, or correct storageClassName")
+    return Diagnosis(
+        Trouble.STORAGE, sentence, (claim.reference,), command, advice, missing_in=claim.namespace
+    )
+
+
+def _reserved(cluster: Cluster, claim: Claim, volume: str) -> Diagnosis:
+    sentence = f"the volume {volume} is reserved for another claim, which may no longer exist"
+    command = cluster.command("", f"get pv {volume}")
+    advice = _edit_claim(cluster, claim, f"if it {_RELEASED} correct volumeName")
+    return Diagnosis(Trouble.STORAGE, sentence, (claim.reference,), command, advice)
+
+
+def _edit_claim(cluster: Cluster, claim: Claim, action: str) -> Edit:
+    """Return advice to change the object whose manifest contains the spec of a claim."""
+    for workload in cluster.stack.workloads:
+        templates = workload.spec.volume_claim_templates
+        stems = (f"{template.metadata.name}-{workload.name}" for template in templates)
+        if workload.namespace == claim.namespace and claim.name.rpartition("-")[0] in stems:
+            return Edit(action, workload, " (create it and its claims again)")
+    return Edit(action, claim, " (create it again)")

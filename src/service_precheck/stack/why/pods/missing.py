@@ -1,0 +1,58 @@
+"""Recognize missing objects in the messages of Kubernetes, so that nobody has to read Secrets."""
+
+import re
+
+from service_precheck.kubernetes.discovery import split_kind
+from service_precheck.kubernetes.kinds import built_in
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.steps import Diagnosis, Edit
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.reading.cluster import Cluster
+
+_WORDS = {"persistentvolumeclaim": "claim", "serviceaccount": "service account"}
+_NOT_FOUND = re.compile(
+    r"(configmap|persistentvolumeclaim|priorityclass|runtimeclass|secret|serviceaccount) "
+    r'(?:"|with name )([^"\s]+)(?:" not| was) found',
+    re.IGNORECASE,
+)
+_NO_KEY = re.compile(r"couldn't find key (\S+) in (Secret|ConfigMap) [\w-]+/([\w.-]+)")
+
+
+def reference_to(kind: str, namespace: str, name: str) -> Reference:
+    """Return the reference for a kind in any spelling that kubectl accepts."""
+    if known := built_in(kind):
+        return Reference(known.group, known.name, namespace, name)
+    word, _, group = split_kind(kind.lower())
+    return Reference(group, word, namespace, name)
+
+
+def missing(cluster: Cluster, resource: Reference, user: Workload) -> Diagnosis:
+    """Return the cause that an object does not exist which a workload needs."""
+    kind = plural = resource.full_kind
+    if known := built_in(kind):
+        kind, plural = known.name, known.plural
+    command = cluster.command(resource.namespace, f"get {plural}")
+    advice = Edit("then create it, or correct its name", user)
+    sentence = f"there is no {_WORDS.get(kind, kind)} {cluster.called(resource)}"
+    namespace = resource.namespace or user.namespace
+    return Diagnosis(Trouble.MISSING, sentence, (resource,), command, advice, missing_in=namespace)
+
+
+def missing_in_message(cluster: Cluster, message: str, user: Workload) -> Diagnosis | None:
+    """Return the cause if a message of Kubernetes names a missing object or key."""
+    if found := _NOT_FOUND.search(message):
+        kind, name = found.groups()
+        return missing(cluster, reference_to(kind, user.namespace, name), user)
+    if found := _NO_KEY.search(message):
+        key, kind, name = found.groups()
+        return _missing_key(cluster, reference_to(kind, user.namespace, name), key, user)
+    return None
+
+
+def _missing_key(cluster: Cluster, resource: Reference, key: str, user: Workload) -> Diagnosis:
+    namespace = resource.namespace
+    sentence = f"the {resource.kind} {cluster.called(resource)} has no key {key}"
+    command = cluster.command(namespace, f"describe {resource.kind}s {resource.name}")
+    advice = Edit("then add the key, or correct it", user)
+    return Diagnosis(Trouble.MISSING, sentence, (resource,), command, advice, missing_in=namespace)

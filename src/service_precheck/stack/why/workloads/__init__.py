@@ -1,0 +1,1 @@
+"""What keeps one workload from being up: its pods, or its controller."""

@@ -1,0 +1,81 @@
+"""Find out why a workload's controller does not create the pods that it should."""
+
+from service_precheck.stack.model.objects.workloads import Inactivity, Workload
+from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, is_job
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.pods.pending import PendingPod
+from service_precheck.stack.why.reading.cluster import Cluster
+
+from .rejections import rejection_steps
+
+_RESUME = '{"spec":{"suspend":false}}'
+
+
+def controller_steps(cluster: Cluster, workload: Workload, pod_name: str) -> list[Step]:
+    """Return why a workload lacks pods. Those that it has are ready, or have an old template."""
+    subject = Subject(workload, pod_name)
+    first = cluster.subjects(workload)[0]
+    if workload.is_ordered and first.pod and first != subject:
+        words = f"does not exist yet, because the StatefulSet first waits for {first.pod}"
+        return [Step(subject, words, first)]
+    if steps := rejection_steps(cluster, workload):
+        return steps
+    return [_rollout_step(cluster, workload, subject)]
+
+
+def _rollout_step(cluster: Cluster, workload: Workload, subject: Subject) -> Step:
+    if workload.spec.paused:
+        cause = switched_off(cluster, workload, Inactivity.PAUSED)
+        return Step(subject, "does not continue its rollout", cause)
+    if workload.kind == "DaemonSet" and cluster.is_up(workload):
+        return Step(subject, "has no pods", _fits_no_node(cluster, workload))
+    pods = cluster.stack.pods_of(workload)
+    if pods and pods[0].was_stopped:
+        return PendingPod(cluster, pods[0]).down_as_a_whole()
+    progress = workload.condition("Progressing")
+    if progress.is_false:
+        return Step(subject, "has too few pods", _stuck(cluster, workload), (progress.message,))
+    words = "has no pods yet" if workload.verdict.ready else workload.verdict.seen
+    return Step(subject, words, _under_way(cluster, workload))
+
+
+def switched_off(cluster: Cluster, workload: Workload, state: Inactivity) -> Diagnosis:
+    """Return the cause that somebody has scaled down, suspended or paused a workload."""
+    sentence = f"{cluster.called(workload)} {state}"
+    if is_job(workload):
+        sentence = f"the job {sentence}"
+    start = cluster.command(workload.namespace, _way_to_start(workload, state))
+    advice = f"unless somebody has stopped it on purpose, run {start}"
+    command = cluster.describe_command(workload)
+    return Diagnosis(Trouble.OFF, sentence, (workload.reference,), command, advice)
+
+
+def _way_to_start(workload: Workload, state: Inactivity) -> str:
+    match state:
+        case Inactivity.SCALED_TO_ZERO:
+            return f"scale {workload} --replicas=1"
+        case Inactivity.PAUSED:
+            return workload.traits.resume.format(workload.name)
+        case Inactivity.SUSPENDED:
+            return f"patch {workload.kind.lower()} {workload.name} -p '{_RESUME}'"
+
+
+def _fits_no_node(cluster: Cluster, workload: Workload) -> Diagnosis:
+    sentence = f"no node fits {cluster.called(workload)}"
+    command = cluster.command(workload.namespace, f"get {workload} -o yaml")
+    advice = "then compare its nodeSelector, affinity and tolerations with the nodes"
+    return Diagnosis(Trouble.SCHEDULING, sentence, (workload.reference,), command, advice)
+
+
+def _stuck(cluster: Cluster, workload: Workload) -> Diagnosis:
+    sentence = f"the rollout of {cluster.called(workload)} is stuck"
+    command = cluster.describe_command(workload)
+    return Diagnosis(Trouble.UNKNOWN, sentence, (workload.reference,), command)
+
+
+def _under_way(cluster: Cluster, workload: Workload) -> Diagnosis:
+    name = cluster.called(workload)
+    sentence = f"{name} is starting"
+    if cluster.count_ready(workload):
+        sentence = f"the rollout of {name} has not ended yet"
+    return Diagnosis(Trouble.STARTING, sentence, (), cluster.describe_command(workload))

@@ -1,0 +1,158 @@
+"""Examine a pod's containers in the order of their start, and choose the explanation for each."""
+
+from dataclasses import replace
+
+from service_precheck.stack.model.objects.pods import Pod
+from service_precheck.stack.why.answer.steps import Step, is_job
+from service_precheck.stack.why.logs.quotes import complaints, fails_to_connect
+from service_precheck.stack.why.pods.crashes import WITHOUT_WORDS, CrashedContainer
+from service_precheck.stack.why.pods.pending import PendingPod
+from service_precheck.stack.why.pods.scheduling import UnscheduledPod
+from service_precheck.stack.why.pods.started import StartedContainer
+from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.reading.containers import LiveContainer, containers_of
+from service_precheck.stack.why.waits import gates, monitors, programs
+
+# The exit statuses after SIGKILL and SIGTERM.
+_KILLED = (137, 143)
+
+
+def pod_steps(cluster: Cluster, pod: Pod) -> list[Step]:
+    """Return what keeps a pod from being ready, or the pod of a job from ending."""
+    if pod.metadata.deletion_timestamp or pod.was_stopped:
+        return [PendingPod(cluster, pod).down_as_a_whole()]
+    if not pod.node:
+        return UnscheduledPod(cluster, pod).steps()
+    holding = [container for container in containers_of(pod) if container.holds_back]
+    if holding and not pod.condition("Initialized").is_true:
+        return _init_steps(cluster, holding[0], holding[1:])
+    steps = []
+    for container in _down_containers(cluster, pod):
+        steps += _container_steps(cluster, container)
+    if steps:
+        return steps
+    return [PendingPod(cluster, pod).down_as_a_whole()]
+
+
+def _init_steps(cluster: Cluster, first: LiveContainer, later: list[LiveContainer]) -> list[Step]:
+    """Return the steps of the present init container, and those of the gates after it."""
+    steps = _container_steps(cluster, first)
+    for container in later:
+        if first.running_since and container.is_gate:
+            steps += gates.later(cluster, container)
+    return steps
+
+
+def _down_containers(cluster: Cluster, pod: Pod) -> list[LiveContainer]:
+    """Return the containers that an initialized pod waits for, the crashing ones first."""
+    crashing = []
+    unfinished = []
+    for container in containers_of(pod):
+        if container.is_crashing(cluster.now):
+            crashing.append(container)
+        elif _is_unfinished(container):
+            unfinished.append(container)
+    return crashing + unfinished
+
+
+def _is_unfinished(container: LiveContainer) -> bool:
+    if container.must_end or container.has_succeeded:
+        return False
+    if is_job(container.pod.owner) and not container.is_init:
+        return True
+    return not container.is_ready
+
+
+def _container_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
+    is_waiting_again = container.is_gate and container.must_end and container.running_since
+    if container.is_crashing(cluster.now) and not is_waiting_again:
+        return crash_steps(cluster, container)
+    if container.running_since:
+        return _running_steps(cluster, container)
+    pending = PendingPod(cluster, container.pod)
+    if container.waiting.reason in ("", "ContainerCreating", "PodInitializing"):
+        return pending.not_set_up()
+    return [pending.not_created(container)]
+
+
+def _running_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
+    if steps := programs.waiting(cluster, container):
+        return steps
+    if container.must_end or container.is_ready:
+        return [StartedContainer(cluster, container).busy()]
+    if steps := programs.in_probe(cluster, container):
+        return steps
+    return _unready_steps(cluster, container)
+
+
+def _unready_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
+    started = StartedContainer(cluster, container)
+    log = cluster.requests.log(container)
+    wrong_probe = started.wrong_probe()
+    # An application may serve the probe's page only after it has connected.
+    may_serve_later = "statuscode" in wrong_probe and fails_to_connect(log)
+    if wrong_probe and not may_serve_later:
+        return [started.not_ready()]
+    steps = _awaited_while_unready(cluster, container, log)
+    if not steps:
+        return [started.not_ready()]
+    if wrong_probe:
+        return [replace(step, quotes=(*step.quotes, wrong_probe)) for step in steps]
+    return steps
+
+
+def _awaited_while_unready(cluster: Cluster, container: LiveContainer, log: str) -> list[Step]:
+    """Return the steps to the dependencies that the most reliable source names, if any."""
+    if steps := monitors.not_ready(cluster, container, log):
+        return steps
+    if steps := programs.in_log(cluster, container, log, "is not ready"):
+        return steps
+    if steps := programs.in_probe_output(cluster, container):
+        return steps
+    return programs.just_ready(cluster, container, log)
+
+
+def crash_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
+    """Return why a container has ended. If its last words blame a Service, go on there."""
+    crashed = CrashedContainer(cluster, container)
+    if container.end.reason in WITHOUT_WORDS:
+        return [crashed.step()]
+    log = crashed.last_log()
+    if steps := _awaited_before_crash(cluster, container, log):
+        return steps
+    if host := programs.recovered(cluster, container, log):
+        return [_after_recovery(cluster, container, host)]
+    return [crashed.step()]
+
+
+def _awaited_before_crash(cluster: Cluster, container: LiveContainer, log: str) -> list[Step]:
+    """Return the steps to the dependencies that the most reliable source names, if any."""
+    if container.is_gate:
+        steps = gates.ended(cluster, container)
+        if steps:
+            return steps
+    if steps := programs.in_log(cluster, container, log, f"exited with {container.exit_code}"):
+        return steps
+    if steps := programs.in_probe(cluster, container):
+        return steps
+    if _ended_while_waiting(container, log):
+        return programs.in_command(cluster, container)
+    return []
+
+
+def _ended_while_waiting(container: LiveContainer, log: str) -> bool:
+    if container.must_end:
+        # A loop may give up. Other init containers try only once.
+        return container.is_looping or bool(complaints(log))
+    # A liveness probe may end a loop.
+    return container.is_looping and container.exit_code in _KILLED
+
+
+def _after_recovery(cluster: Cluster, container: LiveContainer, host: str) -> Step:
+    """Explain a container that has crashed because of a host which is ready now."""
+    started = StartedContainer(cluster, container)
+    if not container.running_since:
+        return started.back_off(host, "a gate would prevent the back-off")
+    if container.must_end or container.is_ready:
+        return started.restarted(host)
+    return started.not_ready()

@@ -1,0 +1,79 @@
+"""Find out why the API server refuses to create the pods of a workload."""
+
+import re
+from dataclasses import dataclass, replace
+
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step, Subject, editable
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.words import listed
+from service_precheck.stack.why.pods.missing import missing_in_message, reference_to
+from service_precheck.stack.why.reading.cluster import Cluster
+
+_QUOTA = re.compile(r"(?:exceeded|failed) quota: ([\w.-]+)")
+
+
+@dataclass(frozen=True)
+class Rejection:
+    """The API server's message, and when it was last reported: seconds since 1970, or 0."""
+
+    message: str
+    time: float
+
+
+def rejection_steps(cluster: Cluster, workload: Workload) -> list[Step]:
+    """Return why the API server refuses a workload's pods. The list is empty if it does not."""
+    rejection = _last_rejection(cluster, workload)
+    if rejection is None:
+        return []
+    # Leave out the name of the pod that does not exist.
+    message = rejection.message.rpartition("is forbidden: ")[2]
+    words = "cannot create a pod"
+    if rejection.time:
+        words += f" (last reported {cluster.since(rejection.time)} ago)"
+    cause = _diagnose(cluster, workload, message)
+    if restart := cluster.restart_command(workload):
+        # The pauses between attempts grow to 16 min, and the old refusal stays until the next one.
+        cause = replace(cause, advice=cause.advice + f"; after a fix, {restart} retries at once")
+    return [Step(Subject(workload), words, cause, (message,))]
+
+
+def _last_rejection(cluster: Cluster, workload: Workload) -> Rejection | None:
+    events = [event for event in cluster.events(workload) if event.reason == "FailedCreate"]
+    failure = workload.condition("ReplicaFailure")
+    if failure.is_present:
+        # The condition shows only the first refusal.
+        repeated = events[0].time if events else 0.0
+        return Rejection(failure.message, max(failure.last_update_time, repeated))
+    # A Deployment without this condition is no longer refused, whatever its events show.
+    if events and not workload.traits.has_replica_sets:
+        return Rejection(events[0].message, events[0].time)
+    return None
+
+
+def _diagnose(cluster: Cluster, workload: Workload, message: str) -> Diagnosis:
+    if cause := missing_in_message(cluster, message, workload):
+        return cause
+    if found := _QUOTA.search(message):
+        quota = reference_to("ResourceQuota", workload.namespace, found[1])
+        return _against_quota(cluster, workload, quota, message)
+    sentence = f"Kubernetes refuses to create the pods of {cluster.called(workload)}"
+    command = cluster.command(workload.namespace, f"get {workload} -o yaml")
+    advice = Edit("then correct the template", workload)
+    return Diagnosis(Trouble.REJECTED, sentence, (workload.reference,), command, advice)
+
+
+def _against_quota(
+    cluster: Cluster, workload: Workload, quota: Reference, message: str
+) -> Diagnosis:
+    command = cluster.command(quota.namespace, f"describe resourcequota {quota.name}")
+    advice = f"then change the quota, or the resources of {editable(workload)}"
+    if "exceeded quota" not in message:
+        sentence = f"the quota {cluster.called(quota)} requires requests or limits"
+        return Diagnosis(Trouble.REJECTED, sentence, (workload.reference,), command, advice)
+    sentence = f"the quota {cluster.called(quota)} is too small for more pods"
+    limits = message.partition("limited: ")[2]
+    if resources := re.findall(r"([\w./-]+)=", limits):
+        sentence += f" ({listed(resources)})"
+    return Diagnosis(Trouble.REJECTED, sentence, (quota,), command, advice)
