@@ -107,8 +107,8 @@ class Snapshot:
         self.requests.append(" ".join(words))
         if self.forbidden & set(words):
             return Reply(error=f"Error from server (Forbidden): {words[1]} is forbidden")
-        if words[0] in self.discovery:
-            return Reply(self.discovery[words[0]])
+        if words[0] == "api-versions":
+            return Reply(self.discovery.get("api-versions", ""))
         options = dict(word.partition("=")[::2] for word in words[2:])
         namespace = options.get("--namespace", HOME)
         if words[0] == "logs":

@@ -58,7 +58,7 @@ def test_the_exit_status(
     """Any failure counts, unless somebody has removed Flux and left its labels."""
 
     def run(_kubectl: Kubectl, words: tuple[str, ...]) -> Reply:
-        return Reply(error=error) if words[1] in FLUX_KINDS else snapshot.run(words)
+        return Reply(error=error) if set(words) & set(FLUX_KINDS) else snapshot.run(words)
 
     monkeypatch.setattr(Kubectl, "run", run)
     monkeypatch.setattr("time.time", lambda: snapshot.now)

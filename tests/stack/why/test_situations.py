@@ -236,11 +236,12 @@ def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
     """The number of requests does not grow with the number of gates that wait for the same
     thing."""
     snapshot = Snapshot.of(stack)
+    snapshot.discovery = {"api-versions": "v1 apps/v1"}
     many(snapshot, name, 98)
     text = snapshot.text()
     verbs = sorted(request.split()[0] for request in snapshot.requests)
-    lists = 7 if "configMap" in snapshot.lines() else 6
-    assert verbs == ["get"] * lists + ["logs"] * logs
+    lists = 4 if "configMap" in snapshot.lines() else 3
+    assert verbs == ["api-versions"] + ["get"] * lists + ["logs"] * logs
     assert " of 100 workloads are not up, for one reason: " in text
     assert all(f"copy{number}" in text for number in range(98))
     assert len(text.splitlines()) < 30

@@ -22,7 +22,7 @@ from service_precheck.system import programs
 
 # A login may need a browser, so requests for objects get a long time. A node that is down never
 # returns a log.
-TIMEOUT_SECONDS = {"get": 60, "logs": 5}
+TIMEOUT_SECONDS = {"api-versions": 60, "get": 60, "logs": 5}
 MAX_MEMORY_BYTES = 4096 * programs.MIB
 MAX_OUTPUT_BYTES = 512 * programs.MIB
 _LISTED = [kind for kind in WORKLOAD_KINDS if not kind.is_part]
