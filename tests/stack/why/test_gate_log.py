@@ -121,7 +121,7 @@ def test_the_documented_lines() -> None:
     page = (Path(__file__).parents[3] / "docs/reference/output.md").read_text()
     lines = page.partition("## Plain lines\n\n```text\n")[2].partition("```")[0].splitlines()
     causes = {line.name: line.cause for line in gate_log.read("\n".join(lines))}
-    assert (causes["db.shop.example"], causes["cache"]) == ("", "too-few")
+    assert (causes["db.shop.example"], causes["cache"]) == (None, "too-few")
     (reminder,) = (line for line in lines if "Z   cache" in line)
     assert [(line.name, line.cause) for line in gate_log.read(reminder)] == [("cache", "too-few")]
 

@@ -9,6 +9,7 @@ import re
 from dataclasses import dataclass
 
 from service_precheck.net.addresses import is_address
+from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
@@ -26,6 +27,11 @@ class Place:
     service: str
     namespace: str
     pod: str = ""
+
+    @property
+    def reference(self) -> Reference:
+        """The reference to the Service."""
+        return Reference("", "service", self.namespace, self.service)
 
     @property
     def host(self) -> str:

@@ -21,6 +21,16 @@ def has_host_name(member: Workload, name: str) -> bool:
     return name in member.pod_names
 
 
+def host_of_pod(pod: str, namespace: str, stack: Stack) -> str | None:
+    """Return `db-0.db` for `db-0`, or None unless a StatefulSet gives a pod such a name."""
+    owner = set_with_pod(pod, namespace, stack)
+    if owner is None or not owner.spec.service_name:
+        return None
+    if pod not in owner.pod_names:
+        return None
+    return f"{pod}.{owner.spec.service_name}"
+
+
 def pod_name_fault(service: Service, pod: str, stack: Stack) -> Fault | None:
     """Return the reason why a pod can never have a name under a Service, or None."""
     owner = set_with_pod(pod, service.namespace, stack)

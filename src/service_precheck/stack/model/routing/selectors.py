@@ -67,6 +67,26 @@ def _has_label(workload: Workload, name: str, value: str) -> bool:
     return name != POD_NAME_LABEL or set_of(value) == workload.name
 
 
+def selects_a_role(service: Service, stack: Stack) -> bool:
+    """Return True if a pod would be behind a Service if it had another role, such as "replica"."""
+    roles_by_pod = _role_labels(service.namespace, stack)
+    return any(unmatched_labels(service, pod) <= roles for pod, roles in roles_by_pod.items())
+
+
+@once_per_stack
+def _role_labels(namespace: str, stack: Stack) -> dict[Pod, set[str]]:
+    """Return the names of the labels that an operator has added to running pods."""
+    automatic = {"controller-revision-hash"}
+    for kind in WORKLOAD_KINDS:
+        automatic |= {kind.revision_label, *kind.service_labels}
+    found = {}
+    for pod in stack.pods:
+        roles = pod.labels.keys() - stack.owner(pod).labels.keys() - automatic
+        if roles and pod.namespace == namespace:
+            found[pod] = roles
+    return found
+
+
 def labels_for(service: Service, workload: Workload) -> str:
     """Return those labels of a workload's pods that a selector names, or else all of them."""
     labels = workload.labels

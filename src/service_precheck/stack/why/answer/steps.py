@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 
+from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
@@ -116,7 +117,8 @@ class Diagnosis:
 
 
 # What is in the way of a target: other subjects, or causes.
-Blockers = list[Subject | Diagnosis]
+Blocker = Subject | Diagnosis
+Blockers = list[Blocker]
 
 
 @dataclass(frozen=True)
@@ -130,7 +132,7 @@ class Step:
     target: the host or object that the subject waits for, or "".
     caption: the words that introduce the quotes, such as "its last words", or "".
     waits: False if the subject can start all the same, so that the step is not part of a deadlock.
-    reported: the gate's cause if the step rests on its log, or "".
+    reported: the gate's cause if the step rests on its log, or None.
     """
 
     subject: Subject
@@ -141,7 +143,7 @@ class Step:
     target: str = ""
     caption: str = ""
     waits: bool = True
-    reported: str = ""
+    reported: Cause | None = None
 
     def __post_init__(self) -> None:
         # Even Kubernetes repeats secrets, such as the options of a mount.

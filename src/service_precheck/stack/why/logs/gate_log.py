@@ -52,9 +52,13 @@ class GateLine:
         return self.written_cause not in ("", *Cause)
 
     @property
-    def cause(self) -> str:
-        """The cause, or "" if the gate does not wait. An unknown cause counts as `not-ready`."""
-        return Cause.NOT_READY if self.has_unknown_cause else self.written_cause
+    def cause(self) -> Cause | None:
+        """The cause, or None if the gate does not wait. An unknown cause counts as `not-ready`."""
+        if not self.written_cause:
+            return None
+        if self.has_unknown_cause:
+            return Cause.NOT_READY
+        return Cause(self.written_cause)
 
     @property
     def target(self) -> str:

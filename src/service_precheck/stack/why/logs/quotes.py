@@ -118,12 +118,12 @@ def _still_open(log: str, wanted: re.Pattern[str]) -> list[str]:
     return found
 
 
-def failure(line: str, log: str) -> str:
-    """Return the cause for a complaint in a log, or "" if no connection has failed."""
+def failure(line: str, log: str) -> Cause | None:
+    """Return the cause for a complaint in a log, or None if no connection has failed."""
     # Java and .NET print the reason in the next line.
     reason = re.match(r"\s*(?:--->|Caused by:).*", log.rpartition(line)[2][:MAX_LINE_LENGTH])
     words = f"{line[:MAX_LINE_LENGTH]} {reason[0] if reason else ''}"
-    return next((cause for cause, pattern in _FAILURES.items() if pattern.search(words)), "")
+    return next((cause for cause, pattern in _FAILURES.items() if pattern.search(words)), None)
 
 
 def fails_to_connect(log: str) -> bool:

@@ -50,11 +50,6 @@ class Explainer:
         who = f"a pod of {self._name}" if self._cluster.count_ready(self._workload) else self._name
         return self._cause(Trouble.STARTING, f"{who} {state}", command=command)
 
-    def _just_ready(self, name: str) -> Diagnosis:
-        """Return the cause that the pod has not noticed yet that a dependency is ready."""
-        command = self._kubectl("get pods --watch")
-        return Diagnosis(Trouble.STARTING, f"{name} has just become ready", (), command)
-
     def _step(self, words: str, cause: Diagnosis, *quotes: str, caption: str = "") -> Step:
         return Step(self._subject, words, cause, tuple(filter(None, quotes)), caption=caption)
 

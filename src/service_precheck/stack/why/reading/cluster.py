@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from service_precheck.stack.inputs.kubectl import Kubectl
-from service_precheck.stack.model.names.hosts import lacking_svc, place_of, service_at
+from service_precheck.stack.model.names.hosts import lacking_svc, place_of
 from service_precheck.stack.model.needs.intent import meant_by
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
 from service_precheck.stack.model.objects.base import Object
@@ -22,7 +22,7 @@ from service_precheck.stack.why.answer.steps import Blockers, Named, Subject, is
 from service_precheck.stack.why.answer.words import duration
 
 from .containers import LiveContainer, containers_of, is_in_newest_replica_set
-from .destinations import Unreadable, namespace_in, ready_pods_in, service_in
+from .destinations import Unreadable, namespace_in, ready_pods_in
 from .releases import Releases
 from .requests import Requests, only
 
@@ -115,12 +115,6 @@ class Cluster:
         if not self.requests.can_read(destination.place.namespace):
             return Unreadable(destination.place)
         return destination
-
-    def hidden_by_alias(self, pod: Pod, host: str) -> Service | None:
-        """Return the Service that a host would mean if `hostAliases` did not lead elsewhere."""
-        if host not in pod.aliases or service_in(self.route(pod, host)):
-            return None
-        return service_at(host, pod.namespace, self.stack)
 
     def ready_at(self, client: Object, host: str) -> list[Pod]:
         """Return the pods that a host name leads to, if Kubernetes reports them as ready."""

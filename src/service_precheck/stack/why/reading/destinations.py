@@ -68,5 +68,8 @@ def leads_to(destination: Destination | Unreadable, workload: Workload) -> bool:
 def namespace_in(host: str) -> str:
     """Return the namespace that a host name such as `db.shop` may contain, or ""."""
     labels = host.split(".")
-    is_short = not is_address(host) and len(labels) in (2, 3)
-    return labels[-1] if is_short and labels[-1] not in _DOMAINS else ""
+    if is_address(host) or len(labels) not in (2, 3):
+        return ""
+    if labels[-1] in _DOMAINS:
+        return ""
+    return labels[-1]

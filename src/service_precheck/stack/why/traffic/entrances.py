@@ -5,14 +5,12 @@ For the fields, see `IngressSpec` in the reference of the API networking.k8s.io/
 
 from collections.abc import Iterator
 from dataclasses import replace
-from itertools import chain
 
 from service_precheck.stack.model.names.hosts import Place
 from service_precheck.stack.model.objects.networking import Forwarding, Ingress, Service
-from service_precheck.stack.model.objects.workload_kinds import WORKLOAD_KINDS
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.faults import NoPort, NoService
-from service_precheck.stack.model.routing.selectors import selects, unmatched_labels
+from service_precheck.stack.model.routing.selectors import selects, selects_a_role
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import listed
@@ -20,13 +18,8 @@ from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import UNLISTED_KINDS, only
 
 from . import services
-
-# Kubernetes itself adds these labels to pods, so they are not roles.
-_OWN_LABELS = {
-    "controller-revision-hash",
-    *(kind.revision_label for kind in WORKLOAD_KINDS),
-    *chain.from_iterable(kind.service_labels for kind in WORKLOAD_KINDS),
-}
+from .missing import no_object
+from .ports import no_port
 
 
 def service_steps(cluster: Cluster, service: Service) -> list[Step]:
@@ -58,7 +51,9 @@ def faults(cluster: Cluster) -> list[Step]:
     A workload behind them that is down or switched off is not their mistake.
     """
     steps = [step for ingress in cluster.ingresses for step in ingress_steps(cluster, ingress)]
-    for service in _expected_to_work(cluster):
+    for service in cluster.home_services:
+        if _may_be_empty(cluster, service):
+            continue
         # A broken port may be unused. It counts only if no other port works.
         if all(_port_blockers(cluster, service)):
             steps += service_steps(cluster, service)
@@ -79,27 +74,28 @@ def _port_blockers(cluster: Cluster, service: Service) -> list[Blockers]:
     return [services.blockers(cluster, service, host, port) for port in service.ports or [None]]
 
 
-def _expected_to_work(cluster: Cluster) -> Iterator[Service]:
-    """Yield the Services of the namespace, except those that may be empty on purpose.
+def _may_be_empty(cluster: Cluster, service: Service) -> bool:
+    """Return True if a Service has no pods, probably on purpose.
 
     For example, a lone primary has a Service for its replicas. Its operator then owns another
     Service that has pods, or it labels each pod with its present role.
     """
-    selecting = cluster.home_services
-    served = {owner for service in selecting if cluster.behind(service) for owner in service.owners}
-    with_roles = [
-        (pod, roles)
-        for pod in cluster.stack.pods
-        if pod.namespace == cluster.home
-        and (roles := pod.labels.keys() - cluster.stack.owner(pod).labels.keys() - _OWN_LABELS)
-    ]
-    for service in selecting:
-        if cluster.behind(service) or not (
-            served.intersection(service.owners)
-            or any(unmatched_labels(service, pod) <= roles for pod, roles in with_roles)
-            or any(selects(service, template) for template in _other_templates(cluster))
-        ):
-            yield service
+    if cluster.behind(service):
+        return False
+    if _has_served_sibling(cluster, service):
+        return True
+    if selects_a_role(service, cluster.stack):
+        return True
+    return any(selects(service, template) for template in _other_templates(cluster))
+
+
+def _has_served_sibling(cluster: Cluster, service: Service) -> bool:
+    """Return True if the owner of a Service has another one that has pods."""
+    owners = set(service.owners)
+    if not owners:
+        return False
+    siblings = (other for other in cluster.home_services if owners.intersection(other.owners))
+    return any(map(cluster.behind, siblings))
 
 
 def _other_templates(cluster: Cluster) -> list[Workload]:
@@ -130,10 +126,10 @@ def _backend_blockers(cluster: Cluster, ingress: Ingress, backend: Forwarding) -
     host = Place(backend.service, ingress.namespace).host
     match cluster.route(ingress, host, backend.port):
         case NoService(place, alias=None):
-            cause = services.no_object(cluster, "service", place.namespace, place.service, ingress)
+            cause = no_object(cluster, place.reference, ingress)
             return [replace(cause, advice=Edit("then create it, or correct the backend", ingress))]
         case NoPort(service, port):
-            cause = services.no_port(cluster, service, port, ingress)
+            cause = no_port(cluster, service, port, ingress)
             return [cause, *services.blockers(cluster, ingress, host)]
         case _:
             return services.blockers(cluster, ingress, host, backend.port)

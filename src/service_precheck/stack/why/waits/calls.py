@@ -1,14 +1,14 @@
 """Follow an application's own addresses to Services that are broken. These are not waits."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from service_precheck.catalogue.rows import Category
-from service_precheck.stack.model.needs.edges import address_edges
+from service_precheck.stack.model.needs.edges import Edge, address_edges
 from service_precheck.stack.model.needs.servers import server_of
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.faults import NoService
-from service_precheck.stack.why.answer.steps import Step, Subject
+from service_precheck.stack.why.answer.steps import Blocker, Step, Subject
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import main_containers
 from service_precheck.stack.why.reading.destinations import Unreadable, leads_to
@@ -23,11 +23,10 @@ def steps(cluster: Cluster, workload: Workload, *, is_asked: bool) -> list[Step]
     The address of a Service that is missing or switched off may be unused. It counts only if the
     question names the workload, or if its log complains.
     """
-    subject, found, needs_log = Subject(workload), list[Step](), is_asked
-    telemetry = set()
-    for edge in address_edges(workload, cluster.with_config_maps(workload)):
-        if server_of(edge, cluster.stack).category is Category.TELEMETRY:
-            telemetry.add(edge.address)
+    found = []
+    needs_log = is_asked
+    for edge in _edges(cluster, workload):
+        if _is_telemetry(cluster, edge):
             continue
         destination = cluster.route(workload, edge.address)
         if leads_to(destination, workload):
@@ -35,34 +34,57 @@ def steps(cluster: Cluster, workload: Workload, *, is_asked: bool) -> list[Step]
         if isinstance(destination, NoService) and not (is_asked and edge.is_sure):
             needs_log = True
             continue
-        target = f"{edge.address}:{edge.port}" if edge.port else edge.address
-        words = f"cannot reach {target} ({edge.evidence})"
         for blocker in services.blockers(cluster, workload, edge.address, edge.port):
-            is_off = isinstance(blocker, Subject) and blocker.is_inactive
             needs_log = True
-            if edge.is_sure and (is_asked or not is_off):
-                found.append(Step(subject, words, blocker, target=target, waits=False))
-    if found or not needs_log:
-        return found
-    logged = _in_log(cluster, workload)
-    return [step for step in logged if step.target.partition(":")[0] not in telemetry]
+            if _is_switched_off(blocker) and not is_asked:
+                continue
+            if edge.is_sure:
+                found.append(_step(workload, edge, blocker))
+    if needs_log and not found:
+        return _in_log(cluster, workload)
+    return found
 
 
 def unread_hosts(cluster: Cluster, workload: Workload) -> Iterator[str]:
     """Yield the hosts that a workload calls in namespaces that the user may not read."""
-    for edge in address_edges(workload, cluster.with_config_maps(workload)):
+    for edge in _edges(cluster, workload):
         found = cluster.route(workload, edge.address)
         if isinstance(found, Unreadable) and cluster.requests.is_forbidden(found.place.namespace):
             yield edge.address
 
 
+def _edges(cluster: Cluster, workload: Workload) -> Iterable[Edge]:
+    return address_edges(workload, cluster.with_config_maps(workload))
+
+
+def _is_telemetry(cluster: Cluster, edge: Edge) -> bool:
+    return server_of(edge, cluster.stack).category is Category.TELEMETRY
+
+
+def _is_switched_off(blocker: Blocker) -> bool:
+    return isinstance(blocker, Subject) and blocker.is_inactive
+
+
+def _step(workload: Workload, edge: Edge, blocker: Blocker) -> Step:
+    target = edge.address
+    if edge.port:
+        target += f":{edge.port}"
+    words = f"cannot reach {target} ({edge.evidence})"
+    return Step(Subject(workload), words, blocker, target=target, waits=False)
+
+
 def _in_log(cluster: Cluster, workload: Workload) -> list[Step]:
     """Return the steps from a ready pod's log, which also shows addresses from Secrets."""
-    pods = [pod for pod in cluster.current_pods(workload) if cluster.is_ready(pod)]
+    pod = next(filter(cluster.is_ready, cluster.current_pods(workload)), None)
+    if pod is None:
+        return []
+    telemetry = {edge.address for edge in _edges(cluster, workload) if _is_telemetry(cluster, edge)}
     found = []
-    for container in main_containers(pods[0]) if pods else ():
-        found += programs.in_log(cluster, container, cluster.requests.log(container, spare="calls"))
-    return [
-        replace(step, subject=Subject(workload), text=f"cannot reach {step.target}", waits=False)
-        for step in found
-    ]
+    for container in main_containers(pod):
+        log = cluster.requests.log(container, spare="calls")
+        for step in programs.in_log(cluster, container, log):
+            host = step.target.partition(":")[0]
+            if host not in telemetry:
+                words = f"cannot reach {step.target}"
+                found.append(replace(step, subject=Subject(workload), text=words, waits=False))
+    return found

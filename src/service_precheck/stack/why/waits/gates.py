@@ -5,7 +5,8 @@ from a Secret or a file, and it is the only source for causes such as a refused 
 """
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain
 
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus
@@ -20,66 +21,129 @@ from service_precheck.stack.why.logs.gate_log import GateLine
 from service_precheck.stack.why.pods.started import StartedContainer
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
-from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.groups import Group, Node, leaves
 from service_precheck.targets.parsing.variables import REFERENCE
 from service_precheck.targets.target import Target
 
 from .dependencies import Dependencies
 
+_MAX_MISTAKES = 3
+
 
 def waiting(cluster: Cluster, container: LiveContainer) -> list[Step]:
     """Return why a running gate has not opened. The list is empty if it runs its command."""
-    dependencies, nodes = Dependencies(cluster, container), nodes_of(cluster, container)
-    steps = dependencies.follow_all(nodes)
-    targets = [target for node in nodes for target in leaves(node)]
-    explained = {step.target for step in steps if isinstance(step.to, Subject)}
-    # If each target leads to another workload, the log can add only an obstacle on the gate's side.
-    is_clear = explained == set(map(described, targets)) and _shows_all(container)
-    if steps and container.must_end and is_clear:
-        log = cluster.requests.log(container, spare="obstacles")
-    else:
-        spare = "targets" if steps and container.must_end else ""
-        log = cluster.requests.log(container, spare=spare, like=_likeness(container))
-    if lines := gate_log.read(log):
-        # A dependency that was ready may be down again. The gate notices this only when it is about
-        # to open.
-        steps = follow(cluster, container, nodes, lines) or (steps if container.must_end else [])
-    elif not steps and container.must_end:
-        steps = [step for target in targets for step in dependencies.suspected(target)]
-    if steps or not container.must_end:
+    nodes = nodes_of(cluster, container)
+    if container.must_end:
+        return _waiting_in_init(cluster, container, nodes)
+    from_spec = Dependencies(cluster, container).follow_all(nodes)
+    if lines := gate_log.read(cluster.requests.log(container)):
+        return follow(cluster, container, nodes, lines)
+    return from_spec
+
+
+def _waiting_in_init(
+    cluster: Cluster, container: LiveContainer, nodes: Sequence[Node]
+) -> list[Step]:
+    dependencies = Dependencies(cluster, container)
+    from_spec = dependencies.follow_all(nodes)
+    lines = gate_log.read(_init_log(cluster, container, nodes, from_spec))
+    steps = []
+    if lines:
+        steps = follow(cluster, container, nodes, lines)
+    elif not from_spec:
+        for target in targets_in(nodes):
+            steps += dependencies.suspected(target)
+    if steps:
         return steps
-    started, ready = (
-        StartedContainer(cluster, container),
-        [line for line in lines if not line.cause],
-    )
-    pending = [node for node in nodes if not any(line.is_about(node.name) for line in ready)]
-    if ready and not pending:
-        # The status of the pod is a few seconds older than the log.
-        return [] if "--" in container.spec.words else [started.opened()]
-    return [started.unexplained((), [leaf for node in pending for leaf in leaves(node)])]
+    # A dependency that was ready may be down again. The gate notices this only when it is about to
+    # open.
+    if from_spec:
+        return from_spec
+    return _without_blockers(cluster, container, nodes, lines)
+
+
+def _init_log(
+    cluster: Cluster, container: LiveContainer, nodes: Sequence[Node], from_spec: list[Step]
+) -> str:
+    """Request the log of an init container. The more its spec explains, the less it matters."""
+    if not from_spec:
+        return cluster.requests.log(container, like=_likeness(container))
+    explained = {step.target for step in from_spec if isinstance(step.to, Subject)}
+    if explained == set(map(described, targets_in(nodes))) and _shows_all_targets(container):
+        # The log can add only an obstacle on the gate's side.
+        return cluster.requests.log(container, spare="obstacles")
+    return cluster.requests.log(container, spare="targets", like=_likeness(container))
+
+
+def _shows_all_targets(container: LiveContainer) -> bool:
+    """Return True if none of a gate's targets can come from a Secret or a file."""
+    spec = container.spec
+    if spec.variable_sources:
+        return False
+    variables = (f"{variable.name}={variable.value}" for variable in spec.env)
+    written = " ".join((*spec.words, *variables))
+    if re.search("--from|PRECHECK_FROM", written):
+        return False
+    return not REFERENCE.search(written)
+
+
+def _likeness(container: LiveContainer) -> str:
+    """Return a text that is the same for gates that have the same targets and permissions."""
+    pod = container.pod
+    facts = pod.namespace, pod.account, pod.pod.volumes, container.spec
+    # The volume with the token has another name in each pod.
+    return re.sub(r"kube-api-access-\w+", "", repr(facts))
+
+
+def _without_blockers(
+    cluster: Cluster, container: LiveContainer, nodes: Sequence[Node], lines: list[GateLine]
+) -> list[Step]:
+    """Return the step for a gate that still runs, although nothing seems to be in its way."""
+    started = StartedContainer(cluster, container)
+    ready = [line for line in lines if line.cause is None]
+    pending = list(nodes)
+    for line in ready:
+        pending = [node for node in pending if not line.is_about(node.name)]
+    if pending or not ready:
+        return [started.unexplained((), targets_in(pending))]
+    if _has_command(container):
+        return []
+    # The status of the pod is a few seconds older than the log.
+    return [started.opened()]
+
+
+def _has_command(container: LiveContainer) -> bool:
+    return "--" in container.spec.words
 
 
 def ended(cluster: Cluster, container: LiveContainer) -> list[Step]:
     """Return why a gate has given up. The list is empty if something else has ended it."""
     started = StartedContainer(cluster, container)
     # The kubelet keeps the gate's termination log in the pod's status.
-    log = container.end.message or cluster.requests.log(container)
+    log = container.end.message
+    if not log:
+        log = cluster.requests.log(container)
+    mistakes = gate_log.read_mistakes(log)
     # The command after `--` may exit with the same status.
-    if container.exit_code == ExitStatus.MISTAKE and (mistakes := gate_log.read_mistakes(log)):
-        return [started.mistakes(mistakes[:3])]
-    lines = gate_log.read(log) or _termination_lines(container, log)
-    if not (blocking := [line.name for line in lines if line.cause]):
+    if container.exit_code == ExitStatus.MISTAKE and mistakes:
+        return [started.mistakes(mistakes[:_MAX_MISTAKES])]
+    lines = _last_lines(container, log)
+    blocking = [line.name for line in lines if line.cause]
+    if not blocking:
         return []
     steps = follow(cluster, container, nodes_of(cluster, container), lines)
-    if any(step.kind != Trouble.STARTING for step in steps):
+    if any(step.kind is not Trouble.STARTING for step in steps):
         return steps
     advice = "" if container.exit_code == ExitStatus.FAILED else "then remove the gate's time limit"
     return [started.back_off(without_values(blocking[0]), advice)]
 
 
-def _termination_lines(container: LiveContainer, log: str) -> list[GateLine]:
+def _last_lines(container: LiveContainer, log: str) -> list[GateLine]:
+    """Return the lines of a gate's log, or of its termination log."""
+    if lines := gate_log.read(log):
+        return lines
     lines = gate_log.read_termination_log(log)
-    if "--" not in container.spec.words:
+    if not _has_command(container):
         return lines
     # The text may come from the command, whose lines may end with any word in brackets.
     return [line for line in lines if not line.has_unknown_cause]
@@ -91,32 +155,53 @@ def later(cluster: Cluster, container: LiveContainer) -> list[Step]:
     return dependencies.follow_all(nodes_of(cluster, container))
 
 
-def nodes_of(cluster: Cluster, container: LiveContainer) -> Sequence[Node]:
-    """Return the targets and groups whose addresses the spec of a gate shows."""
-    found = gate(container.resolved(cluster.stack), cluster.stack)
-    return found.targets + found.partial
-
-
 def follow(
     cluster: Cluster,
     container: LiveContainer,
     nodes: Sequence[Node],
     lines: list[GateLine],
-    words: str = "",
+    words: str | None = None,
 ) -> list[Step]:
     """Follow the targets in a gate's spec, and those that only its log shows."""
     dependencies = Dependencies(cluster, container, words, lines)
     steps = dependencies.follow_all(nodes)
-    known = [name for node in nodes for name in _names(node)]
-    others = {line: node_in(line) for line in lines if not any(map(line.is_about, known))}
-    members = [name for node in others.values() if node for name in _names(node)[1:]]
-    for line, node in others.items():
-        if line.cause and not any(map(line.is_about, members)):
-            steps += dependencies.follow(node, line) if node else [dependencies.reported(line)]
-    if any(isinstance(step.to, Subject) and is_job(step.to.resource) for step in steps):
+    for line in _only_in_log(lines, nodes):
+        node = node_in(line)
+        if node is None:
+            steps += dependencies.reported(line)
+        else:
+            steps += dependencies.follow(node, line)
+    if any(map(_leads_to_job, steps)):
         # An unfinished job, such as a migration, explains why a table or a database is missing.
         return [step for step in steps if not _lacks_data(step)]
     return steps
+
+
+def _only_in_log(lines: list[GateLine], nodes: Sequence[Node]) -> list[GateLine]:
+    """Return the lines about other targets and groups, without those about their members."""
+    others = _not_about(nodes, lines)
+    members: list[Node] = []
+    for node in map(node_in, others):
+        if isinstance(node, Group):
+            members += node.members
+    return _not_about(members, others)
+
+
+def _not_about(nodes: Iterable[Node], lines: list[GateLine]) -> list[GateLine]:
+    names = list(_names(nodes))
+    return [line for line in lines if not any(map(line.is_about, names))]
+
+
+def _names(nodes: Iterable[Node]) -> Iterator[str]:
+    """Yield the display names of targets and groups, and those of all their members."""
+    for node in nodes:
+        yield node.name
+        if isinstance(node, Group):
+            yield from _names(node.members)
+
+
+def _leads_to_job(step: Step) -> bool:
+    return isinstance(step.to, Subject) and is_job(step.to.resource)
 
 
 def _lacks_data(step: Step) -> bool:
@@ -125,31 +210,17 @@ def _lacks_data(step: Step) -> bool:
     return is_missing and step.kind in (Trouble.DEPENDENCY, Trouble.OUTSIDE)
 
 
-def _shows_all(container: LiveContainer) -> bool:
-    """Return True if none of a gate's targets can come from a Secret or a file."""
-    spec = container.spec
-    if spec.variable_sources:
-        return False
-    variables = (f"{variable.name}={variable.value}" for variable in spec.env)
-    written = " ".join((*spec.words, *variables))
-    return not (re.search("--from|PRECHECK_FROM", written) or REFERENCE.search(written))
-
-
-def _likeness(container: LiveContainer) -> str:
-    """Return a text that is the same for gates that have the same targets and permissions."""
-    pod = container.pod
-    facts = pod.namespace, pod.account, pod.pod.volumes, container.spec
-    # The volume with the token has another name in each pod. Only init containers are certain to be
-    # still waiting.
-    return re.sub(r"kube-api-access-\w+", "", repr(facts)) if container.must_end else ""
-
-
-def _names(node: Node) -> list[str]:
-    """Return the display name of a target or a group, followed by those of all its members."""
-    members = () if isinstance(node, Target) else node.members
-    return [node.name, *(name for member in members for name in _names(member))]
+def nodes_of(cluster: Cluster, container: LiveContainer) -> Sequence[Node]:
+    """Return the targets and groups whose addresses the spec of a gate shows."""
+    found = gate(container.resolved(cluster.stack), cluster.stack)
+    return found.targets + found.partial
 
 
 def node_in(line: GateLine) -> Node | None:
     """Return the target or group that a line is about, or None if the line does not show it."""
     return next(valid_targets([line.target]), None)
+
+
+def targets_in(nodes: Iterable[Node]) -> list[Target]:
+    """Return the targets among some nodes, and those in their groups."""
+    return list(chain.from_iterable(map(leaves, nodes)))

@@ -1,16 +1,19 @@
 """Find out from its log which dependencies keep `precheck monitor` from passing its probe."""
 
-from collections.abc import Iterable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from service_precheck.core.causes import Cause
+from service_precheck.stack.model.api.sources import SourceKind
 from service_precheck.stack.model.containers.gates import read_arguments
 from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.objects.stack import Stack
-from service_precheck.stack.why.answer.steps import Step
+from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step
 from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.clients.waiter import LiveWaiter
 from service_precheck.stack.why.logs import gate_log
 from service_precheck.stack.why.logs.gate_log import GateLine
+from service_precheck.stack.why.pods import settings
+from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from service_precheck.stack.why.pods.started import StartedContainer
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import (
@@ -19,87 +22,99 @@ from service_precheck.stack.why.reading.containers import (
     container_at,
     containers_of,
 )
-from service_precheck.stack.why.traffic.client_errors import ClientErrors
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
 from . import gates, programs
 
 
+@dataclass(frozen=True)
+class _Outage:
+    """A line about a dependency that is down. `declared` is its target in the spec, or None."""
+
+    line: GateLine
+    declared: Node | None
+
+    @property
+    def node(self) -> Node | None:
+        if self.declared is None:
+            return gates.node_in(self.line)
+        return self.declared
+
+    @property
+    def is_local(self) -> bool:
+        if self.node is None:
+            return False
+        return any(target.host in LOCAL for target in leaves(self.node))
+
+    @property
+    def is_optional(self) -> bool:
+        return self.declared is not None and bool(self.declared.option("optional"))
+
+    @property
+    def makes_pod_leave(self) -> bool:
+        if self.declared is None:
+            return self.is_local
+        return self.declared.option("on-lost") == "leave"
+
+
 def not_ready(cluster: Cluster, container: LiveContainer, log: str) -> list[Step]:
     """Return what keeps a monitor from passing its probe. For another program, this is empty."""
-    down = _down(cluster, container, log)
-    nodes = {line: node or gates.node_in(line) for line, node in down.items()}
-    lines = [line for line, node in nodes.items() if not _is_local(node)]
-    state = "is not ready, and its monitor reports that {} is down"
-    found = gates.follow(cluster, container, list(filter(None, map(down.get, lines))), lines, state)
-    # The application may need its dependencies before it answers, so it comes last.
-    return found or [
-        step
-        for line, node in nodes.items()
-        if line not in lines and isinstance(node, Target)
-        for step in _application(cluster, container, line, node)
-    ]
-
-
-def _application(
-    cluster: Cluster, monitor: LiveContainer, line: GateLine, target: Target
-) -> list[Step]:
-    """Return why a server in the monitor's own pod is down although its container is ready."""
-    server = container_at(monitor.pod, target.port)
-    others = [item for item in containers_of(monitor.pod) if item != monitor and not item.must_end]
-    # A container that crashes or fails its own probe has a step of its own.
-    has_step = any(not other.is_ready or other.is_crashing(cluster.now) for other in others)
-    if has_step or not target.port or server not in others:
+    if not _is_probed_monitor(container):
         return []
-    # A sidecar starts before the application, whose image may take long to pull.
-    youngest = max(monitor, server, key=lambda container: container.running_since)
-    if (early := StartedContainer(cluster, youngest).not_ready()).kind == Trouble.STARTING:
-        return [early]
-    # Without a readiness probe, a container is ready while its command still waits.
-    if line.cause == Cause.REFUSED and (found := programs.waiting(cluster, server)):
-        return found
-    step = StartedContainer(cluster, monitor).not_ready()
-    return [replace(step, to=ClientErrors(cluster, monitor).in_own_pod(target, line.cause, server))]
+    outages = _outages(_lines_that_fail_probe(cluster, container, log), container, cluster.stack)
+    remote = [outage for outage in outages if not outage.is_local]
+    nodes = [outage.declared for outage in remote if outage.declared]
+    lines = [outage.line for outage in remote]
+    words = "is not ready, and its monitor reports that {} is down"
+    steps = gates.follow(cluster, container, nodes, lines, words)
+    if steps:
+        return steps
+    # The application may need its dependencies before it answers, so it comes last.
+    for outage in outages:
+        if outage.is_local and isinstance(outage.node, Target) and outage.line.cause:
+            steps += _application(cluster, container, outage.node, outage.line.cause)
+    return steps
 
 
-def _down(cluster: Cluster, container: LiveContainer, log: str) -> dict[GateLine, Node | None]:
-    """Return the lines about what fails a monitor's probe. For another program, this is empty."""
-    words = container.spec.words
-    is_monitor = [word.rpartition("/")[2] for word in words[:2]] == ["precheck", "monitor"]
-    if not is_monitor or container.probed_path(ProbeKind.READINESS) != "/readyz":
-        return {}
-    # The options may come from a ConfigMap, but the answer must not quote its values.
-    nodes = _nodes(gate_log.read_monitor(log), container, cluster.with_config_maps(container.pod))
-    down = {line: node for line, node in nodes.items() if not (node and node.option("optional"))}
-    local = [line for line, node in down.items() if _is_local(node or gates.node_in(line))]
-    if container.pod.condition("Ready").last_transition_time > container.running_since:
-        # The pod has been ready, so only a target with `#on-lost=leave` can fail the probe. The log
-        # does not show this option, so an unknown target counts only if no other one explains it.
-        leaving = {
-            line: node
-            for line, node in down.items()
-            if (node.option("on-lost") == "leave" if node else line in local)
-        }
-        down = leaving or {line: node for line, node in down.items() if node is None}
-    return _nodes(down, container, cluster.stack)
+def _is_probed_monitor(container: LiveContainer) -> bool:
+    match container.spec.words:
+        case [program, "monitor", *_] if program.rpartition("/")[2] == "precheck":
+            return container.probed_path(ProbeKind.READINESS) == "/readyz"
+        case _:
+            return False
 
 
-def _nodes(
-    lines: Iterable[GateLine], monitor: LiveContainer, stack: Stack
-) -> dict[GateLine, Node | None]:
-    """Return the target of each line. It is None if it comes from an object outside `stack`."""
+def _lines_that_fail_probe(cluster: Cluster, monitor: LiveContainer, log: str) -> list[GateLine]:
+    # The options may come from a ConfigMap. Only the lines leave this function, because the answer
+    # must not quote its values.
+    outages = _outages(gate_log.read_monitor(log), monitor, cluster.with_config_maps(monitor.pod))
+    required = [outage for outage in outages if not outage.is_optional]
+    has_been_ready = monitor.pod.condition("Ready").last_transition_time > monitor.running_since
+    if not has_been_ready:
+        return [outage.line for outage in required]
+    leaving = [outage.line for outage in required if outage.makes_pod_leave]
+    if leaving:
+        return leaving
+    # The log does not show `#on-lost=leave`, so a target that the spec lacks may have it.
+    return [outage.line for outage in required if outage.declared is None]
+
+
+def _outages(lines: list[GateLine], monitor: LiveContainer, stack: Stack) -> list[_Outage]:
     arguments = _target_arguments(monitor.spec.words[2:])
     spec = read_arguments(arguments, monitor.resolved(stack))
-    nodes = sorted([*spec.targets, *spec.partial], key=lambda node: -len(node.name))
-    return {
-        line: next((node for node in nodes if line.is_about(node.name)), None) for line in lines
-    }
+    outages = []
+    for line in lines:
+        fitting = [node for node in (*spec.targets, *spec.partial) if line.is_about(node.name)]
+        closest = max(fitting, key=lambda node: len(node.name), default=None)
+        outages.append(_Outage(line, closest))
+    return outages
 
 
 def _target_arguments(arguments: list[str]) -> list[str]:
     """Return the targets and `--from` options among the arguments of a monitor."""
-    words, kept = iter(arguments), []
+    words = iter(arguments)
+    kept = []
     for word in words:
         if not word.startswith("--") or word.partition("=")[0] == "--from":
             kept.append(word)
@@ -109,5 +124,39 @@ def _target_arguments(arguments: list[str]) -> list[str]:
     return kept
 
 
-def _is_local(node: Node | None) -> bool:
-    return node is not None and any(target.host in LOCAL for target in leaves(node))
+def _application(
+    cluster: Cluster, monitor: LiveContainer, target: Target, cause: Cause
+) -> list[Step]:
+    """Return why a server in the monitor's own pod is down although its container is ready."""
+    server = container_at(monitor.pod, target.port)
+    others = [item for item in containers_of(monitor.pod) if item != monitor and not item.must_end]
+    if not target.port or server not in others:
+        return []
+    for other in others:
+        if not other.is_ready or other.is_crashing(cluster.now):
+            # This container has a step of its own.
+            return []
+    # A sidecar starts before the application, whose image may take long to pull.
+    youngest = max(monitor, server, key=lambda container: container.running_since)
+    step = StartedContainer(cluster, youngest).not_ready()
+    if step.kind is Trouble.STARTING:
+        return [step]
+    # Without a readiness probe, a container is ready while its command still waits.
+    if cause is Cause.REFUSED and (waits := programs.waiting(cluster, server)):
+        return waits
+    step = StartedContainer(cluster, monitor).not_ready()
+    return [replace(step, to=_unusable(LiveWaiter(cluster, monitor), target, cause, server))]
+
+
+def _unusable(
+    monitor: LiveWaiter, target: Target, cause: Cause, server: LiveContainer
+) -> Diagnosis:
+    """Return the cause that a monitor cannot use a ready container in its own pod."""
+    command = monitor.cluster.logs_command(server)
+    if cause is not Cause.REFUSED:
+        return replace(monitor.reported(target.name, cause), command=command)
+    where = f"its port {target.port} at {target.host}"
+    sentence = f"{monitor.name} runs, but refuses connections to {where}"
+    advice = Edit("check the port and the address that it listens on,", monitor.workload)
+    advice += f"{settings.or_sources(server, SourceKind.CONFIG_MAP)}; {ASK_AGAIN}"
+    return monitor.blame(Trouble.PORT, sentence, command, advice)

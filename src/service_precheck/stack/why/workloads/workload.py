@@ -7,7 +7,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import Step, Subject, are_only_slow, is_job
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import containers_of, main_containers
-from service_precheck.stack.why.traffic.client_errors import not_listening
+from service_precheck.stack.why.traffic.ports import not_listening
 from service_precheck.stack.why.waits import programs
 
 from .controller import controller_steps, switched_off

@@ -1,0 +1,71 @@
+"""Explain that a connection arrives at the wrong port. `waiter` is the object that names it."""
+
+from collections.abc import Mapping
+
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.pods import Pod
+from service_precheck.stack.model.routing.faults import UndeclaredPort, UnknownPortName
+from service_precheck.stack.model.routing.ports import declared_ports
+from service_precheck.stack.why.answer.steps import Diagnosis, Edit
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.words import listed
+from service_precheck.stack.why.pods.explainer import ASK_AGAIN
+from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.reading.containers import container_at
+
+
+def no_port(cluster: Cluster, service: Service, port: int | str, waiter: Object) -> Diagnosis:
+    """Return the cause that a Service lacks the port with this number or name."""
+    ports = _listed_ports({entry.port: entry.name for entry in service.spec.ports})
+    sentence = f"the service {cluster.called(service)} has no port {port}, only {ports}"
+    command = cluster.command(service.namespace, f"get service {service.name}")
+    advice = Edit("then correct the port", waiter)
+    return Diagnosis(Trouble.PORT, sentence, (waiter.reference,), command, advice)
+
+
+def wrong_port(
+    cluster: Cluster, fault: UnknownPortName | UndeclaredPort, waiter: Object
+) -> Diagnosis:
+    """Return the cause that a port of a Service leads to a port that its pods do not have."""
+    service = fault.service
+    name = cluster.called(service)
+    ports = _listed_ports(fault.declared)
+    command = cluster.command(service.namespace, f"describe service {service.name}")
+    if service.is_headless:
+        problem = f"have no port {fault.port}, only {ports}"
+        sentence = f"the pods of the headless service {name} {problem}"
+        edit = Edit("then correct the port", waiter)
+        return Diagnosis(Trouble.PORT, sentence, (waiter.reference,), command, edit)
+    target = fault.name if isinstance(fault, UnknownPortName) else fault.target
+    sentence = f"the service {name} has the targetPort {target}, but its pods have {ports}"
+    advice = "then correct targetPort"
+    return Diagnosis(Trouble.PORT, sentence, (service.reference,), command, advice)
+
+
+def _listed_ports(ports: Mapping[int, str]) -> str:
+    if not ports:
+        return "no named ports"
+    return listed(f"{port} ({name})" if name else port for port, name in ports.items())
+
+
+def not_listening(cluster: Cluster, pod: Pod, port: int | None = None) -> Diagnosis:
+    """Return the cause that a pod is ready, but refuses connections to `port`, if known."""
+    workload = cluster.stack.owner(pod)
+    where = f"its port {port}" if port else "its port"
+    sentence = f"{cluster.called(workload)} runs, but refuses connections to {where}"
+    advice = [f"check that it listens on {where}, and on 0.0.0.0 rather than 127.0.0.1"]
+    if port and not declared_ports([pod]):
+        # Only the Service claims that the pod has this port.
+        advice.append("if it uses another port, correct the targetPort of its Service")
+    if has_readiness_probe(pod):
+        advice.append(ASK_AGAIN)
+    else:
+        advice.append("if it is only slow, give it a readiness probe")
+    command = cluster.logs_command(container_at(pod, port))
+    return Diagnosis(Trouble.PORT, sentence, (workload.reference,), command, "; ".join(advice))
+
+
+def has_readiness_probe(pod: Pod) -> bool:
+    """Return True if one of a pod's main containers has a readiness probe."""
+    return any(container.readiness_probe for container in pod.pod.containers)
