@@ -9,6 +9,7 @@ import pytest
 from opentelemetry.sdk.trace.sampling import ALWAYS_OFF, AlwaysRecordSampler
 from opentelemetry.trace import Span, SpanKind, StatusCode, use_span
 
+from service_precheck.catalogue.services import SERVICES
 from tests.integrations.tracing import INSTANT, Traced
 
 Attributes = Mapping[str, str | int]
@@ -74,6 +75,16 @@ def test_matching(targets: str, attributes: Attributes, expected: list[int]) -> 
     start(traced, attributes).end()
     counted = [index for index, name in enumerate(traced.health) for _ in traced.results(name)]
     assert counted == expected
+
+
+@pytest.mark.parametrize(
+    ("system", "port"), [(row.name, row.default_port) for row in SERVICES if row.category.is_store]
+)
+def test_default_ports(system: str, port: int) -> None:
+    """A span without a port has the default port of its system in the catalogue."""
+    traced = Traced(f"db:{port}#name=db")
+    start(traced, query("db", "", system)).end()
+    assert traced.results("db") == ["ok"]
 
 
 @pytest.mark.parametrize(("kind", "result"), [("any", "ok"), ("all", "ignored")])

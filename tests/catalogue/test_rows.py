@@ -1,0 +1,106 @@
+"""Every row of the catalogue works in the parser and in the commands of the stack."""
+
+import json
+from collections import Counter
+from pathlib import Path
+
+import pytest
+import yaml
+
+from service_precheck import OperatorError
+from service_precheck.catalogue.lookup import default_port
+from service_precheck.catalogue.rows import Category, KnownService
+from service_precheck.catalogue.services import SERVICES
+from service_precheck.cli import graph, lint
+from service_precheck.targets import schemes
+from service_precheck.targets.parsing.grammar import parse
+from tests.stack.test_suggest import Object, gates, pod, server, suggested
+
+PROBED = [row for row in SERVICES if row.probe]
+STORES = [row for row in SERVICES if row.category.is_store]
+
+
+def each(rows: list[KnownService]) -> pytest.MarkDecorator:
+    """Return a mark that runs a test for each of these rows."""
+    return pytest.mark.parametrize("row", rows, ids=[row.name for row in rows])
+
+
+def stack(image: str, port: int | None, address: str = "far") -> list[Object]:
+    """Return a client, and the server `far`, which allows anonymous clients."""
+    assert port is not None
+    return [pod("app", {"A_HOST": address}), *server("far", image, port, ALLOW_ANONYMOUS="true")]
+
+
+def written(folder: Path, objects: list[Object]) -> str:
+    """Return the path of a file with these objects."""
+    file = folder / "stack.yaml"
+    file.write_text(yaml.safe_dump_all(objects))
+    return str(file)
+
+
+def test_no_row_hides_another() -> None:
+    """A name, or a port that identifies a service, is in only one row."""
+    claims = Counter[object]()
+    for row in SERVICES:
+        claims.update((*row.words, *row.nicknames, *row.ports))
+    assert [claim for claim, count in claims.items() if count > 1] == []
+
+
+@each(PROBED)
+def test_schemes(row: KnownService) -> None:
+    """Each scheme and alias loads its probe, which has no other default port than the row."""
+    assert not row.substitutes
+    for name, aliases in row.schemes.items():
+        scheme = schemes.built_in(name)
+        assert scheme is not None
+        assert scheme.port in (None, default_port(name))
+        assert all(schemes.built_in(alias) is scheme for alias in aliases)
+    if row.url_reader:
+        assert callable(schemes.protocol(row.url_reader.module).read)
+
+
+@each([row for row in PROBED if row.products or row.nicknames])
+def test_other_names(row: KnownService) -> None:
+    """For a product or a nickname, the parser suggests the scheme."""
+    for name in (*row.products, *row.nicknames):
+        with pytest.raises(OperatorError, match=f"{row.name}://"):
+            parse(f"{name}://far")
+
+
+@each([row for row in SERVICES if row.substitutes])
+def test_substitutes(row: KnownService) -> None:
+    """For a service without a probe, the parser suggests a valid target."""
+    for substitute in row.substitutes:
+        address = f"far:{substitute.port}" if substitute.port else "far"
+        parse(substitute.form.format(address))
+        with pytest.raises(OperatorError) as caught:
+            parse(f"{substitute.scheme}://far")
+        assert substitute.form.format(address) in str(caught.value).replace("HOST", "far")
+
+
+@each([row for row in SERVICES if row.category is not Category.SERVICE])
+def test_graph(row: KnownService, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """`graph` finds the category by each image alone, and by each port alone."""
+    stacks = [stack(image, 7000) for image in row.words]
+    stacks += [stack("own", port) for port in row.ports]
+    for objects in stacks:
+        assert graph.run([written(tmp_path, objects), "--output", "json"], {}) == 0
+        (edge,) = json.loads(capsys.readouterr().out)["edges"]
+        assert edge["category"] == row.category
+
+
+@each(STORES)
+def test_suggest(row: KnownService, tmp_path: Path) -> None:
+    """`suggest` uses the scheme if the row has login rules, and else the port."""
+    expected = f"far:{row.default_port}"
+    if row.login:
+        expected = f"{row.name}://{expected}"
+    component = suggested(tmp_path, stack(row.name, row.default_port))
+    assert gates(component)["app"]["args"] == [expected]
+
+
+@each([row for row in STORES if row.urls_name_servers])
+def test_lint(row: KnownService, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """`lint` reports a URL with a port that the Service does not have."""
+    lint.run([written(tmp_path, stack(row.name, row.default_port, f"{row.name}://far:7000"))], {})
+    assert "7000" in capsys.readouterr().out
