@@ -93,7 +93,7 @@ def test_toolbox_verbs_on_pages_exist() -> None:
 
 
 STEP = re.compile(
-    r"^ *<!-- (file|add to): (\S+)(?: after: (.+?))? -->\n *(`{3,})\w+\n(.*?)\n *\4$",
+    r"^ *<!-- (file|add to): (\S+)(?: before: (.+?))? -->\n *(`{3,})\w+\n(.*?)\n *\4$",
     re.MULTILINE | re.DOTALL,
 )
 
@@ -113,21 +113,21 @@ def contribution(tmp_path_factory: pytest.TempPathFactory) -> Path:
         shutil.copy(file, copy)
     page = (ROOT / "CONTRIBUTING.md").read_text()
     steps = STEP.findall(page)
-    assert [kind for kind, *_ in steps] == ["file", "file", "file", "file", "add to", "file"]
-    for kind, name, after, _, block in steps:
+    assert [kind for kind, *_ in steps] == ["file", "file", "file", "add to", "file"]
+    for kind, name, mark, _, block in steps:
         path = copy / name
-        text = textwrap.dedent(f"{block}\n") if kind == "file" else f"    {block.strip()}\n"
+        text = textwrap.dedent(f"{block}\n")
         if kind == "file":
             path.parent.mkdir(exist_ok=True)
             path.write_text(text)
         else:
-            before = path.read_text()
-            assert f"{after}\n" in before
-            path.write_text(before.replace(f"{after}\n", f"{after}\n{text}", 1))
-    (recording,) = re.findall(r"\$ \.venv/bin/python (-m tests\.bed\.recording .*):11211", page)
+            start, line, end = path.read_text().partition(f"    {mark}\n")
+            assert line
+            path.write_text(start + textwrap.indent(text, "    ") + line + end)
+    (recording,) = re.findall(r"\$ \.venv/bin/python (-m tests\.bed\.recording .*):11300", page)
     port = free_port()
-    words = ("-l", "127.0.0.1", "-p", str(port), "-u", "nobody")
-    with Daemon(need("memcached", "memcached"), *words) as server:
+    words = ("-l", "127.0.0.1", "-p", str(port))
+    with Daemon(need("beanstalkd", "beanstalkd"), *words) as server:
         server.wait_until(lambda: check(f"127.0.0.1:{port}").ready)
         in_contribution(copy, *shlex.split(f"{recording}:{port}"))
     return copy
@@ -158,23 +158,25 @@ def test_the_contributed_protocol_works(contribution: Path) -> None:
     """If you follow CONTRIBUTING.md, the new scheme passes its own tests and the shared tests."""
     in_contribution(contribution, "-m", "bench.docs_tables")
     tests = (
-        *("tests/protocols/memcached", "tests/protocols/test_hostile.py", "tests/docs"),
-        *("tests/process/test_signals.py", "tests/fuzz"),
+        *("tests/protocols/beanstalk", "tests/protocols/test_hostile.py", "tests/docs"),
+        *("tests/process/test_signals.py", "tests/fuzz", "tests/catalogue"),
     )
-    options = ("-q", "-p", "no:cacheprovider", "-k", "memcached", "--no-header")
+    options = ("-q", "-rfEp", "-p", "no:cacheprovider", "-k", "beanstalk", "--no-header")
     output = in_contribution(contribution, "-m", "pytest", *options, *tests)
     assert " skipped" not in output
     passed = re.search(r"(\d+) passed", output)
     assert passed
     assert int(passed[1]) > 20
-    assert "memcached" in (contribution / "docs/schemes/index.md").read_text()
+    for command in ("graph", "suggest"):
+        assert f"PASSED tests/catalogue/test_rows.py::test_{command}[beanstalk]" in output
+    assert "beanstalk" in (contribution / "docs/schemes/index.md").read_text()
 
 
 @pytest.mark.system
 @pytest.mark.timeout(180)
 def test_the_contributed_protocol_is_good_style(contribution: Path) -> None:
     """The files that CONTRIBUTING.md shows pass the linter, the formatter and the type checker."""
-    files = ("src/service_precheck/protocols/memcached", "tests/protocols/memcached")
+    files = ("src/service_precheck/protocols/beanstalk.py", "tests/protocols/beanstalk")
     in_contribution(contribution, "-m", "ruff", "check", "--no-cache", *files)
     in_contribution(contribution, "-m", "ruff", "format", "--no-cache", "--check", *files)
     in_contribution(contribution, "-m", "mypy", "--cache-dir=/dev/null", *files)

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
 BASE = (
     "bash",
+    "beanstalkd",
     "bind9",
     "bind9-dnsutils",
     "ca-certificates",
@@ -87,6 +88,7 @@ CLUSTER = (
 IMAGE = ("binutils", "buildah", "containerd", "docker-registry", "mmdebstrap", "podman", "skopeo")
 # The services that each package would start at boot.
 UNITS = {
+    "beanstalkd": "beanstalkd.service beanstalkd.socket",
     "bind9": "named.service",
     "clickhouse-server": "clickhouse-server.service",
     "containerd": "containerd.service",
