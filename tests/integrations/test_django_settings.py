@@ -27,7 +27,6 @@ Settings = dict[str, Any]
 SECRET = "kettle-of-fish"
 REDIS, DJANGO_REDIS = "django.core.cache.backends.redis.RedisCache", "django_redis.cache.RedisCache"
 MEMCACHED = "django.core.cache.backends.memcached.PyMemcacheCache"
-VERSION = "#send=***#expect=VERSION"
 PG, MY, BY_DRIVER = "postgresql://app:***@", "mysql://app:***@", "check://db"
 
 
@@ -107,7 +106,7 @@ def read(values: Settings, **environment: str) -> project.Project:
             cache(DJANGO_REDIS, "redis://main/1", SENTINELS=[("a", 1), ("b", 2)]),
             "any(redis://a:1/1#sentinel=main, redis://b:2/1#sentinel=main)",
         ),
-        (cache(MEMCACHED, ["a", "unix:/run/s"]), f"all(tcp://a:11211{VERSION}, unix:///run/s)"),
+        (cache(MEMCACHED, ["a", "unix:/run/s"]), "all(memcached://a:11211, unix:///run/s)"),
         (broker("amqp://"), "amqp://guest:***@localhost:5672/"),
         (
             broker("pyamqp://app@a//;amqp://b/shop"),

@@ -88,9 +88,14 @@ SERVICES = (
     KnownService(
         "memcached",
         Category.CACHE,
-        substitutes=(Substitute("memcached", r"tcp://{}#send=version\r\n#expect=VERSION", 11211),),
+        probe="memcached",
         products=("memcache",),
         ports=(11211,),
+        login=LoginRules(
+            # The short options are for SASL, a file of logins, TLS and the choice of a protocol.
+            signs=r"(?-i:\B-v*[SYZB])|--enable-sasl|--auth-file|--protocol\W+binary",
+            has_databases=False,
+        ),
     ),
     KnownService(
         "mongodb",

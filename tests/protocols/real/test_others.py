@@ -151,18 +151,6 @@ def test_suggestion_for_mail(mail: int, ask: Ask) -> None:
     assert ask(suggested(f"smtp://127.0.0.1:{mail}")).ready
 
 
-def test_suggestion_for_memcached(ask: Ask) -> None:
-    """The suggested target is ready only while the server replies."""
-    port = free_port()
-    text = suggested(f"memcached://127.0.0.1:{port}")
-    words = ("-l", "127.0.0.1", "-p", str(port), "-U", "0", "-u", "nobody")
-    with Daemon(need("memcached", "memcached"), *words) as server:
-        server.wait_until(lambda: ask(text).ready)
-        server.pause()
-        assert ask(text, timeout=0.5).cause == "no-reply"
-        server.resume()
-
-
 def test_suggestion_for_ldap(ask: Ask, tmp_path: Path) -> None:
     """The suggested target is ready if the server accepts an anonymous login, and not if it refuses
     that."""

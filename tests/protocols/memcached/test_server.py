@@ -1,0 +1,84 @@
+"""The memcached probe, against Debian's server."""
+
+import getpass
+import socket
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from subprocess import check_output
+
+import pytest
+
+from service_precheck import check
+from service_precheck.integrations.django.services import cache_urls
+from tests.bed.asking import Ask
+from tests.bed.daemon import Daemon
+from tests.bed.facts import check_version
+from tests.bed.ports import free_port
+from tests.bed.process import need
+from tests.bed.tls import Authority
+
+pytestmark = pytest.mark.system
+
+
+@contextmanager
+def memcached(*options: str) -> Iterator[tuple[Daemon, int]]:
+    """Start a server, and yield it with its port."""
+    port = free_port()
+    words = ("-l", "127.0.0.1", "-p", str(port), "-u", getpass.getuser(), "-t", "1", *options)
+    with Daemon(need("memcached", "memcached"), *words) as server:
+        server.wait_until(lambda: check(f"127.0.0.1:{port}").ready)
+        yield server, port
+
+
+def test_ready_only_while_the_server_answers(ask: Ask) -> None:
+    """The target for Django's cache is not ready while the server hangs, or after it stops."""
+    version = check_output([need("memcached", "memcached"), "-V"], text=True)
+    check_version("memcached", version.strip())
+    backend = "django.core.cache.backends.memcached.PyMemcacheCache"
+    with memcached() as (server, port):
+        (target,) = cache_urls({"BACKEND": backend, "LOCATION": f"127.0.0.1:{port}"})
+        assert target == f"memcached://127.0.0.1:{port}"
+        assert ask(target).ready
+        server.pause()
+        assert ask(target, timeout=0.3).cause == "no-reply"
+        server.resume()
+    assert ask(target).cause == "refused"
+
+
+def test_login(ask: Ask, tmp_path: Path) -> None:
+    """A server with a file of logins refuses reads, so it is not ready."""
+    (tmp_path / "logins").write_text("app:s3cret\n")
+    with memcached("--auth-file", str(tmp_path / "logins")) as (_, port):
+        assert ask(f"memcached://127.0.0.1:{port}").cause == "unsupported"
+
+
+def test_binary_protocol(ask: Ask) -> None:
+    """SASL implies the binary protocol. Such a server is not ready, and the hint explains why."""
+    with memcached("--protocol=binary") as (_, port):
+        verdict = ask(f"memcached://127.0.0.1:{port}")
+    assert verdict.cause == "closed-early"
+    assert "SASL" in verdict.hint
+
+
+def test_tls(ask: Ask, authority: Authority) -> None:
+    """A server with TLS needs a trusted certificate, and can require one from the gate."""
+    own = authority.issue()
+    files = f"ssl_chain_cert={own.chain},ssl_key={own.key},ssl_ca_cert={authority.file}"
+    with memcached("--enable-ssl", "-o", f"{files},ssl_verify_mode=2") as (_, port):
+        target = f"memcached://localhost:{port}"
+        assert ask(f"{target}#ca={authority.file}#cert={own.chain}#key={own.key}").ready
+        assert not ask(f"{target}#ca={authority.file}").ready
+        assert ask(f"{target}#tls").cause == "tls-untrusted"
+        assert "add #tls" in ask(target).hint
+
+
+def test_too_many_connections(ask: Ask) -> None:
+    """A full server accepts connections, but is not ready until some clients leave."""
+    with memcached("--conn-limit=30") as (server, port):
+        target = f"memcached://127.0.0.1:{port}"
+        with ExitStack() as clients:
+            for _ in range(30):
+                clients.enter_context(socket.create_connection(("127.0.0.1", port)))
+            server.wait_until(lambda: ask(target).cause == "overloaded")
+        server.wait_until(lambda: ask(target).ready)
