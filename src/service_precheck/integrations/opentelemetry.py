@@ -20,9 +20,7 @@ from opentelemetry.sdk.trace import ReadableSpan, Span, SpanProcessor
 from opentelemetry.sdk.util.instrumentation import InstrumentationScope
 from opentelemetry.trace import SpanKind
 
-from service_precheck.catalogue.lookup import (
-    default_port,
-)
+from service_precheck.catalogue.lookup import default_port
 from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.calls import Result
 from service_precheck.monitor.faults import is_callers_fault

@@ -20,11 +20,14 @@ from service_precheck.targets.values import Wrong
 def tls_settings(target: Target, alpn: str = "") -> Settings:
     """Return the TLS settings of a target. `alpn` is the protocol to offer without `#alpn=`."""
     named, days = target.texts("alpn"), target.number("min-days")
+    offered = named
+    if alpn and not named:
+        offered = (alpn,)
     return Settings(
         ca=target.text("ca"),
         server_name=target.text("server-name"),
         min_days=None if days is None else int(days),
-        alpn=named or ((alpn,) if alpn else ()),
+        alpn=offered,
         cert=target.text("cert"),
         key=target.text(cert_key_option(target)),
         insecure=target.flag("insecure"),
@@ -61,33 +64,46 @@ def connect(
     is a full name, too. Any other host may be a Service's short name, which a stranger could own on
     the Internet.
     """
-    if listed_by and target.host.endswith(".") and is_name(host) and not is_address(host):
-        full = host.removesuffix(".") + "."
-        # Compare the last two labels.
-        if full.lower().split(".")[-3:] == target.host.lower().split(".")[-3:]:
-            host = full
+    has_socket = target.scheme.option("unix-socket") and target.text("unix-socket")
+    uses_socket = has_socket and not host
+    if not host:
+        host = target.host
+    elif listed_by:
+        host = _listed_name(host, target.host)
     port = port or target.port or 0
     tls = wants_tls(target) if tls is None else tls
-    if not host and target.scheme.option("unix-socket") and target.text("unix-socket"):
+    if uses_socket:
         connection = connect_socket(target, target.text("unix-socket"), attempt)
     elif proxies.PROXY in target.scheme.options:
-        scheme = "https" if tls else "h2c" if alpn == "h2" else "http"
+        plain = "h2c" if alpn == "h2" else "http"
+        scheme = "https" if tls else plain
         proxy = target.text("proxy")
-        connection = connect_by_proxy(proxy, host or target.host, port, attempt, scheme=scheme)
+        connection = connect_by_proxy(proxy, host, port, attempt, scheme=scheme)
     else:
         assert port, "the target has no port"
-        connection = connect_tcp(host or target.host, port, attempt, listed=bool(listed_by))
+        connection = connect_tcp(host, port, attempt, listed=bool(listed_by))
         if listed_by and attempt.sends_login():
             where = host_port(host, port)
             at = "" if where == connection.peer else f" at {connection.peer}"
             attempt.note(f"{listed_by} lists {where}{at}, which may get the login")
     try:
         if tls:
-            start_tls(connection, target, host or target.host, alpn)
+            start_tls(connection, target, host, alpn)
     except BaseException:
         connection.close()
         raise
     return connection
+
+
+def _listed_name(host: str, own_host: str) -> str:
+    """Return a host with a final dot if the target's own host has one, and the same domain."""
+    if not own_host.endswith(".") or not is_name(host) or is_address(host):
+        return host
+    full = host.removesuffix(".") + "."
+    # Compare the last two labels.
+    if full.lower().split(".")[-3:] == own_host.lower().split(".")[-3:]:
+        return full
+    return host
 
 
 def start_tls(connection: Stream, target: Target, host: str, alpn: str = "") -> None:

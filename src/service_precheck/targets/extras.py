@@ -40,7 +40,8 @@ def missing(requirements: Iterable[Requirement]) -> Iterator[Problem]:
     modules = " and ".join(package.module for package in absent)
     is_in_image = all(package.in_full_image for package in absent)
     image = f", or use the image {FULL_IMAGE}" if is_in_image else _OTHER_DRIVER
+    verb = "is" if len(absent) == 1 else "are"
     yield Problem(
-        f"this target needs {modules}, which {'are' if absent[1:] else 'is'} not installed",
+        f"this target needs {modules}, which {verb} not installed",
         f"run `pip install {' '.join(names)}`{image}",
     )

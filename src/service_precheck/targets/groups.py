@@ -67,12 +67,13 @@ class Group:
         return f"{self.kind}({', '.join(need + members)})"
 
     def _spell_options(self) -> str:
-        return "".join(
-            f"#{name}"
-            if value is True
-            else f"#{name}={quoted(_OPTIONS[name].kind.write(value), b',) ')}"
-            for name, value in self.given
-        )
+        spelled = ""
+        for name, value in self.given:
+            spelled += f"#{name}"
+            if value is not True:
+                text = _OPTIONS[name].kind.write(value)
+                spelled += "=" + quoted(text, b",) ")
+        return spelled
 
 
 Node = Target | Group

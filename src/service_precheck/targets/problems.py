@@ -33,8 +33,11 @@ class Problem:
     @classmethod
     def from_sentence(cls, sentence: str, advice: str, part: str = "") -> "Problem":
         """Split "what is wrong; what to write instead". `advice` is the default second half."""
-        message, own_advice = split_advice(sentence, "; " if "; " in sentence else ": ")
-        return cls(message, own_advice or advice, part)
+        separator = "; " if "; " in sentence else ": "
+        message, own_advice = split_advice(sentence, separator)
+        if own_advice:
+            return cls(message, own_advice, part)
+        return cls(message, advice, part)
 
     def without(self, secrets: tuple[str, ...]) -> "Problem":
         """Return the problem with `***` in place of known secrets, which a scheme may quote."""
@@ -47,7 +50,9 @@ class Problem:
         address, _, options = self.member.partition("#")
         advice = self.advice
         if self.corrected and address and address in shown:
-            advice = suggestion(self.corrected) + (" with the same options" if options else "")
+            advice = suggestion(self.corrected)
+            if options:
+                advice += " with the same options"
         return Mistake(
             Masked("") if shown == "***" else shown,
             self.message,

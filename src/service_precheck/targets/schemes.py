@@ -77,9 +77,10 @@ def is_dialect(name: str) -> bool:
     """Return True for a well-known or installed dialect of SQLAlchemy without a probe of ours."""
     if canonical(name) in BUILT_IN or canonical(name.partition("+")[0]) in DRIVERS:
         return False
-    return name in dialects.KNOWN or any(
-        entry.name.replace(".", "+") == name for entry in _entry_points("sqlalchemy.dialects")
-    )
+    if name in dialects.KNOWN:
+        return True
+    installed = _entry_points("sqlalchemy.dialects")
+    return any(entry.name.replace(".", "+") == name for entry in installed)
 
 
 def built_in(name: str) -> Scheme | None:
@@ -109,7 +110,8 @@ def _entry_points(group: str = ENTRY_POINTS) -> tuple[EntryPoint, ...]:
 
 
 def _from_entry_points(name: str) -> Scheme | None:
-    if not (entry := next((entry for entry in _entry_points() if entry.name == name), None)):
+    entry = next((entry for entry in _entry_points() if entry.name == name), None)
+    if entry is None:
         return None
     try:
         found = entry.load()

@@ -61,8 +61,11 @@ class Option:
 
     def default_text(self) -> str:
         """Return the default as it is written in a target, or "" if there is none."""
-        defaults = self.default if self.many and isinstance(self.default, tuple) else [self.default]
-        return ", ".join(self.kind.write(value) for value in defaults if value is not None)
+        if self.default is None:
+            return ""
+        if self.many and isinstance(self.default, tuple):
+            return ", ".join(map(self.kind.write, self.default))
+        return self.kind.write(self.default)
 
     def shown(self, value: object) -> str:
         """Return a value as text, with its secrets masked."""
@@ -232,8 +235,13 @@ class Scheme:
 
     def mistakes(self, target: Target) -> tuple[str, ...]:
         """Return the mistakes that the checks of this scheme and its options find, each once."""
-        checks = (self.check, *(option.check for option in self.options))
-        return tuple(dict.fromkeys(found for check in checks if check for found in check(target)))
+        found: list[str] = []
+        if self.check:
+            found += self.check(target)
+        for option in self.options:
+            if option.check:
+                found += option.check(target)
+        return tuple(dict.fromkeys(found))
 
     def option(self, name: str) -> Option | None:
         """Return the option with this name, or None if the scheme does not have it."""
@@ -301,9 +309,12 @@ class Target:
 
     def values(self, name: str) -> tuple[object, ...]:
         """Return the values of an option that may be repeated, or its default."""
-        values = tuple(value for option, value in self.given if option == name) or self.option(name)
-        assert isinstance(values, tuple)
-        return values
+        given = tuple(value for option, value in self.given if option == name)
+        if given:
+            return given
+        default = self.option(name)
+        assert isinstance(default, tuple)
+        return default
 
     def option(self, name: str) -> object:
         """Return the value of an option, or its default."""
@@ -337,9 +348,9 @@ class Target:
     @property
     def login_user(self) -> str:
         """The user from `#user=` or from the URL."""
-        if self.scheme.option("user") is None:
-            return self.user
-        return self.text("user") or self.user
+        if self.scheme.option("user") and self.text("user"):
+            return self.text("user")
+        return self.user
 
     def has_login(self) -> bool:
         """Return True if the target contains a secret, or names a file that does."""
@@ -354,8 +365,11 @@ class Target:
 
     def where(self) -> str:
         """Return `host:port`, or only the host if it has no port. Commas separate several hosts."""
-        alone = f"[{self.host}]" if ":" in self.host else self.host
-        return ",".join(host_port(*place) for place in self.hosts) or alone
+        if self.hosts:
+            return ",".join(host_port(host, port) for host, port in self.hosts)
+        if ":" in self.host:
+            return f"[{self.host}]"
+        return self.host
 
     def address(self) -> str:
         """Return the target without its options, with its secrets masked."""
@@ -364,7 +378,9 @@ class Target:
     @property
     def name(self) -> str:
         """The display name: the `name` option, or else the address with the options in `apart`."""
-        return escaped(self.text("name")) or self.address() + self._spell_options(True, self.apart)
+        if self.text("name"):
+            return escaped(self.text("name"))
+        return self.address() + self._spell_options(self.apart, masked=True)
 
     def unknown_parameters(self, known: Collection[str]) -> dict[str, str]:
         """Return the parameters in the query that are not `known`, in any case."""
@@ -374,7 +390,7 @@ class Target:
 
     def __str__(self) -> str:
         """Return the target with its options, with its secrets masked."""
-        return self._spell(masked=True) + self._spell_options(True, self.given)
+        return self._spell(masked=True) + self._spell_options(self.given, masked=True)
 
     def __repr__(self) -> str:
         """Return the masked text, because debuggers and error trackers show it."""
@@ -382,7 +398,7 @@ class Target:
 
     def spelled(self) -> str:
         """Return the target as text, with its secrets and its default port."""
-        return self._spell(masked=False) + self._spell_options(False, self.given)
+        return self._spell(masked=False) + self._spell_options(self.given, masked=False)
 
     def _row(self, name: str) -> Option:
         row = self.scheme.option(name)
@@ -395,15 +411,24 @@ class Target:
             return where
         if self.scheme.form in (Form.PATH, Form.OBJECT):
             return f"{self.scheme.name}://{quoted(self.path, IN_PATH + b'$')}"
-        user, password = self.user, self.password
         if masked:
-            password = "***" if password else ""
-            user = user if self.has_password() or not user else "***"
-        login = written_login(user, password)
-        query = masked_query(self.query, self.scheme.query) if masked else self.query
-        return f"{self.scheme.name}://{login}{where}{self.path}{query and '?'}{query}"
+            login = self._masked_login()
+            query = masked_query(self.query, self.scheme.query)
+        else:
+            login = written_login(self.user, self.password)
+            query = self.query
+        url = f"{self.scheme.name}://{login}{where}{self.path}"
+        return f"{url}?{query}" if query else url
 
-    def _spell_options(self, masked: bool, given: Given) -> str:
+    def _masked_login(self) -> str:
+        if self.password:
+            return written_login(self.user, "***")
+        if self.user and not self.has_password():
+            # A user without a password may be a token.
+            return written_login("***", "")
+        return written_login(self.user, "")
+
+    def _spell_options(self, given: Given, *, masked: bool) -> str:
         spelled = ""
         for name, value in given:
             option = self._row(name)
@@ -431,12 +456,13 @@ def swallows_target(option: str, previous: str) -> bool:
 
 def _is_like_target(word: str) -> bool:
     """Return True for a word that starts a URL or a group, and for `HOST:PORT`."""
+    if "://" in word and word[0].isalpha():
+        return True
+    if word.startswith(("all(", "any(", "atleast(", "not(", "quorum(")):
+        return True
     host, _, port = word.rpartition(":")
-    return (
-        ("://" in word and word[0].isalpha())
-        or word.startswith(("all(", "any(", "atleast(", "not(", "quorum("))
-        or (port.isdecimal() and bool(host) and not host.replace(":", "").isdecimal())
-    )
+    is_time = host.replace(":", "").isdecimal()
+    return bool(host) and port.isdecimal() and not is_time
 
 
 def query_secrets(query: str, harmless: Collection[str]) -> Iterator[str]:
@@ -446,7 +472,8 @@ def query_secrets(query: str, harmless: Collection[str]) -> Iterator[str]:
         secret = value if value.strip("=") else key
         if len(secret) > MAX_UNMASKED_LENGTH and not (equals and key in harmless):
             yield secret
-            yield (plain := percent_decoded(secret.replace("+", " ")))
+            plain = percent_decoded(secret.replace("+", " "))
+            yield plain
             yield from enclosed(plain)
 
 
@@ -465,7 +492,8 @@ def enclosed(text: str) -> Iterator[str]:
             del parts[0]
         for part, after in zip(parts, (*parts[1:], ""), strict=True):
             is_name = part.startswith("<") or after.startswith(":")
-            if not is_name and len(value := part.strip("\\:,;()[]{}")) > MAX_UNMASKED_LENGTH:
+            value = part.strip("\\:,;()[]{}")
+            if not is_name and len(value) > MAX_UNMASKED_LENGTH:
                 yield value
 
 
@@ -505,9 +533,14 @@ def masked_query(query: str, harmless: Collection[str] = ()) -> str:
     for pair in query.split("&"):
         key, equals, value = pair.partition("=")
         # Show only a single word. In a group, the text after it may belong to the next member.
-        word = key in harmless and all(c.isalnum() or c in "-_.$%/" for c in value)
-        masked = f"{key}=***" if value.strip("=") else "***" if pair else ""
-        shown.append(pair if word and equals else masked)
+        is_word = all(c.isalnum() or c in "-_.$%/" for c in value)
+        is_harmless = bool(equals) and key in harmless and is_word
+        if is_harmless or not pair:
+            shown.append(pair)
+        elif value.strip("="):
+            shown.append(f"{key}=***")
+        else:
+            shown.append("***")
         if password_start(value):
             # This is a connection string, in which an & does not end the password.
             break
@@ -530,18 +563,20 @@ def unknown_notes(names: Collection[str], url: str) -> tuple[str, ...]:
 def listed_parameters(names: Collection[str], url: str) -> str:
     """Return a text like "?a=, another parameter". It names none that follows a password."""
     # If a password contains an &, its end looks like another parameter.
-    after = percent_decoded(url[password_start(url) or len(url) :]).lower()
+    start = password_start(url)
+    after = percent_decoded(url[start:]).lower() if start else ""
     shown = [
         f"?{name}="
         for name in dict.fromkeys(names)
         if name.replace("-", "_").isidentifier() and name.lower() not in after
     ]
-    count = len(set(names))
-    if more := count - len(shown):
-        other = "other " if shown else ""
-        shown.append(
-            f"{more} {other}parameters" if more > 1 else f"{'another' if shown else 'a'} parameter"
-        )
+    hidden = len(set(names)) - len(shown)
+    if not shown and hidden:
+        return "a parameter" if hidden == 1 else f"{hidden} parameters"
+    if hidden == 1:
+        shown.append("another parameter")
+    elif hidden > 1:
+        shown.append(f"{hidden} other parameters")
     return ", ".join(shown)
 
 
@@ -559,4 +594,8 @@ def quoted(text: str, also: bytes = b"") -> str:
 def written_login(user: str, password: str) -> str:
     """Return `USER:PASSWORD@` as it is written in a URL, without the parts that are empty."""
     user, password = quoted(user, b":/?@$"), quoted(password, b":/?@$")
-    return f"{user}:{password}@" if password else user and f"{user}@"
+    if password:
+        return f"{user}:{password}@"
+    if user:
+        return f"{user}@"
+    return ""

@@ -106,10 +106,16 @@ def read_secret_path(text: str) -> str:
     """Return the path of a file with a secret. Raises Wrong if it may be the secret or a header."""
     first = text.partition("/")[0]
     words = re.sub("[-._~,)]", " ", first).split()
-    if " " in first or not all(w.isalnum() and (len(w) < 20 or w.isalpha()) for w in words):
+    if " " in first or any(map(_is_like_secret, words)):
         advice = "put the secret into a file, and write its path, starting with / or ./"
         raise Wrong(f"the value does not look like a path; {advice}")
     return _text(text)
+
+
+def _is_like_secret(word: str) -> bool:
+    if not word.isalnum():
+        return True
+    return len(word) >= 20 and not word.isalpha()
 
 
 def _positive_duration(text: str) -> float:

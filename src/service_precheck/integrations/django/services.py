@@ -13,10 +13,7 @@ from urllib.parse import SplitResult, parse_qsl, quote, unquote, urlencode, urls
 from django.conf import settings
 from django.utils.module_loading import import_string
 
-from service_precheck.catalogue.lookup import (
-    default_port,
-    target_at,
-)
+from service_precheck.catalogue.lookup import default_port, target_at
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.targets.drivers.demands import may_demand
 from service_precheck.targets.drivers.driver_urls import with_port

@@ -9,9 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from enum import IntEnum
 
-from service_precheck.catalogue.lookup import (
-    tls_schemes,
-)
+from service_precheck.catalogue.lookup import tls_schemes
 from service_precheck.targets.options.security import TLS
 from service_precheck.targets.target import Scheme, listed_parameters, quoted
 from service_precheck.targets.values import Wrong

@@ -147,7 +147,10 @@ def with_port(host: str, port: str) -> str:
     """Return a host as in a target, with a port unless it has one already. `port` may be empty."""
     if host.count(":") > 1 and not host.startswith("["):
         host = f"[{host}]"
-    return f"{host}:{port}" if port and ":" not in host.rpartition("]")[2] else host
+    has_port = ":" in host.rpartition("]")[2]
+    if has_port or not port:
+        return host
+    return f"{host}:{port}"
 
 
 def _is_for_driver(url: str) -> bool:
@@ -192,12 +195,11 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
     except Wrong as error:
         raise rejected(*split_advice(str(error))) from None
     names = {option.partition("=")[0] for option in given}
-    if "user" not in names:
-        address.user = address.user or address.default_login[0]
-    if names.isdisjoint(("password-env", "password-file")):
-        address.password = address.password or address.default_login[1]
-    names |= {"user"} if address.user else set()
-    names |= {"ca"} if "insecure" in names else set()
+    _add_default_login(address, names)
+    if address.user:
+        names.add("user")
+    if "insecure" in names:
+        names.add("ca")
     _reject([problem for option, problem in address.needs.items() if option not in names])
     scheme = schemes.built_in(address.scheme or name.partition("+")[0])
     assert scheme is not None
@@ -212,6 +214,15 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
         address.options = kept + address.for_queries
     notes = [*address.notes, *unknown_notes(address.unknown, url)]
     return _written(scheme.name, address, given), notes
+
+
+def _add_default_login(address: Address, options: set[str]) -> None:
+    """Add the driver's default user and password, unless the URL or these options have them."""
+    user, password = address.default_login
+    if not address.user and "user" not in options:
+        address.user = user
+    if not address.password and options.isdisjoint(("password-env", "password-file")):
+        address.password = password
 
 
 def _security_options(address: Address, scheme: Scheme, given: list[str], url: str) -> list[str]:

@@ -21,12 +21,17 @@ def _parse(url: str, source: str = "the value") -> Proxy:
     login, _, address = url.partition("://")[2].rpartition("@")
     user, _, password = login.partition(":")
     # A user without a password may be a token. A short one would mask ordinary words.
-    keep_secret(password or (user if len(user) > MAX_UNMASKED_LENGTH else ""))
+    if password:
+        keep_secret(password)
+    elif len(user) > MAX_UNMASKED_LENGTH:
+        keep_secret(user)
     with suppress(ValueError):
         parts = urlsplit(f"//{address}")
         host, port = parts.hostname or "", parts.port
-        if url.lower().startswith("http://") and (is_name(host) or is_address(host)) and port != 0:
-            return Proxy(host, port or 80, login and credentials.basic(user, password))
+        is_host = is_name(host) or is_address(host)
+        if url.lower().startswith("http://") and is_host and port != 0:
+            authorization = credentials.basic(user, password) if login else ""
+            return Proxy(host, port or 80, authorization)
     raise Wrong(f"{source} is not the URL of an HTTP proxy; use http://HOST:PORT")
 
 

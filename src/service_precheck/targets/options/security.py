@@ -154,13 +154,12 @@ def check_login(
         user = target.login_user
         if target.user and target.text("user"):
             messages.append("the target has a user before the host and in #user=; keep one of them")
-    passwords = [name for name in ("password-file", "password-env") if target.text(name)]
-    if len(passwords) + bool(target.password) > 1:
+    passwords = _password_sources(target)
+    if len(passwords) > 1:
         messages.append("the target has more than one password; keep one of them")
-    if (passwords or target.password) and not user and not password_alone:
-        what = f"#{passwords[0]}=" if passwords else "the password"
-        messages.append(f"{what} needs a user; add #user=NAME")
-    if user and not (passwords or target.password or user_alone):
+    if passwords and not user and not password_alone:
+        messages.append(f"{passwords[0]} needs a user; add #user=NAME")
+    if user and not passwords and not user_alone:
         messages.append(USER_ALONE)
     if "@" in target.path and target.scheme.name in ("postgresql", "mongodb"):
         # The names of databases rarely contain an @, and %40 is still possible there.
@@ -175,6 +174,14 @@ def check_login(
     return tuple(messages)
 
 
+def _password_sources(target: Target) -> list[str]:
+    """Return the words for each place in which a target has a password."""
+    sources = [f"#{name}=" for name in ("password-file", "password-env") if target.text(name)]
+    if target.password:
+        sources.append("the password")
+    return sources
+
+
 def check_needs_login(
     target: Target, names: tuple[str, ...], path: str, *, certificate: bool = False
 ) -> tuple[str, ...]:
@@ -185,8 +192,14 @@ def check_needs_login(
     """
     if target.login_user or target.password or certificate:
         return ()
-    given = [f"#{name}{'' if target.flag(name) else '='}" for name in names if target.option(name)]
-    given += [path] if path else []
+    given = []
+    for name in names:
+        if target.flag(name):
+            given.append(f"#{name}")
+        elif target.option(name):
+            given.append(f"#{name}=")
+    if path:
+        given.append(path)
     missing = "#user=NAME" if target.has_password() else LOGIN
     return tuple(f"{what} needs a user; add {missing}" for what in given)
 
@@ -211,10 +224,11 @@ def wants_tls(target: Target) -> bool:
         return True
     if target.scheme.option("tls") is None:
         return False
-    names = {option.name for option in TLS_OPTIONS} - {"key"} | {cert_key_option(target), "aws-iam"}
-    return target.option("tls") in (True, "require") or any(
-        name in names and value is not False for name, value in target.given
-    )
+    if target.option("tls") in (True, "require"):
+        return True
+    names = {option.name for option in TLS_OPTIONS} - {"key"}
+    names |= {cert_key_option(target), "aws-iam"}
+    return any(name in names and value is not False for name, value in target.given)
 
 
 def check_tls_choice(target: Target) -> tuple[str, ...]:

@@ -2,9 +2,7 @@
 
 import re
 
-from service_precheck.catalogue.lookup import (
-    substitute_for,
-)
+from service_precheck.catalogue.lookup import substitute_for
 from service_precheck.catalogue.rows import Substitute
 from service_precheck.catalogue.services import SERVICES
 from service_precheck.core.errors import suggestion

@@ -5,7 +5,6 @@ It does not use the network. It reads no files, except the pod's own namespace f
 """
 
 import re
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
@@ -14,7 +13,7 @@ from service_precheck.targets.drivers import driver_urls, logins
 from service_precheck.targets.groups import GROUP_START, Group, GroupKind, Node, leaves, map_leaves
 from service_precheck.targets.masking import secrets_in
 from service_precheck.targets.problems import Rejected, rejected
-from service_precheck.targets.target import MAX_TARGET_LENGTH, Target
+from service_precheck.targets.target import MAX_TARGET_LENGTH, Given, Target
 
 from . import variables
 from .group_reader import GroupReader
@@ -74,13 +73,21 @@ def _read_argument(argument: str, environment: Mapping[str, str], *, probed: boo
     try:
         node = _read(expanded, environment if probed else None)
     except Rejected as error:
-        hidden = tuple(part for value in secrets for part in (value, *secrets_in(value)) if part)
+        hidden = _with_parts(secrets)
         raise Rejected(*(problem.without(hidden) for problem in error.problems)) from None
     if argument.endswith("\n") and "#" not in argument and "(" not in argument:
         # Kubernetes or a shell may have put a variable here, which the application gets untrimmed.
         advice = f"remove it, or write >- in YAML; {variables.ECHO_ADDS_LINE_BREAK}"
         raise rejected("the target ends with a line break", advice, "\n")
     return map_leaves(node, lambda leaf: replace(leaf, secrets=(*leaf.secrets, *secrets)))
+
+
+def _with_parts(secrets: Iterable[str]) -> tuple[str, ...]:
+    """Return secret values, and the passwords inside those that are URLs."""
+    parts = []
+    for value in secrets:
+        parts += [value, *secrets_in(value)]
+    return tuple(part for part in parts if part)
 
 
 def _shown(text: str) -> str:
@@ -113,11 +120,15 @@ def _read(text: str, environment: Mapping[str, str] | None, *, translate: bool =
     def read_member(member: str) -> Node:
         try:
             variables.reject_shell_variable(member)
-            return (_read_url if translate else read_target)(member, environment)
+            if translate:
+                return _read_url(member, environment)
+            return read_target(member, environment)
         except Rejected as error:
             raise Rejected(*(replace(found, member=member) for found in error.problems)) from None
 
-    return GroupReader(text, read_member).read() if GROUP_START.match(text) else read_member(text)
+    if GROUP_START.match(text):
+        return GroupReader(text, read_member).read()
+    return read_member(text)
 
 
 def _read_url(text: str, environment: Mapping[str, str] | None) -> Node:
@@ -136,15 +147,14 @@ def _read_url(text: str, environment: Mapping[str, str] | None) -> Node:
 
 def _with_distinct_names(members: list[Node]) -> tuple[Node, ...]:
     """Make the names of targets with the same address show the options in which they differ."""
-    by_address = defaultdict(list)
+    # The options that all targets with an address have.
+    common: dict[str, Given] = {}
     for member in members:
         for leaf in leaves(member):
             if not leaf.text("name"):
-                by_address[leaf.address()].append(leaf.given)
-    common = {
-        address: [pair for pair in first if all(pair in given for given in others)]
-        for address, (first, *others) in by_address.items()
-    }
+                address = leaf.address()
+                so_far = common.get(address, leaf.given)
+                common[address] = tuple(pair for pair in so_far if pair in leaf.given)
 
     def set_apart(leaf: Target) -> Target:
         shared = common.get(leaf.address(), leaf.given)

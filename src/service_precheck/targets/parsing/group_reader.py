@@ -53,7 +53,9 @@ class GroupReader:
         self._take(opening[0])
         kind = GroupKind(opening[1])
         need = self._number() if kind == GroupKind.ATLEAST else 1
-        members = self._members(kind, depth + 1, negated=negated ^ (kind == GroupKind.NOT))
+        if kind == GroupKind.NOT:
+            negated = not negated
+        members = self._members(kind, depth + 1, negated=negated)
         if kind == GroupKind.ALL:
             need = len(members)
         elif kind == GroupKind.QUORUM:
@@ -122,8 +124,9 @@ class GroupReader:
         """Reject a `,` or `)` after a member if it has cut the JSON in `#body=`."""
         option = unquote(member.rpartition("#")[2])
         outline = re.sub(r'"(?:[^"\\]|\\.)*"?', "", option)
-        is_open = sum(map(outline.count, "{[")) > sum(map(outline.count, "}]"))
-        if is_open and option.startswith(("body={", "body=[")):
+        opened = outline.count("{") + outline.count("[")
+        closed = outline.count("}") + outline.count("]")
+        if opened > closed and option.startswith(("body={", "body=[")):
             message = "a , or ) ends this member of the group inside its #body="
             raise rejected(message, "write %2C or %29, or use #body-file=PATH", self._rest)
 
@@ -248,4 +251,5 @@ def can_be_gone(node: Node) -> bool:
         return bool(node.gone) and not has_absent
     if node.kind == GroupKind.NOT:
         return True
-    return sum(map(can_be_gone, node.members)) > len(node.members) - node.need
+    staying = [member for member in node.members if not can_be_gone(member)]
+    return len(staying) < node.need

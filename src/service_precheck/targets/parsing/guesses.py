@@ -125,16 +125,20 @@ def without_scheme(address: str) -> Problem | None:
         return Problem(message, expected_form(scheme), corrected=corrected)
     for pattern, name in _LIKELY_SCHEMES.items():
         if re.match(pattern, address):
-            is_file = name == "file"
-            return Problem(
-                "a path needs a scheme",
-                "write file:///ABSOLUTE/PATH" if is_file else f"start it with {name}://",
-                corrected="" if address[0] in ".~" else f"{name}://{address.removeprefix('//')}",
-                kind=MistakeKind.PATH_WITHOUT_SCHEME if is_file else MistakeKind.OTHER,
-            )
+            return _path_without_scheme(address, name)
     if "@" in address:
         return Problem("a login needs a scheme", "write SCHEME://USER:PASSWORD@HOST:PORT")
     return None
+
+
+def _path_without_scheme(address: str, scheme: str) -> Problem:
+    message = "a path needs a scheme"
+    is_relative = address.startswith((".", "~"))
+    corrected = "" if is_relative else f"{scheme}://{address.removeprefix('//')}"
+    if scheme == "file":
+        advice = "write file:///ABSOLUTE/PATH"
+        return Problem(message, advice, corrected=corrected, kind=MistakeKind.PATH_WITHOUT_SCHEME)
+    return Problem(message, f"start it with {scheme}://", corrected=corrected)
 
 
 def unknown_scheme(address: str) -> Problem:
@@ -153,19 +157,26 @@ def unknown_scheme(address: str) -> Problem:
     if re.fullmatch(_KINDS, name):
         return Problem(message, f"write kube://{name}/NAME", corrected=f"kube://{name}/{rest}")
     names = schemes.names()
-    swapped = next((known for known in names if sorted(known) == sorted(name)), "")
-    meant = (
-        foreign_schemes.our_scheme(name)
-        or swapped
-        or closest(name, (*names, *schemes.ALIASES), 0.78)
-    )
-    if meant := schemes.canonical(meant) or closest(name, dialects.KNOWN, 0.9):
+    if meant := _meant_scheme(name, names):
         return Problem(message, f"did you mean {meant}://?", corrected=f"{meant}://{rest}")
     advice = (
         "write HOST:PORT to check only the port (this does not check TLS, a login or a database), "
         f"or use one of {', '.join(names)}. For a SQLAlchemy dialect, {INSTALL_DIALECT}"
     )
     return Problem(message, advice)
+
+
+def _meant_scheme(name: str, names: tuple[str, ...]) -> str:
+    """Return the scheme for another name of a service, or for a typing error, or ""."""
+    if ours := foreign_schemes.our_scheme(name):
+        return ours
+    for known in names:
+        has_same_letters = sorted(known) == sorted(name)
+        if has_same_letters:
+            return known
+    if similar := closest(name, (*names, *schemes.ALIASES), 0.78):
+        return schemes.canonical(similar)
+    return closest(name, dialects.KNOWN, 0.9)
 
 
 def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None) -> Problem:
@@ -191,23 +202,32 @@ def _option_advice(name: str, table: Mapping[str, Option], scheme: Scheme | None
     name = re.sub("^(expect|expected|request)-", "", name.replace("_", "-"))
     names = [name]
     names += (ours for ours, words in _SYNONYMS.items() if name.replace("-", "") in words.split())
-    meant = next((known for known in names if known in table), "")
-    if not meant and (advice := _belongs_elsewhere(names, scheme)):
+    for known in names:
+        if known in table:
+            return _did_you_mean(table[known])
+    if advice := _belongs_elsewhere(names, scheme):
         return advice
-    # A slight likeness is often chance, as between `cluster` and `user`.
-    same_start = [known for known in table if known[0] == name[:1]]
-    meant = meant or closest(name, table, 0.75) or closest(name, same_start, 0.65)
-    if not meant:
-        return ""
-    kind = table[meant].kind
-    return f"did you mean #{meant}{'' if kind is FLAG else f'={kind.shape}'}?"
+    similar = closest(name, table, 0.75)
+    if not similar:
+        # A slight likeness is often chance, as between `cluster` and `user`.
+        same_start = [known for known in table if known[0] == name[:1]]
+        similar = closest(name, same_start, 0.65)
+    return _did_you_mean(table[similar]) if similar else ""
+
+
+def _did_you_mean(option: Option) -> str:
+    if option.kind is FLAG:
+        return f"did you mean #{option.name}?"
+    return f"did you mean #{option.name}={option.kind.shape}?"
 
 
 def _belongs_elsewhere(names: list[str], scheme: Scheme | None) -> str:
     """Return advice if an option with one of these names belongs to a member, the path or TLS."""
     if scheme is None:
-        common = next((option.name for option in COMMON if option.name in names), "")
-        return common and f"write #{common} after each target in the group"
+        for option in COMMON:
+            if option.name in names:
+                return f"write #{option.name} after each target in the group"
+        return ""
     if names[0] in _IN_PATH and (scheme.databases or scheme.name in ("influxdb", "temporal")):
         return f"write it after the host, as in {scheme.name}://HOST/{names[0].upper()}"
     if "tls" in names and scheme.plain:

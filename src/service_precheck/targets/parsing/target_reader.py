@@ -43,13 +43,13 @@ def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
     name, separator, rest = address.partition("://")
     if not separator:
         # Check a connection if there is a port, else look up the name.
-        name, rest = "tcp" if ":" in address.rpartition("]")[2] else "dns", address
+        has_port = ":" in address.rpartition("]")[2]
+        name = "tcp" if has_port else "dns"
+        rest = address
     if " #" in text:
         raise rejected("there is a space before a #", "remove it", " #")
     scheme = _load_scheme(name, address)
-    if text.count("://") > 1 and (
-        precedes_url(rest) or any(precedes_url(option, ",") for option in options)
-    ):
+    if text.count("://") > 1 and _has_second_url(rest, options):
         raise Rejected(guesses.several_urls(scheme))
     try:
         target = _read_parts(Target(scheme, bare=not separator), rest, options)
@@ -67,6 +67,12 @@ def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
     if proxies.PROXY in scheme.options:
         proxies.check_variables(target, environment, wants_tls(target))
     return target
+
+
+def _has_second_url(rest: str, options: list[str]) -> bool:
+    if precedes_url(rest):
+        return True
+    return any(precedes_url(option, ",") for option in options)
 
 
 def _load_scheme(name: str, address: str) -> Scheme:
@@ -157,6 +163,28 @@ def _with_url(target: Target, authority: str, tail: str) -> Target:
     login, at, where = authority.rpartition("@")
     if scheme.has_driver:
         where, tail = schemes.protocol("sql.jdbc").normalized(scheme.name, where, tail)
+    target = _with_hosts(target, where, tail)
+    if scheme.form in (Form.NAME, Form.HOST_PORT):
+        expected = guesses.expected_form(scheme)
+        if at:
+            raise rejected(f"{scheme.name}:// takes no login", expected, authority)
+        if tail not in ("", "/"):
+            raise rejected(f"{scheme.name}:// takes no path", expected, tail)
+        return target
+    if found := re.search("[^!-~].*", tail):
+        message = "the path or query contains a space or a character that is not ASCII"
+        raise rejected(message, "percent-encode it, as in %20 for a space", found[0])
+    path, _, query = tail.partition("?")
+    if sentence := cut_password(authority, query):
+        raise Rejected(Problem.from_sentence(sentence, ENCODE_LOGIN))
+    user, _, password = map(decode, login.partition(":"))
+    if not path:
+        path = "/"
+    return replace(target, path=path, query=query, user=user, password=password)
+
+
+def _with_hosts(target: Target, where: str, tail: str) -> Target:
+    scheme = target.scheme
     if "," in where and scheme.form != Form.HOSTS:
         advice = "write any(A, B) with a target for each host, or all(A, B) if all must be ready"
         raise rejected(f"{scheme.name}:// takes one host", advice, where)
@@ -166,23 +194,11 @@ def _with_url(target: Target, authority: str, tail: str) -> Target:
         advice = f"write {scheme.name}://localhost#unix-socket=PATH"
         raise rejected("a Unix socket is not a host", advice, where + tail)
     hosts = [_host_and_port(target, place) for place in where.split(",")]
-    if len({(one_spelling(host), port) for host, port in hosts}) < len(hosts):
+    distinct = {(one_spelling(host), port) for host, port in hosts}
+    if len(distinct) < len(hosts):
         raise rejected("a host appears twice", "name each host once", where)
-    (host, port), *more = hosts
-    target = replace(target, host=host, port=port or None, more=tuple(more))
-    if scheme.form in (Form.NAME, Form.HOST_PORT):
-        if at or tail not in ("", "/"):
-            message = f"{scheme.name}:// takes no {'login' if at else 'path'}"
-            raise rejected(message, guesses.expected_form(scheme), authority if at else tail)
-        return target
-    if found := re.search("[^!-~].*", tail):
-        message = "the path or query contains a space or a character that is not ASCII"
-        raise rejected(message, "percent-encode it, as in %20 for a space", found[0])
-    path, _, query = tail.partition("?")
-    if sentence := cut_password(authority, query):
-        raise Rejected(Problem.from_sentence(sentence, ENCODE_LOGIN))
-    user, _, password = map(decode, login.partition(":"))
-    return replace(target, path=path or "/", query=query, user=user, password=password)
+    host, port = hosts[0]
+    return replace(target, host=host, port=port or None, more=tuple(hosts[1:]))
 
 
 def _host_and_port(target: Target, where: str) -> tuple[str, int]:
@@ -190,7 +206,8 @@ def _host_and_port(target: Target, where: str) -> tuple[str, int]:
     scheme = target.scheme
     expected = "write HOST:PORT" if target.bare else guesses.expected_form(scheme)
     if scheme.has_driver and (found := _INSTANCE_OR_NOTHING.fullmatch(where)):
-        return found[1] or "", int(found[2] or 0)
+        instance, digits = found.groups("")
+        return instance, int(digits) if digits else 0
     host, after = _split_ipv6(where) if where.startswith("[") else _split_host(where, expected)
     if scheme.form == Form.NAME:
         if after:
@@ -243,8 +260,11 @@ def _missing_secrets(target: Target, environment: Mapping[str, str]) -> Iterator
         )
     names = {option.name for option in target.scheme.options if option.kind is VARIABLE}
     for name, value in target.given:
+        if name not in names:
+            continue
         variable = str(value)
-        if name not in names or not (reason := secret_problem(environment.get(variable, ""))):
+        reason = secret_problem(environment.get(variable, ""))
+        if not reason:
             continue
         message = f"the environment variable {variable} {reason}"
         advice = "set it before service-precheck starts"

@@ -122,16 +122,17 @@ def _check_variable(
         message = "this option takes the name of a variable, not its value"
         return Problem(message, f"write {shown} without {prefix}( )", part)
     if name not in environment:
-        advice = "set it in the container's env, or export it in your shell script"
-        if near := " or ".join(f"env({known})" for known in similar(name, environment, "_")):
-            advice = f"did you mean {near}?"
-        if _ends_in_argument(before) or (prefix == "env" and not name.isupper() and not is_raw):
+        advice = _how_to_set(name, environment)
+        may_be_function = prefix == "env" and not name.isupper() and not is_raw
+        if _ends_in_argument(before) or may_be_function:
             advice += f" (if it is not a variable, write {prefix}%28{shown}))"
         return Problem(f"{subject} is not set", advice, part, is_unset=True)
     value = environment[name]
     # With an empty value, most targets would check something else.
     may_be_empty = not is_raw and _may_be_empty(before, after)
-    if (value or not may_be_empty) and (reason := secret_problem(value.strip())):
+    if may_be_empty and not value:
+        return None
+    if reason := secret_problem(value.strip()):
         advice = "set it to a host or a URL" if is_address_part else "set it to a value"
         return Problem(f"{subject} {reason}", f"{advice}, or remove it from the target", part)
     if is_raw and value != value.strip():
@@ -141,12 +142,20 @@ def _check_variable(
     return None
 
 
+def _how_to_set(name: str, environment: Mapping[str, str]) -> str:
+    near = [f"env({known})" for known in similar(name, environment, "_")]
+    if near:
+        return f"did you mean {' or '.join(near)}?"
+    return "set it in the container's env, or export it in your shell script"
+
+
 def reject_shell_variable(text: str) -> None:
     """Raise Rejected if a part of a target's address is `$NAME`, `${NAME}` or `$(cat FILE)`."""
     address = text.partition("#")[0]
     words = re.findall(r"(?<![^/:@,?&= ])\$[^/:@,?&= ]+", address)
     found = [word for word in words if word.startswith("${") or word.isupper()]
-    if found := found or re.findall(r"(?<=[:=])\$\(cat ", address):
+    found += re.findall(r"(?<=[:=])\$\(cat ", address)
+    if found:
         message = "no shell has replaced the variable after the $"
         advice = "write env(NAME), which service-precheck replaces itself"
         corrected = re.sub(r"\$\{?(\w+)\}?", r"env(\1)", address)
@@ -189,9 +198,11 @@ def is_secret(name: str, value: str) -> bool:
         return True
     folder, slash, _ = value[1:].partition("/")
     is_path = value.startswith("/") and bool(slash) and folder.isalpha() and folder.islower()
+    if is_path or not value:
+        return False
     name = "_" + name.upper().replace("-", "_").replace(".", "_")
     # PWD is the working directory.
-    return bool(value) and name.endswith(_SECRET_ENDS) and name != "_PWD" and not is_path
+    return name.endswith(_SECRET_ENDS) and name != "_PWD"
 
 
 def _has_password(value: str) -> bool:
@@ -267,5 +278,7 @@ def _may_be_empty(before: str, after: str) -> bool:
     """Return True if a value at this place is a whole password, or only a part of an argument."""
     if _ends_in_argument(before):
         return not (before.endswith("#arg=") and after[:1] in ("", "#"))
+    if "#" in before:
+        return False
     in_login = before.endswith(":") and after.startswith("@")
-    return "#" not in before and (in_login or before.endswith(("?password=", "&password=")))
+    return in_login or before.endswith(("?password=", "&password="))
