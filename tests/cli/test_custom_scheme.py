@@ -146,7 +146,7 @@ def test_a_package_that_does_not_load(tmp_path: Path, module: str, words: str) -
         ("check=lambda target: {}[target.host]", "KeyError in {}/broken.py, line 4"),
         ("check=lambda target: None", "TypeError in targets/"),
         (
-            "options=(Option('key', Kind('N', lambda text: int(text)), '', secret=True),)",
+            "options=(Option('key', ValueKind('N', lambda text: int(text)), '', secret=True),)",
             "ValueError in {}/broken.py, line 4",
         ),
     ],
@@ -157,7 +157,7 @@ def test_a_package_that_fails_to_read_a_target(tmp_path: Path, defect: str, word
     It names the package and the place, but does not repeat the exception's text, which may contain
     a secret.
     """
-    module = f"""from service_precheck.plugin import Kind, Option, Scheme
+    module = f"""from service_precheck.plugin import ValueKind, Option, Scheme
 SMTP = Scheme(
     "smtp", "host:port", print, proves="", not_proves="", example="smtp://a", port=25,
     {defect}

@@ -25,7 +25,7 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns import config, message
 from service_precheck.net.dns.config import Files
 from service_precheck.net.dns.resolver import Resolver
-from service_precheck.net.json_rules import Rule, shown
+from service_precheck.net.json_rules import JsonRule, shown
 from service_precheck.net.tls import TlsClient
 from service_precheck.stack.shell.suggestions import suggest
 from service_precheck.targets import schemes
@@ -156,7 +156,7 @@ def _json(raw: bytes) -> None:
     """Look up a value. The first line is a rule with its path, and the rest is JSON."""
     path, _, text = raw.partition(b"\n")
     try:
-        rule = Rule(path.decode("utf-8", "replace"))
+        rule = JsonRule(path.decode("utf-8", "replace"))
         value = shown(rule.look(json.parse(text)))
     except (ValueError, LookupError):
         return

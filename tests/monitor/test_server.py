@@ -18,7 +18,7 @@ import pytest
 
 from service_precheck.monitor import server
 from service_precheck.monitor.health import Condition, Dependency, Health
-from service_precheck.monitor.server import MAX_CLIENTS, SPARE_DESCRIPTORS, Server
+from service_precheck.monitor.server import MAX_CLIENTS, SPARE_DESCRIPTORS, PageServer
 from tests.bed.ports import free_port
 from tests.bed.process import SOURCE, Gate
 from tests.bed.sockets import Server as Occupant
@@ -33,7 +33,7 @@ MAX_REPLY_SECONDS = 0.05
 def serving(health: Callable[[], Health] = lambda: GOOD, host: str = "127.0.0.1") -> Iterator[int]:
     """Serve pages, and return the port."""
     port = free_port()
-    serving = Server(health, port, host)
+    serving = PageServer(health, port, host)
     thread = threading.Thread(target=serving.run)
     thread.start()
     try:
@@ -240,8 +240,8 @@ def test_defect_in_a_page(capfd: pytest.CaptureFixture[str]) -> None:
 FULL = """
 import sys
 from service_precheck.monitor.health import Change, Condition, Dependency, Health, Status
-from service_precheck.monitor.server import Server
-server = Server(Health, int(sys.argv[1]))
+from service_precheck.monitor.server import PageServer
+server = PageServer(Health, int(sys.argv[1]))
 print("open", flush=True)
 server.run()
 """
@@ -315,14 +315,14 @@ def test_machine_without_ipv6(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_port_in_use() -> None:
     """If another program uses the port, the error names the port."""
     with Occupant() as other, pytest.raises(OSError, match=f"port {other.port}: Address already"):
-        Server(Health, other.port)
+        PageServer(Health, other.port)
 
 
 def test_close_frees_the_port() -> None:
     """After `close`, another server can use the port at once, even if a client is still
     connected."""
     port = free_port()
-    first = Server(Health, port)
+    first = PageServer(Health, port)
     thread = threading.Thread(target=first.run)
     thread.start()
     with connect(port) as client:

@@ -17,7 +17,7 @@ from service_precheck.library import parsed
 from service_precheck.monitor import folder, records
 from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.settings import Settings
-from service_precheck.monitor.store import Report, Store
+from service_precheck.monitor.store import Store, WorkerReport
 from tests.monitor.running import until
 from tests.monitor.test_pages import HEALTH
 from tests.report import states
@@ -63,8 +63,8 @@ def test_other_settings_share_nothing(join: Join, shm: Path) -> None:
 def test_a_report_ends_with_its_worker(join: Join, shm: Path) -> None:
     """The next reader removes the files of a worker that has ended."""
     worker, other = join(), join()
-    worker.write_report(Report(HEALTH))
-    assert other.read().reports == (Report(HEALTH),)
+    worker.write_report(WorkerReport(HEALTH))
+    assert other.read().reports == (WorkerReport(HEALTH),)
     worker.close()
     assert other.read().reports == ()
     assert not list(shm.glob("*/*"))
@@ -181,7 +181,7 @@ def test_shortage(join: Join, code: int) -> None:
     """Without descriptors or space, the last results stay, and no worker counts as ended."""
     leader, other = join(), join()
     leader.write_probes(HEALTH)
-    leader.write_report(Report(HEALTH))
+    leader.write_report(WorkerReport(HEALTH))
     before = other.read()
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(os, "open", Mock(side_effect=OSError(code, "")))

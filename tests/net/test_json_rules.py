@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.net.json_rules import Rule, shown, values
+from service_precheck.net.json_rules import JsonRule, shown, values
 
 TOP = {
     "status": "UP",
@@ -30,7 +30,7 @@ TOP = {
 
 def accepts(text: str) -> bool | None:
     """Return whether a rule accepts its value in TOP, or None if there is no such value."""
-    rule = Rule(text)
+    rule = JsonRule(text)
     try:
         return bool(rule.accepts(rule.look(TOP)))
     except LookupError:
@@ -69,7 +69,7 @@ def accepts(text: str) -> bool | None:
 )
 def test_paths(path: str, found: str | None) -> None:
     """A path leads to a value, whether it is written as in jq, JSONPath or kubectl."""
-    rule = Rule(path)
+    rule = JsonRule(path)
     if found is None:
         with pytest.raises(LookupError):
             rule.look(TOP)
@@ -198,7 +198,7 @@ def test_comparisons(text: str, accepted: bool | None) -> None:
 def test_mistakes(text: str, wrong: str) -> None:
     """A rule that could never be met as its author meant it raises ValueError."""
     with pytest.raises(ValueError, match=r".") as caught:
-        Rule(text)
+        JsonRule(text)
     assert wrong in str(caught.value)
 
 
@@ -206,7 +206,7 @@ def test_mistakes(text: str, wrong: str) -> None:
 def test_any_rule(text: str) -> None:
     """Every text is a rule or raises ValueError. Every rule can judge every value."""
     try:
-        rule = Rule(text)
+        rule = JsonRule(text)
     except ValueError:
         return
     samples: tuple[object, ...] = (None, True, 1, 1.5, "a", [], {})

@@ -63,7 +63,7 @@ def values_of(option: Option) -> st.SearchStrategy[object] | None:
 
     Return None if the option's values have a grammar of their own.
     """
-    known: dict[values.Kind, st.SearchStrategy[object]] = {
+    known: dict[values.ValueKind, st.SearchStrategy[object]] = {
         values.TEXT: TEXTS,
         values.PATH: TEXTS,
         values.VARIABLE: TEXTS,

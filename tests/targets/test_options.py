@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from service_precheck.core.text import seconds
 from service_precheck.targets import schemes, values
 from service_precheck.targets.target import COMMON, Scheme, Target, quoted
-from service_precheck.targets.values import Kind, Wrong, choice, read_duration, write_duration
+from service_precheck.targets.values import ValueKind, Wrong, choice, read_duration, write_duration
 
 
 def load(name: str) -> Scheme:
@@ -121,7 +121,7 @@ def test_sizes(text: str, size: int) -> None:
         (choice("a", "b"), "c", "use a or b"),
     ],
 )
-def test_values_that_are_refused(kind: Kind, text: str, said: str) -> None:
+def test_values_that_are_refused(kind: ValueKind, text: str, said: str) -> None:
     """A value that does not suit its option raises an error that says why."""
     with pytest.raises(Wrong, match=said):
         kind.read(text)
@@ -130,7 +130,7 @@ def test_values_that_are_refused(kind: Kind, text: str, said: str) -> None:
 @given(st.sampled_from(["SIZE", "NUMBER", "COUNT", "PORT", "FLAG", "DURATION", "TEXT"]), st.text())
 def test_no_value_crashes(name: str, text: str) -> None:
     """Any text is a value that can be written and read again, or raises the exception `Wrong`."""
-    kind: Kind = getattr(values, name)
+    kind: ValueKind = getattr(values, name)
     try:
         value = kind.read(text)
     except Wrong:

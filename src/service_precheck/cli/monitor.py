@@ -21,7 +21,7 @@ from service_precheck.net.addresses import host_port, is_address
 from service_precheck.report import output
 from service_precheck.system import cleanup, signals
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import DURATION, PORT, Kind, Wrong
+from service_precheck.targets.values import DURATION, PORT, ValueKind, Wrong
 
 from .syntax import Syntax
 
@@ -39,7 +39,7 @@ OPTIONS = (
     FROM,
     Option(
         "port",
-        Kind("[ADDRESS:]PORT", _address_and_port),
+        ValueKind("[ADDRESS:]PORT", _address_and_port),
         "the port of the pages; with an IP address, listen only on this address",
         8081,
     ),

@@ -24,7 +24,7 @@ from service_precheck.protocols.kube.options import Spec
 from service_precheck.system import clock
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import Kind, Wrong
+from service_precheck.targets.values import ValueKind, Wrong
 
 from .printing import print_error
 from .syntax import Syntax
@@ -36,7 +36,7 @@ def _name(text: str) -> str:
     return text
 
 
-_NAME = Kind("NAME", _name)
+_NAME = ValueKind("NAME", _name)
 OPTIONS = (
     Option("namespace", _NAME, "the namespace of the gate's pod", "default"),
     Option("service-account", _NAME, "the service account of the gate's pod", "default"),

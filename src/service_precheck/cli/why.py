@@ -15,7 +15,7 @@ from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.search.question import RELEASE_KINDS
 from service_precheck.stack.why.search.search import why
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import FLAG, PATH, TEXT, Kind, Wrong, choice
+from service_precheck.targets.values import FLAG, PATH, TEXT, ValueKind, Wrong, choice
 
 from .syntax import Syntax
 
@@ -36,7 +36,9 @@ EXIT_STATUSES = {
 }
 OPTIONS = (
     Option(
-        "namespace", Kind("NAME", _namespace), "the namespace (default: that of kubectl's context)"
+        "namespace",
+        ValueKind("NAME", _namespace),
+        "the namespace (default: that of kubectl's context)",
     ),
     Option("context", TEXT, "the context of kubectl (default: its current one)"),
     Option("kubeconfig", PATH, "the kubeconfig file (default: the one that kubectl uses)"),

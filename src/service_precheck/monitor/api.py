@@ -17,7 +17,7 @@ from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.masking import mask
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.target import DESCRIPTION, ON_LOST, RUNBOOK, URGENCY, Option, Target
-from service_precheck.targets.values import PORT, Kind
+from service_precheck.targets.values import PORT, ValueKind
 
 from .calls import CallLimits, require_number
 from .changes import Event, Listener, log_change, state_of, warn
@@ -388,7 +388,7 @@ def _require_listener(role: str, function: object) -> None:
         )
 
 
-def _require(kind: Kind, given: str, value: object) -> None:
+def _require(kind: ValueKind, given: str, value: object) -> None:
     """Raise OperatorError if this kind does not allow the value."""
     try:
         kind.read(str(value))

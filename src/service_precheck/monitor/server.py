@@ -55,7 +55,7 @@ class Client:
     deadline: float
 
 
-class Server:
+class PageServer:
     """Listens on a port, by default on all addresses, or raises OSError. Call `run` in a thread."""
 
     def __init__(self, health: Callable[[], Health], port: int, host: str = "") -> None:

@@ -5,7 +5,7 @@
 | `leader.lock`    | nothing; its lock chooses the leader            |                           |
 | `probes.json`    | the results for the targets                     | the leader                |
 | `app-SITE.json`  | the result for the application's own port       | the worker with the pages |
-| `worker-ID.json` | a `Report`, while `worker-ID.lock` is locked    | that worker               |
+| `worker-ID.json` | a report, while `worker-ID.lock` is locked      | that worker               |
 | `calls-ID.json`  | the calls of a worker                           | that worker               |
 | `calls.json`     | the calls of all workers                        | the leader                |
 | `past-SITE.json` | the timelines                                   | the worker with the pages |
@@ -33,7 +33,7 @@ FORMAT_VERSION = 2
 
 
 @dataclass(frozen=True)
-class Report:
+class WorkerReport:
     """The facts that only one worker knows: the results of its checks, and the site it serves."""
 
     checks: Health | None = None
@@ -46,7 +46,7 @@ class Snapshot:
 
     probes: Health = field(default_factory=Health)
     app: Health = field(default_factory=Health)
-    reports: tuple[Report, ...] = ()
+    reports: tuple[WorkerReport, ...] = ()
     left: Health = field(default_factory=Health)
     was_ready: bool = False
 
@@ -142,7 +142,7 @@ class Store:
         """Share the result for the application's port."""
         self._write(self._site_file("app"), records.encode(health))
 
-    def write_report(self, report: Report) -> None:
+    def write_report(self, report: WorkerReport) -> None:
         """Share the report of this worker."""
         self._write(f"{self._worker}.json", records.encode(report))
 
@@ -233,7 +233,7 @@ class Store:
     def _read_health(self, folder: Folder, name: str) -> Health:
         return records.decode(Health, folder.read(self._prefix + name)) or Health()
 
-    def _read_reports(self, folder: Folder, names: list[str]) -> tuple[Report, ...]:
+    def _read_reports(self, folder: Folder, names: list[str]) -> tuple[WorkerReport, ...]:
         """Return the reports of the other workers. Remove the files of those that have ended."""
         # A lock file alone may belong to a new worker that is about to lock it.
         workers = {
@@ -244,7 +244,9 @@ class Store:
         reports = []
         for worker in sorted(workers - {self._prefix + self._worker}):
             if folder.is_locked(f"{worker}.lock"):
-                reports.append(records.decode(Report, folder.read(f"{worker}.json")) or Report())
+                reports.append(
+                    records.decode(WorkerReport, folder.read(f"{worker}.json")) or WorkerReport()
+                )
             else:
                 for suffix in (".lock", ".new", ".json"):
                     folder.remove(worker + suffix)

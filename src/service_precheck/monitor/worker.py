@@ -24,9 +24,9 @@ from .changes import Listener, warn
 from .health import Dependency, Health, Timeline
 from .ledger import Ledger
 from .roles import Election, Role
-from .server import Server
+from .server import PageServer
 from .settings import Settings, Site
-from .store import Report, Snapshot, Store
+from .store import Snapshot, Store, WorkerReport
 from .tracking import Recorder
 from .watcher import Watcher
 
@@ -69,8 +69,8 @@ class Worker:
         self._role = Role.FOLLOWER
         self._log = Listener(warn, urgent=True)
         self._timelines: tuple[Timeline, ...] = ()
-        self._report = Report()
-        self._server: Server | None = None
+        self._report = WorkerReport()
+        self._server: PageServer | None = None
         self._watchers: list[Watcher] = []
         self._probes: Watcher | None = None
         self._app: Watcher | None = None
@@ -270,7 +270,7 @@ class Worker:
 
     def _start_server(self, site: Site) -> None:
         try:
-            server = Server(self._health_for_pages, site.port, site.host)
+            server = PageServer(self._health_for_pages, site.port, site.host)
         except OSError as error:
             if error.errno == errno.EADDRINUSE:
                 return
@@ -288,7 +288,7 @@ class Worker:
             raise
         self._server = server
 
-    def _serve(self, server: Server, site: Site, app: Watcher | None) -> None:
+    def _serve(self, server: PageServer, site: Site, app: Watcher | None) -> None:
         if app is not None:
             # Without a first result, a takeover would make the replica unready for a moment.
             wait_until(lambda: _has_verdict(app.health()), APP_FIRST_PROBE_SECONDS)

@@ -25,7 +25,7 @@ _SPECIAL = "|*+%?(){},'\" "
 _parsing = threads.ModuleLock()
 
 
-class Rule:
+class JsonRule:
     """The expected value at one place of a JSON document.
 
     `path` is the text that leads to the value, and `steps` contains its names and indexes. `sign`
@@ -121,14 +121,16 @@ class Rule:
         return sign + " or ".join(text or "empty" for text in self.texts)
 
 
-def values(document: bytes, texts: tuple[str, ...]) -> list[tuple[Rule, str | None, bool | None]]:
+def values(
+    document: bytes, texts: tuple[str, ...]
+) -> list[tuple[JsonRule, str | None, bool | None]]:
     """Return each rule, the value that it finds in a document, and whether it accepts the value.
 
     A missing value is None. The last item is None if the document neither meets nor refutes the
     rule. Raises ValueError if the document is not JSON.
     """
-    rules = [Rule(text) for text in texts]
-    found: list[tuple[Rule, str | None, bool | None]] = []
+    rules = [JsonRule(text) for text in texts]
+    found: list[tuple[JsonRule, str | None, bool | None]] = []
     with _parsing:
         root = json.parse(document)
         for rule in rules:

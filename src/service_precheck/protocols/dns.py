@@ -14,7 +14,7 @@ from service_precheck.net.dns import message
 from service_precheck.net.dns.exchange import Server
 from service_precheck.net.dns.resolver import Found
 from service_precheck.targets.target import Form, Option, Scheme, Target
-from service_precheck.targets.values import FLAG, NUMBER, TEXT, Kind, Wrong, choice
+from service_precheck.targets.values import FLAG, NUMBER, TEXT, ValueKind, Wrong, choice
 
 
 def _read_server(text: str) -> Server:
@@ -43,7 +43,7 @@ _OPTIONS = (
     Option("wildcard", choice("ok"), "accept an answer from a wildcard in a search domain"),
     Option(
         "server",
-        Kind("ADDRESS[:PORT]", _read_server, _write_server),
+        ValueKind("ADDRESS[:PORT]", _read_server, _write_server),
         "use this DNS server instead of the system's, without the search list",
     ),
     Option("absolute", FLAG, "do not use the search list", False),

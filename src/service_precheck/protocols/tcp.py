@@ -16,7 +16,7 @@ from service_precheck.net.connect import connect, connect_any
 from service_precheck.net.stream import Stream
 from service_precheck.probing import hosts
 from service_precheck.targets.target import Form, Option, Scheme, Target, enclosed
-from service_precheck.targets.values import DURATION, FLAG, Kind, Wrong
+from service_precheck.targets.values import DURATION, FLAG, ValueKind, Wrong
 
 # The probe searches at most this many bytes of the server's reply for the text in `expect`.
 MAX_REPLY_BYTES = 4096
@@ -64,12 +64,12 @@ _OPTIONS = (
     Option("each", FLAG, "every address must accept a connection, not just one", False),
     Option(
         "expect",
-        Kind("TEXT", _read_expect),
+        ValueKind("TEXT", _read_expect),
         "text that the first 4 KiB of the server's reply must contain; write \\xHH for any byte",
     ),
     Option(
         "send",
-        Kind("TEXT", _read_send),
+        ValueKind("TEXT", _read_send),
         "text to send first; write \\r\\n for a line end, and \\xHH for any byte",
         secret=True,
     ),

@@ -21,7 +21,7 @@ from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
 
 from .extras import Requirement
-from .values import DURATION, FLAG, LINE, LINK, NUMBER, TEXT, VARIABLE, Kind, choice
+from .values import DURATION, FLAG, LINE, LINK, NUMBER, TEXT, VARIABLE, ValueKind, choice
 
 # Kubernetes allows these names for environment variables.
 VARIABLE_NAME = "[A-Za-z_.-][A-Za-z0-9_.-]*"
@@ -41,7 +41,7 @@ class Option:
     """
 
     name: str
-    kind: Kind
+    kind: ValueKind
     meaning: str
     default: object = None
     _: KW_ONLY

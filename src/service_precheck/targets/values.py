@@ -10,7 +10,7 @@ class Wrong(ValueError):
 
 
 @dataclass(frozen=True)
-class Kind:
+class ValueKind:
     """A kind of value. `shape` shows in the help what to write.
 
     `read` converts text to a value or raises Wrong, and `write` does the opposite.
@@ -125,7 +125,7 @@ def _positive_duration(text: str) -> float:
     return duration
 
 
-def choice(*values: str) -> Kind:
+def choice(*values: str) -> ValueKind:
     """Return the kind that allows only these words."""
     *others, last = values
     advice = f"use {', '.join(others)} or {last}" if others else f"use {last}"
@@ -135,20 +135,20 @@ def choice(*values: str) -> Kind:
             raise Wrong(f"{text!r} is not a valid value; {advice}")
         return text
 
-    return Kind("|".join(values), read)
+    return ValueKind("|".join(values), read)
 
 
-TEXT = Kind("TEXT", _text)
+TEXT = ValueKind("TEXT", _text)
 # A text without line breaks or other control characters, which a probe can send as part of a line.
-LINE = Kind("TEXT", _line)
-LINK = Kind("URL", _link)
-PATH = Kind("PATH", _text)
-SECRET_PATH = Kind("PATH", read_secret_path)
+LINE = ValueKind("TEXT", _line)
+LINK = ValueKind("URL", _link)
+PATH = ValueKind("PATH", _text)
+SECRET_PATH = ValueKind("PATH", read_secret_path)
 # The name of an environment variable. The variable must be set before the first probe.
-VARIABLE = Kind("NAME", _text)
-FLAG = Kind("true|false", _flag, lambda value: "true" if value else "false")
-NUMBER = Kind("N", _count(1))
-COUNT = Kind("N", _count(0))
-SIZE = Kind("BYTES", _size)
-DURATION = Kind("DURATION", _positive_duration, write_duration)
-PORT = Kind("PORT", _count(1, 65535))
+VARIABLE = ValueKind("NAME", _text)
+FLAG = ValueKind("true|false", _flag, lambda value: "true" if value else "false")
+NUMBER = ValueKind("N", _count(1))
+COUNT = ValueKind("N", _count(0))
+SIZE = ValueKind("BYTES", _size)
+DURATION = ValueKind("DURATION", _positive_duration, write_duration)
+PORT = ValueKind("PORT", _count(1, 65535))

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from service_precheck.monitor.health import Health
-from service_precheck.monitor.server import Server
+from service_precheck.monitor.server import PageServer
 from tests.bed.browser import chromium, console
 from tests.bed.ports import free_port
 
@@ -69,7 +69,7 @@ def page(browser: Chrome) -> Iterator[Page]:
     """Return a page without dependencies. Call `show` first."""
     port = free_port()
     page = Page(browser, port)
-    server = Server(lambda: page.health, port, "127.0.0.1")
+    server = PageServer(lambda: page.health, port, "127.0.0.1")
     thread = threading.Thread(target=server.run)
     thread.start()
     yield page

@@ -25,7 +25,7 @@ from service_precheck.net.failures import amending
 from service_precheck.probing import connections, hosts
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
-from service_precheck.targets.values import Kind, Wrong, choice
+from service_precheck.targets.values import ValueKind, Wrong, choice
 
 from .client import DEFAULT_VERSION, LEVELS, Client, ErrorCode, ServerError, elements
 
@@ -238,13 +238,13 @@ def _check(target: Target) -> tuple[str, ...]:
 _OPTIONS = (
     Option(
         "table",
-        Kind("NAME", _read_name),
+        ValueKind("NAME", _read_name),
         "a table of the keyspace that must exist and that the user may read",
     ),
     Option(
         "consistency",
         # Cassandra's documentation writes the levels in capitals.
-        Kind(_LEVEL.shape, lambda text: _LEVEL.read(text.lower().replace("-", "_"))),
+        ValueKind(_LEVEL.shape, lambda text: _LEVEL.read(text.lower().replace("-", "_"))),
         "the consistency level at which the table must be readable",
         "local_one",
     ),

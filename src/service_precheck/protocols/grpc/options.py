@@ -11,7 +11,7 @@ from service_precheck.system.files import read_secret
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.security import ON_AUTH_REFUSED, TOKEN_FILE, mask_header
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import TEXT, Kind, Wrong, read_secret_path
+from service_precheck.targets.values import TEXT, ValueKind, Wrong, read_secret_path
 
 # The characters that the name of a metadata entry may contain. See "Custom-Metadata" in gRPC's
 # PROTOCOL-HTTP2.md.
@@ -43,19 +43,19 @@ OPTIONS = (
     Option("service", TEXT, "check this service instead of the whole server"),
     Option(
         "authority",
-        Kind("HOST", _read_authority),
+        ValueKind("HOST", _read_authority),
         "the host name to send in requests (:authority), instead of the target's host and port",
     ),
     Option(
         "metadata",
-        Kind("NAME: VALUE", _read_metadata),
+        ValueKind("NAME: VALUE", _read_metadata),
         "a metadata entry to send",
         many=True,
         secret=True,
     ),
     Option(
         "metadata-file",
-        Kind("NAME=PATH", _read_metadata_file),
+        ValueKind("NAME=PATH", _read_metadata_file),
         "a metadata entry to send, with its value in a file",
         many=True,
     ),

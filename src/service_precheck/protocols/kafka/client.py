@@ -41,7 +41,7 @@ class Client:
         self._count = 0
         self.versions: dict[int, tuple[int, int]] = {}
         self.required_login: tuple[str, ...] = ()
-        self.cluster = messages.Cluster((), "", -1, ())
+        self.cluster = messages.ClusterMetadata((), "", -1, ())
 
     def __enter__(self) -> Self:
         return self

@@ -6,14 +6,14 @@ from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
 
 from . import messages
-from .messages import Cluster, ErrorCode, Topic
+from .messages import ClusterMetadata, ErrorCode, Topic
 from .options import Spec
 
 # The partitions that one broker leads, as a list of indexes for each topic.
 LedPartitions = dict[str, list[int]]
 
 
-def check_cluster(peer: str, cluster: Cluster, spec: Spec) -> None:
+def check_cluster(peer: str, cluster: ClusterMetadata, spec: Spec) -> None:
     """Check that the cluster lists a controller and enough brokers.
 
     Only a cluster that uses ZooKeeper lists its real controller. In KRaft mode, a broker lists any
@@ -26,7 +26,7 @@ def check_cluster(peer: str, cluster: Cluster, spec: Spec) -> None:
         raise _too_few(f"{peer} lists {brokers}", max(1, spec.brokers))
 
 
-def find_leaders(peer: str, cluster: Cluster, spec: Spec) -> dict[int, LedPartitions]:
+def find_leaders(peer: str, cluster: ClusterMetadata, spec: Spec) -> dict[int, LedPartitions]:
     """Check the target's topics, and return the brokers that lead their partitions."""
     leaders: dict[int, LedPartitions] = {}
     topics = {topic.name: topic for topic in cluster.topics}
@@ -66,7 +66,7 @@ def _check_topic(peer: str, topic: Topic, spec: Spec) -> None:
             raise _too_few(f"partition {partition.index} of {name} has {replicas}", spec.min_isr)
 
 
-def find_followers(cluster: Cluster, answered: set[int], spec: Spec) -> set[int]:
+def find_followers(cluster: ClusterMetadata, answered: set[int], spec: Spec) -> set[int]:
     """Return the in-sync replicas of all partitions for which too few of them have answered."""
     return {
         node
@@ -78,7 +78,7 @@ def find_followers(cluster: Cluster, answered: set[int], spec: Spec) -> set[int]
 
 
 def check_in_sync(
-    cluster: Cluster, answered: set[int], failed: dict[int, Verdict], spec: Spec
+    cluster: ClusterMetadata, answered: set[int], failed: dict[int, Verdict], spec: Spec
 ) -> None:
     """Check that enough in-sync replicas of each partition have answered.
 

@@ -120,7 +120,7 @@ class Topic:
 
 
 @dataclass(frozen=True, slots=True)
-class Cluster:
+class ClusterMetadata:
     """A cluster, as one broker describes it. `controller` is the ID of a broker, or -1."""
 
     brokers: tuple[Broker, ...]
@@ -181,12 +181,14 @@ def read_token(reader: Reader) -> tuple[int, str, bytes]:
     return reader.integer(2), reader.text(), reader.blob()
 
 
-def read_metadata(reader: Reader) -> Cluster:
+def read_metadata(reader: Reader) -> ClusterMetadata:
     """Read the reply to a Metadata request, in which a broker describes its cluster."""
     reader.integer(4)  # throttle time in milliseconds
     brokers = tuple(_broker(reader) for _ in reader.array())
     cluster_id, controller = reader.text(), reader.integer(4)
-    return Cluster(brokers, cluster_id, controller, tuple(_topic(reader) for _ in reader.array()))
+    return ClusterMetadata(
+        brokers, cluster_id, controller, tuple(_topic(reader) for _ in reader.array())
+    )
 
 
 def read_offsets(reader: Reader) -> tuple[tuple[str, int, int], ...]:

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from service_precheck.targets.options import proxies, security
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import NUMBER, PATH, TEXT, Kind, Wrong, choice
+from service_precheck.targets.values import NUMBER, PATH, TEXT, ValueKind, Wrong, choice
 
 # The login mechanisms for passwords, from the strongest to the weakest.
 MECHANISMS = ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN")
@@ -36,7 +36,7 @@ _FOR_ENDPOINT = (
     replace(proxies.PROXY, meaning="a proxy for the token endpoint, but not for the brokers"),
 )
 OPTIONS = (
-    Option("topic", Kind("TOPIC", _read_topic), "a topic that must exist", many=True),
+    Option("topic", ValueKind("TOPIC", _read_topic), "a topic that must exist", many=True),
     Option("partitions", NUMBER, "the minimum number of partitions of each topic"),
     Option(
         "min-isr",
@@ -50,9 +50,9 @@ OPTIONS = (
     ),
     *security.LOGIN_OPTIONS,
     security.TOKEN_FILE,
-    Option("token-url", Kind("https://HOST/PATH", _read_url), "a token endpoint", secret=True),
+    Option("token-url", ValueKind("https://HOST/PATH", _read_url), "a token endpoint", secret=True),
     *_FOR_ENDPOINT,
-    Option("extension", Kind("NAME=VALUE", str), "a SASL extension", many=True),
+    Option("extension", ValueKind("NAME=VALUE", str), "a SASL extension", many=True),
     Option(
         "mechanism",
         choice(*MECHANISMS, BEARER),

@@ -8,7 +8,7 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.kubernetes.objects import Json, part
 from service_precheck.kubernetes.rules import condition
 from service_precheck.kubernetes.status import MAX_REASON_LENGTH, contents, options_for
-from service_precheck.net.json_rules import Rule, shown
+from service_precheck.net.json_rules import JsonRule, shown
 from service_precheck.targets.options.json_option import JSON
 from service_precheck.targets.values import Wrong
 
@@ -59,7 +59,7 @@ def compare_fields(
             return Verdict(Cause.NOT_READY, f"exists, but {name} is {actual}, not {value}")
         found.append(f"{name} is {status}")
     for expected in paths:
-        rule = Rule(expected)
+        rule = JsonRule(expected)
         try:
             field = rule.look(resource)
         except LookupError:

@@ -39,7 +39,7 @@ NODE_NAME_HINT = (
 OPTIONS = (
     Option(
         "selector",
-        values.Kind("LABELS", _read_selector),
+        values.ValueKind("LABELS", _read_selector),
         "choose objects by their labels, such as app=web,tier!=db, instead of by name",
     ),
     Option("all", FLAG, "all objects of the kind in the namespace must be ready", False),
@@ -47,13 +47,13 @@ OPTIONS = (
     Option("min", NUMBER, "how many endpoints or selected objects must be ready"),
     Option(
         "condition",
-        values.Kind("NAME:STATUS", read_condition),
+        values.ValueKind("NAME:STATUS", read_condition),
         "a condition that the object must have, such as Ready or Ready:False",
         many=True,
     ),
     Option(
         "jsonpath",
-        values.Kind(JSON.shape, read_path),
+        values.ValueKind(JSON.shape, read_path),
         "a field and its value, such as .status.phase:Running or .status.replicas:>1; "
         "without a value, the field only has to exist",
         many=True,

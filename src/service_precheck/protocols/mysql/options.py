@@ -4,7 +4,7 @@ from service_precheck.core.text import percent_decoded
 from service_precheck.probing.aws import AWS_IAM, AWS_REGION
 from service_precheck.targets.options import security
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, Kind, Wrong, choice
+from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, ValueKind, Wrong, choice
 
 _READING = ("select", "show", "with", "table", "values", "(")
 
@@ -41,7 +41,7 @@ OPTIONS = (
     ),
     Option(
         "query",
-        Kind("SQL", _read_query),
+        ValueKind("SQL", _read_query),
         "a query that must return a row; a single NULL, false or 0 does not count",
     ),
     Option("galera", FLAG, "the server must be a synced node of a working Galera cluster", False),

@@ -6,7 +6,15 @@ from service_precheck.core.secrets import keep_secret
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.options import security
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import FLAG, PATH, SECRET_PATH, TEXT, VARIABLE, Kind, choice
+from service_precheck.targets.values import (
+    FLAG,
+    PATH,
+    SECRET_PATH,
+    TEXT,
+    VARIABLE,
+    ValueKind,
+    choice,
+)
 
 OPTIONS = (
     *security.LOGIN_OPTIONS,
@@ -33,7 +41,9 @@ OPTIONS = (
     Option("sentinel-user", security.USER, "the user to log in to the sentinel as"),
     Option("sentinel-password-file", SECRET_PATH, "a file with the sentinel's password"),
     Option("sentinel-password-env", VARIABLE, "a variable with the sentinel's password"),
-    Option("sentinel-password", Kind("TEXT", keep_secret), "the sentinel's password", secret=True),
+    Option(
+        "sentinel-password", ValueKind("TEXT", keep_secret), "the sentinel's password", secret=True
+    ),
     Option("unix-socket", PATH, "a Unix socket to connect to instead of the host"),
 )
 

@@ -24,7 +24,7 @@ from service_precheck.targets.options.security import (
     check_login,
 )
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target, password_start
-from service_precheck.targets.values import LINE, TEXT, Kind, Wrong
+from service_precheck.targets.values import LINE, TEXT, ValueKind, Wrong
 
 # Other packages' dialects often use one of these without installing it.
 _SHARED_DRIVERS = ("asyncpg", "fdb", "psycopg", "psycopg2", "pymysql", "pyodbc", "turbodbc")
@@ -175,7 +175,7 @@ SCHEME = Scheme(
         Option("table", TEXT, "a table or view that the user can read: [SCHEMA.]NAME", many=True),
         Option(
             "query",
-            Kind("SQL", _read_query),
+            ValueKind("SQL", _read_query),
             "a query that must return a row; a single NULL, false or 0 does not count",
         ),
         Option("ca", LINE, "for pymssql: require TLS, and trust this CA file, or `system`"),

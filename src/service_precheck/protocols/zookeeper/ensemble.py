@@ -34,7 +34,7 @@ _HINTS: dict[Cause | None, str] = {
 
 
 @dataclass
-class Server:
+class EnsembleMember:
     """The server `peer` at one address of a host. `mode` is empty until the server reports it."""
 
     host: str
@@ -75,12 +75,12 @@ class Server:
 
 def find_servers(
     target: Target, voters: int, attempt: Attempt, obstacles: list[Verdict]
-) -> list[Server]:
+) -> list[EnsembleMember]:
     """Return a server for each address of each host, because clients try all addresses, too.
 
     If a host has no address, add the reason to `obstacles`.
     """
-    found: dict[tuple[str, int], Server] = {}
+    found: dict[tuple[str, int], EnsembleMember] = {}
     attempt.several_hosts = len(target.hosts) > 1
     for done, (host, port) in enumerate(target.hosts):
         try:
@@ -93,7 +93,7 @@ def find_servers(
             # A server with an IPv4 and an IPv6 address is still one voter.
             if not voters or family_of(address) == family:
                 peer = attempt.describe(host, address, port)
-                found.setdefault((address, port), Server(host, address, port, peer))
+                found.setdefault((address, port), EnsembleMember(host, address, port, peer))
     return list(found.values())
 
 
@@ -109,8 +109,8 @@ class SharedSession:
         self._attempt = attempt
         self._clients: list[Client] = []
         self._session = Session()
-        self._ids: dict[int, Server] = {}
-        self.servers: list[Server] = []
+        self._ids: dict[int, EnsembleMember] = {}
+        self.servers: list[EnsembleMember] = []
 
     def __enter__(self) -> Self:
         return self
@@ -130,7 +130,7 @@ class SharedSession:
         for connection in connections:
             connection.close()
 
-    def add(self, server: Server, attempt: Attempt) -> None:
+    def add(self, server: EnsembleMember, attempt: Attempt) -> None:
         """Let one more server take over the session. Raises NotReady if this fails.
 
         Two addresses may lead to one server. Only a new session shows the ID of a server, so each
@@ -147,7 +147,7 @@ class SharedSession:
         session = self._join(server, attempt)
         self._ids[session.server_id if server_id is None else server_id] = server
 
-    def _join(self, server: Server, attempt: Attempt) -> Session:
+    def _join(self, server: EnsembleMember, attempt: Attempt) -> Session:
         client = Client(server.connect(self._target, attempt))
         try:
             self._session = self._open(server, client)
@@ -160,7 +160,7 @@ class SharedSession:
         self.servers.append(server)
         return self._session
 
-    def _open(self, server: Server, client: Client) -> Session:
+    def _open(self, server: EnsembleMember, client: Client) -> Session:
         known = self._session
         timeout = min(MAX_SESSION_SECONDS, max(0.0, self._attempt.deadline - clock.monotonic()))
         try:

@@ -28,7 +28,7 @@ from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
 from service_precheck.targets.values import NUMBER, TEXT, choice
 
 from .client import ErrorCode, ServerError
-from .ensemble import Server, SharedSession, find_servers
+from .ensemble import EnsembleMember, SharedSession, find_servers
 
 _OPTIONS = (
     Option(
@@ -63,7 +63,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     voters = int(target.number("voters") or 0)
     obstacles: list[Verdict] = []
     refusals: list[Verdict] = []
-    serving: list[Server] = []
+    serving: list[EnsembleMember] = []
     # Read the password before opening a session. If the password is missing, a session would cost
     # the ensemble two writes for nothing.
     password = credentials.password(target)
@@ -95,7 +95,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     raise hosts.combine(obstacles, PRIORITY)
 
 
-def _check_mode(target: Target, server: Server, attempt: Attempt) -> None:
+def _check_mode(target: Target, server: EnsembleMember, attempt: Attempt) -> None:
     """Raise NotReady unless the server serves in the mode that the target requires."""
     mode, voters = target.text("mode"), target.number("voters")
     server.find_mode(target, attempt)

@@ -10,7 +10,7 @@ from service_precheck.core.secrets import keep_secret
 from service_precheck.net.addresses import Proxy, is_address, is_name, plain_host
 from service_precheck.targets.problems import rejected
 from service_precheck.targets.target import MAX_UNMASKED_LENGTH, Option, Target
-from service_precheck.targets.values import Kind, Wrong
+from service_precheck.targets.values import ValueKind, Wrong
 
 from . import credentials
 
@@ -43,7 +43,7 @@ def _read(text: str) -> str:
 
 PROXY = Option(
     "proxy",
-    Kind("env|http://HOST:PORT", _read),
+    ValueKind("env|http://HOST:PORT", _read),
     "a proxy to connect through; env follows HTTPS_PROXY, HTTP_PROXY and NO_PROXY",
     secret=True,
 )

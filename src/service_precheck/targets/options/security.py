@@ -16,7 +16,7 @@ from service_precheck.targets.values import (
     SECRET_PATH,
     TEXT,
     VARIABLE,
-    Kind,
+    ValueKind,
     choice,
 )
 
@@ -98,7 +98,7 @@ def _read_user(text: str) -> object:
     return TEXT.read(text)
 
 
-USER = Kind("TEXT", _read_user)
+USER = ValueKind("TEXT", _read_user)
 # The login options of services that have a password, but no users.
 PASSWORD_OPTIONS = (
     Option(
