@@ -137,7 +137,7 @@ def key_named(name: str) -> Key:
         return Key(name, Meaning.HOST, name)
     for meaning, pattern in ((Meaning.HOST, _HOST_KEY), (Meaning.PORT, _PORT_KEY)):
         if match := pattern.fullmatch(snake):
-            return Key(name, meaning, match["stem"] + (match["number"] or ""))
+            return Key(name, meaning, "".join(match.groups("")))
     if _LOGIN_KEY.search(snake):
         return Key(name, Meaning.LOGIN)
     return Key(name, Meaning.NAME if _NAME_KEY.search(snake) else Meaning.OTHER)
@@ -145,7 +145,9 @@ def key_named(name: str) -> Key:
 
 def port_in(text: str) -> int | None:
     """Return the port if the text is one, or else None."""
-    return int(text) if re.fullmatch(r"[1-9][0-9]{0,4}", text) and int(text) <= MAX_PORT else None
+    if re.fullmatch(r"[1-9][0-9]{0,4}", text) and int(text) <= MAX_PORT:
+        return int(text)
+    return None
 
 
 @lru_cache(maxsize=8192)
@@ -163,38 +165,65 @@ def candidates(text: str, name: str = "") -> tuple[Candidate, ...]:
             if key.meaning is Meaning.PORT and ":" not in value:
                 ports[scope].add(value)
             elif key.meaning not in (Meaning.LOGIN, Meaning.UNUSED):
-                may_be_bare = is_one_line or key.meaning is Meaning.HOST or key.name[:2] == "--"
-                hosts[scope if key.meaning is Meaning.HOST else None] += (
-                    Candidate(key, host, port, scheme, is_sure=line == written)
-                    for scheme, host, port in _servers(value)
-                    if scheme or port or may_be_bare or ".svc" in host
-                )
-    paired = (found for scope in hosts for found in _with_port(hosts[scope], ports[scope]))
+                # Only the key of a host can have a partner with the port.
+                found = hosts[scope] if key.meaning is Meaning.HOST else hosts[None]
+                found += _in_value(key, value, is_one_line=is_one_line, is_sure=line == written)
+    paired: list[Candidate] = []
+    for place, found in hosts.items():
+        paired += _with_port(found, ports[place])
     return tuple(dict.fromkeys(paired))
+
+
+def _in_value(key: Key, value: str, *, is_one_line: bool, is_sure: bool) -> Iterator[Candidate]:
+    """Yield the possible hosts in a value. In a file, a bare word needs a fitting key."""
+    may_be_bare = is_one_line or key.meaning is Meaning.HOST or key.name.startswith("--")
+    for scheme, host, port in _servers(value):
+        is_address = bool(scheme or port) or ".svc" in host
+        if is_address or may_be_bare:
+            yield Candidate(key, host, port, scheme, is_sure)
 
 
 def in_variables(values: Mapping[str, str]) -> Iterator[tuple[str, Candidate]]:
     """Yield each possible host with its variable. `DB_HOST` and `DB_PORT` belong together."""
     ports = defaultdict[str, set[str]](set)
     for name, value in values.items():
-        if (key := key_named(name)).meaning is Meaning.PORT and key.stem:
+        key = key_named(name)
+        if key.meaning is Meaning.PORT and key.stem:
             ports[key.stem].add(value)
     for name, value in values.items():
         for found in candidates(value, name):
-            own = ports.get(found.key.stem)
-            yield name, next(_with_port([found], own)) if own else found
+            (paired,) = _with_port([found], ports[found.key.stem])
+            yield name, paired
 
 
-def _with_port(hosts: list[Candidate], ports: set[str]) -> Iterator[Candidate]:
-    """Yield the hosts of one block, with its port if there is no doubt that it is theirs."""
-    is_clear = len(ports) == 1 and len({found.key for found in hosts if not found.scheme}) == 1
-    for found in hosts:
-        # After `--server db`, `--port` may be the port on which the program listens.
-        is_pair = found.key.stem or "host" in found.key.name or not found.key.name.startswith("-")
-        if is_clear and is_pair and found.port is None and not found.scheme:
-            yield replace(found, port=port_in(*ports))
-        else:
-            yield found
+def _with_port(hosts: list[Candidate], ports: set[str]) -> list[Candidate]:
+    """Return the hosts of one block, with its port if there is no doubt that it is theirs."""
+    if len(ports) != 1:
+        return hosts
+    keys = {found.key for found in hosts if not found.scheme}
+    if len(keys) != 1:
+        return hosts
+    port = port_in(*ports)
+    return [replace(found, port=port) if _takes_port(found) else found for found in hosts]
+
+
+def _takes_port(found: Candidate) -> bool:
+    """Return True if another setting may contain the port of a host."""
+    if found.scheme or found.port is not None:
+        return False
+    if found.key.stem or "host" in found.key.name:
+        return True
+    # After `--server db`, `--port` may be the port on which the program listens.
+    return not found.key.name.startswith("-")
+
+
+@dataclass(slots=True)
+class _Block:
+    """The lines under a key. `indent` and `number` describe the line that starts them."""
+
+    indent: int
+    number: int
+    key: str
 
 
 def _lines(text: str, name: str) -> Iterator[tuple[int, str, str]]:
@@ -202,68 +231,120 @@ def _lines(text: str, name: str) -> Iterator[tuple[int, str, str]]:
     if "\n" not in text:
         yield 0, name, _COMMENT.sub("", text)
         return
-    text = _XML_PROPERTY.sub(r"\1=", _BLOCK_COMMENT.sub("", text)).replace("\\\n", " ")
-    # The indentation, the number and the key of each enclosing line.
-    parents = [(-1, -1, name)]
+    text = _BLOCK_COMMENT.sub("", text)
+    text = _XML_PROPERTY.sub(r"\1=", text)
+    text = text.replace("\\\n", " ")
+    blocks = [_Block(indent=-1, number=-1, key=name)]
     for number, whole in enumerate(text.splitlines()):
         line = whole.strip()
         if not line or line.startswith(("#", ";", "//", "-- ")):
             continue
+        indent = len(whole) - len(whole.lstrip())
         is_item = line.startswith("- ")
-        depth = len(whole) - len(whole.lstrip()) + is_item
-        while parents[-1][0] >= depth:
-            parents.pop()
         if is_item:
-            parents.append((depth, number, parents[-1][2]))
-            line, depth = line[2:], depth + 1
+            # In YAML, an item may have the same indentation as the key of its list.
+            indent += 1
+        while blocks[-1].indent >= indent:
+            blocks.pop()
+        if is_item:
+            blocks.append(_Block(indent, number, blocks[-1].key))
+            line = line.removeprefix("- ")
+            indent += 1
         elif line.startswith("["):
-            parents[-1] = (parents[-1][0], number, parents[-1][2])
-        _, block, parent = parents[-1]
-        if is_item or parent.endswith("s") or _HINT.search(line.lower()):
-            yield block, parent, _COMMENT.sub("", line)
-        parents.append((depth, number, line.strip("\"':=([{|>- ") if line[-1] in ":([{|>-" else ""))
+            # A section of an INI file starts a block without any indentation.
+            blocks[-1].number = number
+        block = blocks[-1]
+        is_in_list = is_item or block.key.endswith("s")
+        if is_in_list or _HINT.search(line.lower()):
+            yield block.number, block.key, _COMMENT.sub("", line)
+        blocks.append(_Block(indent, number, _opened_key(line)))
+
+
+def _opened_key(line: str) -> str:
+    """Return the key in a line such as `servers: [`, whose value follows on later lines, or ""."""
+    if line[-1] in ":([{|>-":
+        return line.strip("\"':=([{|>- ")
+    return ""
 
 
 def _values(line: str, parent: str) -> Iterator[tuple[Key, str, int | None]]:
     """Yield each value in a line with its key, and with the number of its command or braces."""
-    key = last = key_named(parent)
+    key = last_key = key_named(parent)
     if key.meaning is Meaning.UNUSED:
         return
     braces = commands = 0
-    listed = key if key.meaning is Meaning.HOST else None
+    list_key = key if key.meaning is Meaning.HOST else None
     for token in _TOKEN.finditer(line):
-        kind = token.lastgroup or ""
-        word = token[kind]
-        # `Host db`, as in the files of nginx and Fluent Bit
-        is_directive = not token.start() and word.isidentifier() and line.startswith(f"{word} ")
-        if kind in ("key", "option", "tag") or (
-            is_directive and (not listed or key_named(word).meaning is not Meaning.OTHER)
-        ):
-            key = last = key_named(word)
-        elif kind == "mark":
-            key = last if word == "," else key_named("")
-            braces += word in "{}"
-            commands += word != ","
+        assert token.lastgroup is not None
+        word = token[token.lastgroup]
+        if _is_key(token, is_among_hosts=list_key is not None):
+            key = last_key = key_named(word)
+        elif word == ",":
+            key = last_key
+        elif token["mark"]:
+            key = key_named("")
+            commands += 1
+            if word in "{}":
+                braces += 1
         else:
-            yield key, word, commands if key.name.startswith("-") else braces or None
-            if key.meaning is not Meaning.UNUSED and key != listed:
+            if key.name.startswith("-"):
+                yield key, word, commands
+            else:
+                yield key, word, braces or None
+            if key.meaning is not Meaning.UNUSED and key != list_key:
                 key = key_named("")
+
+
+def _is_key(token: re.Match[str], *, is_among_hosts: bool) -> bool:
+    """Return True if a token names the values after it."""
+    if token.lastgroup in ("key", "option", "tag"):
+        return True
+    if token.start() > 0:
+        return False
+    # `Host db`, as in the files of nginx and Fluent Bit
+    word = token[0]
+    is_directive = word.isidentifier() and token.string.startswith(f"{word} ")
+    if is_directive and is_among_hosts:
+        return key_named(word).meaning is not Meaning.OTHER
+    return is_directive
 
 
 def _servers(value: str) -> Iterator[tuple[str, str, int | None]]:
     """Yield the scheme, host and port of each server in a URL or a word, without the login."""
-    scheme, is_url, rest = value.partition("://")
-    if scheme in _STORAGE_SCHEMES and is_url:
-        return
-    if is_url:
-        scheme = scheme.rpartition(":")[2]
-        # A parameter may contain `@` too. gRPC writes `dns:///HOST`.
-        rest = re.split(r"[?;]\w++=", rest, maxsplit=1)[0].rpartition("@")[2]
-        servers = _PATH.split(rest.lstrip("/") if scheme == "dns" else rest, 1)[0].split(",")
-    else:
-        scheme, servers = "", [value.rpartition("@")[2]]
-        if ":" not in value and ".svc" not in value and ("@" in value or "/" in value):
-            return  # an email address or a path
+    scheme, servers = _split_servers(value)
     for server in servers:
-        if (match := _SERVER.fullmatch(server)) and not match["host"].isdecimal():
-            yield scheme, match["host"], 0 if match["unknown"] else port_in(match["port"] or "")
+        match = _SERVER.fullmatch(server)
+        if not match or match["host"].isdecimal():
+            continue
+        port = None
+        if match["unknown"]:
+            port = 0
+        elif match["port"]:
+            port = port_in(match["port"])
+        yield scheme, match["host"], port
+
+
+def _split_servers(value: str) -> tuple[str, list[str]]:
+    """Return the scheme of a value or "", and the parts that may be `HOST:PORT`."""
+    start, is_url, rest = value.partition("://")
+    if not is_url:
+        if _is_email_or_path(value):
+            return "", []
+        return "", [value.rpartition("@")[2]]
+    if start in _STORAGE_SCHEMES:
+        return start, []
+    scheme = start.rpartition(":")[2]
+    # A parameter may contain `@` too.
+    without_parameters = re.split(r"[?;]\w++=", rest, maxsplit=1)[0]
+    after_login = without_parameters.rpartition("@")[2]
+    if scheme == "dns":
+        # gRPC writes `dns:///HOST`.
+        after_login = after_login.lstrip("/")
+    hosts = _PATH.split(after_login, maxsplit=1)[0]
+    return scheme, hosts.split(",")
+
+
+def _is_email_or_path(word: str) -> bool:
+    if ":" in word or ".svc" in word:
+        return False
+    return "@" in word or "/" in word
