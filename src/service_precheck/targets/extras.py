@@ -4,8 +4,8 @@ The parser works without them, so `lint` and `why` can read every target on ever
 """
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
 from importlib.util import find_spec
+from typing import NamedTuple
 
 from .problems import Problem
 
@@ -17,8 +17,7 @@ INSTALL_DIALECT = (
 )
 
 
-@dataclass(frozen=True)
-class Requirement:
+class Requirement(NamedTuple):
     """A package: its name for pip, its top-level module, and whether the image `full` has it."""
 
     name: str

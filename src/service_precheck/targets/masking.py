@@ -10,8 +10,8 @@ from itertools import islice
 
 from service_precheck.core.errors import Masked
 
-_HARMLESS = re.compile(
-    r"""
+# Only mistakes need these patterns, so `re` compiles them at their first use.
+_HARMLESS = r"""(?x)
     (?!-\w.)                                # not an option with its value, such as -pSECRET
     (?: (?:jdbc:)?[a-z]+:(?=/) )?+          # a scheme, perhaps with too few slashes
     (?: ://
@@ -23,25 +23,23 @@ _HARMLESS = re.compile(
       | ,[ ]?
       | [\w./~*()!-]
     )*+
-    """,
-    re.VERBOSE,
-)
-_SCHEME = re.compile(r"(?:jdbc:)?[a-z][a-z3+]{1,24}://")
+"""
+_SCHEME = r"(?:jdbc:)?[a-z][a-z3+]{1,24}://"
 # A setting in a connection string, whose value may be in quotes or braces.
-_SETTING = re.compile(r"""\b(\w++)\s*=\s*(?=(?:'([^']*)|"([^"]*)|\{([^}]*)|([^;&]*)))""")
-_HARMLESS_SETTING = re.compile("host(addr)?|server|port|dbname|database|user(name)?|uid|ssl(mode)?")
+_SETTING = r"""\b(\w++)\s*=\s*(?=(?:'([^']*)|"([^"]*)|\{([^}]*)|([^;&]*)))"""
+_HARMLESS_SETTING = "host(addr)?|server|port|dbname|database|user(name)?|uid|ssl(mode)?"
 MAX_SETTINGS = 100
 
 
 def mask(text: str) -> Masked:
     """Return a harmless text unchanged. Of any other text, return the harmless start and `***`."""
-    if _HARMLESS.fullmatch(text):
+    if re.fullmatch(_HARMLESS, text):
         return Masked(text)
     start = re.split(r"[#?\s]", text, maxsplit=1)[0]
     # Everything before an @ may belong to a login.
-    if "@" not in text and _HARMLESS.fullmatch(start):
+    if "@" not in text and re.fullmatch(_HARMLESS, start):
         return Masked(f"{text[: len(start) + 1]}***")
-    scheme = _SCHEME.match(text)
+    scheme = re.match(_SCHEME, text)
     return Masked(f"{scheme[0] if scheme else ''}***")
 
 
@@ -52,9 +50,9 @@ def secrets_in(text: str) -> Iterator[str]:
         yield password
         # Oracle's URLs contain `USER/PASSWORD@`.
         yield password.partition("/")[2]
-    for setting in islice(_SETTING.finditer(text), MAX_SETTINGS):
+    for setting in islice(re.finditer(_SETTING, text), MAX_SETTINGS):
         name, *values = setting.groups("")
-        if not _HARMLESS_SETTING.fullmatch(name.lower()):
+        if not re.fullmatch(_HARMLESS_SETTING, name.lower()):
             # Drivers differ in the characters that end a value.
             rest = text[setting.end() :]
             yield from (*values, rest, re.split(r"[;&\s]", rest, maxsplit=1)[0])
