@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from enum import StrEnum
 from functools import cached_property
@@ -23,6 +24,8 @@ from .workload_kinds import Lifetime, workload_kind
 INJECTION = "service-precheck/targets"
 # If a StatefulSet has more replicas, the names of its pods count as unknown.
 MAX_NAMES = 1000
+# A Deployment names its newest ReplicaSet only in the message of a condition.
+_REPLICA_SET = re.compile(r'"[\w.-]+-(\w+)"')
 
 
 class Where(StrEnum):
@@ -181,6 +184,12 @@ class Workload(Object):
         if self.spec.paused and not self.status.replicas:
             return Inactivity.PAUSED
         return None
+
+    @property
+    def newest_revision(self) -> str | None:
+        """The `revision` of the pods in the newest ReplicaSet, or None if the status lacks it."""
+        found = _REPLICA_SET.search(self.condition("Progressing").message)
+        return found[1] if found else None
 
     @cached_property
     def pod_names(self) -> tuple[str, ...]:

@@ -81,8 +81,36 @@ class Answer:
         """The state of all that the question is about."""
         if not self.explanations:
             return Conclusion.UNKNOWN if self.blind_spots else Conclusion.UP
-        return (
-            Conclusion.STARTING
-            if self.explanations[0].cause.kind == Trouble.STARTING
-            else Conclusion.BROKEN
-        )
+        if self.causes[0].kind is Trouble.STARTING:
+            return Conclusion.STARTING
+        return Conclusion.BROKEN
+
+    @property
+    def causes(self) -> list[Diagnosis]:
+        """The cause of each explanation."""
+        return [explanation.cause for explanation in self.explanations]
+
+    @property
+    def steps(self) -> list[Step]:
+        """The steps of all explanations."""
+        steps: list[Step] = []
+        for explanation in self.explanations:
+            steps += explanation.steps
+        return steps
+
+    @property
+    def affected(self) -> list[Named]:
+        """The objects that are not up because of any of the causes."""
+        return list(dict.fromkeys(step.subject.resource for step in self.steps))
+
+    @property
+    def only_slow(self) -> list[Named]:
+        """The workloads that are not up, although none of the causes is in their way."""
+        affected = set(self.affected)
+        return [workload for workload in self.down if workload not in affected]
+
+    def qualified(self, name: str, resource: Named) -> str:
+        """Return `NAMESPACE/NAME` for an object in another namespace, and otherwise the name."""
+        if resource.namespace == self.namespace:
+            return name
+        return f"{resource.namespace}/{name}"

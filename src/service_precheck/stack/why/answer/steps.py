@@ -38,7 +38,9 @@ class Subject:
     @property
     def name(self) -> str:
         """The name of the pod or the resource."""
-        return self.pod or self.resource.name
+        if self.pod:
+            return self.pod
+        return self.resource.name
 
     @property
     def is_inactive(self) -> bool:

@@ -12,9 +12,13 @@ MAX_QUOTE_LENGTH = 300
 def described(target: Target) -> str:
     """Return a short name for a target: its hosts, or its objects as kubectl names them."""
     if target.scheme.name != "kube":
-        return target.where() or target.address()
-    selector = target.text("selector")
-    return f"{target.path}{selector and f' with {selector}'}"
+        hosts = target.where()
+        if not hosts:
+            return target.address()
+        return hosts
+    if selector := target.text("selector"):
+        return f"{target.path} with {selector}"
+    return target.path
 
 
 def first_few(names: list[str]) -> str:
@@ -26,8 +30,17 @@ def first_few(names: list[str]) -> str:
 
 def listed(names: Iterable[object], word: str = "and") -> str:
     """Return `a`, `a and b`, or `a, b and c`."""
-    *first, last = [*map(str, names)] or [""]
-    return f"{', '.join(first)} {word} {last}" if first else last
+    texts = list(map(str, names))
+    if len(texts) < 2:
+        return "".join(texts)
+    return f"{', '.join(texts[:-1])} {word} {texts[-1]}"
+
+
+def pods_are_ready(count: int) -> str:
+    """Return a clause such as `2 pods are ready`."""
+    if count == 1:
+        return "1 pod is ready"
+    return f"{count} pods are ready"
 
 
 def times(count: int) -> str:

@@ -6,6 +6,8 @@ from collections.abc import Iterable
 from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.masking import LABEL, MAX_LINE_LENGTH
 
+# Only this many different lines, or rounds of a loop, count as the end of a log.
+_LAST = 10
 _COLOUR = re.compile(r"\x1b\[[\d;]*[mK]")
 # A line of a stack trace.
 _FRAME = re.compile(
@@ -71,11 +73,13 @@ _MILD = re.compile(r"\b(?:warn(?:ing)?|info|debug|waiting)\b", re.IGNORECASE)
 def last_words(log: str) -> list[str]:
     """Return at most three lines from the end of a log: its last errors, and its last line."""
     lines = _messages(_last_rounds(log))
-    errors = [
-        line for line in lines if _ERROR.search(line) or _NO_WAY.search(line[:MAX_LINE_LENGTH])
-    ]
+    errors = list(filter(_is_error, lines))
     chosen = {*errors[-2:], *lines[-1:]}
     return [line for line in lines if line in chosen]
+
+
+def _is_error(line: str) -> bool:
+    return bool(_ERROR.search(line) or _NO_WAY.search(line[:MAX_LINE_LENGTH]))
 
 
 def errors_in(lines: Iterable[str]) -> list[str]:
@@ -87,7 +91,9 @@ def _last_rounds(log: str) -> str:
     """Return the last rounds of a loop that repeats its last line. Earlier errors may be over."""
     lines = log.rstrip().splitlines()
     repeats = [at for at, line in enumerate(lines) if line == lines[-1]]
-    return "\n".join(lines[repeats[-10] :]) if len(repeats) >= 10 else log
+    if len(repeats) < _LAST:
+        return log
+    return "\n".join(lines[repeats[-_LAST] :])
 
 
 def complaints(log: str) -> list[str]:
@@ -102,20 +108,36 @@ def setbacks(log: str) -> list[str]:
 
 def _still_open(log: str, wanted: re.Pattern[str]) -> list[str]:
     """Return the last `wanted` lines of a log, unless the program has got past them."""
-    found, has_other_error = [], False
+    found = []
+    has_later_error = False
     for line in reversed(_messages(log)):
         start = line[:MAX_LINE_LENGTH]
         if _UNRELATED.search(start) and not _COMPLAINT.search(start):
             break
-        # Other errors usually follow from a failed connection. But a program goes on after a mere
-        # warning.
-        is_over = has_other_error and _MILD.search(start) and not _SEVERE.search(start)
-        is_wanted = wanted.search(start)
-        if is_wanted and not is_over and not _GOES_ON.search(start):
+        if wanted.search(start) and not _went_on(start, has_later_error=has_later_error):
             found.append(line)
-        if not _COMPLAINT.search(start) and not (is_wanted and _MILD.search(start)):
-            has_other_error |= bool(_ERROR.search(start) and not _GIVES_UP.search(start))
+        if _is_other_error(start, wanted):
+            has_later_error = True
     return found
+
+
+def _went_on(line: str, *, has_later_error: bool) -> bool:
+    """Return True if the failure in a line has not stopped the program."""
+    if _GOES_ON.search(line):
+        return True
+    # Later errors usually follow from a failed connection, but not from a mere warning.
+    if not has_later_error or _SEVERE.search(line):
+        return False
+    return bool(_MILD.search(line))
+
+
+def _is_other_error(line: str, wanted: re.Pattern[str]) -> bool:
+    """Return True for an error that is not about connecting, retrying or giving up."""
+    if _COMPLAINT.search(line) or _GIVES_UP.search(line):
+        return False
+    if wanted.search(line) and _MILD.search(line):
+        return False
+    return bool(_ERROR.search(line))
 
 
 def failure(line: str, log: str) -> Cause | None:
@@ -128,9 +150,10 @@ def failure(line: str, log: str) -> Cause | None:
 
 def fails_to_connect(log: str) -> bool:
     """Return True if the end of a log shows a failed connection, and not only as a warning."""
-    return any(
-        failure(line, log) and not _MILD.search(line[:MAX_LINE_LENGTH]) for line in complaints(log)
-    )
+    for line in complaints(log):
+        if failure(line, log) and not _MILD.search(line[:MAX_LINE_LENGTH]):
+            return True
+    return False
 
 
 def _messages(log: str) -> list[str]:
@@ -140,5 +163,8 @@ def _messages(log: str) -> list[str]:
     # Before version 14, libpq names the host and the port only in indented lines.
     log = re.sub(r"\n\t(?=Is the server running on host|TCP/IP connections on port)", " ", log)
     lines = [line.rstrip() for line in log.splitlines() if line.strip()]
-    lines = [line for line in lines if not _FRAME.match(line[:MAX_LINE_LENGTH])] or lines
-    return [line.strip() for line in dict.fromkeys(reversed(lines))][:10][::-1]
+    without_frames = [line for line in lines if not _FRAME.match(line[:MAX_LINE_LENGTH])]
+    if without_frames:
+        lines = without_frames
+    newest_first = list(dict.fromkeys(reversed(lines)))
+    return [line.strip() for line in reversed(newest_first[:_LAST])]

@@ -21,7 +21,7 @@ from service_precheck.stack.model.routing.selectors import servers
 from service_precheck.stack.why.answer.steps import Blockers, Named, Subject, is_job
 from service_precheck.stack.why.answer.words import duration
 
-from .containers import LiveContainer, containers_of, is_in_newest_replica_set
+from .containers import LiveContainer, containers_of
 from .destinations import Unreadable, namespace_in, ready_pods_in
 from .releases import Releases
 from .requests import Requests, only
@@ -57,8 +57,8 @@ class Cluster:
     @property
     def home_services(self) -> list[Service]:
         """The Services with a selector in the namespace of the question."""
-        selecting = (service for service in self.stack.services.values() if not service.is_external)
-        return [service for service in selecting if service.namespace == self.home]
+        services = self.stack.services.values()
+        return [item for item in services if item.namespace == self.home and not item.is_external]
 
     def resources(self, kind: str, namespace: str, name: str) -> list[Object]:
         """Return the readable objects with a name. `kind` is any spelling that kubectl accepts."""
@@ -77,7 +77,8 @@ class Cluster:
         """
         if not workload.uses_config_maps:
             return self.stack
-        if (namespace := workload.namespace) not in self._configured:
+        namespace = workload.namespace
+        if namespace not in self._configured:
             found = self.requests.get("configmaps", namespace)
             self._configured[namespace] = Stack([*self.stack.objects, *found])
         return self._configured[namespace]
@@ -149,16 +150,24 @@ class Cluster:
 
     def down_behind(self, service: Service | None) -> Blockers:
         """Return the subjects behind a Service that are not up."""
-        return self.down_among(self.behind(service)) if service else []
+        if service is None:
+            return []
+        return self.down_among(self.behind(service))
 
     def down_among(self, workloads: list[Workload]) -> Blockers:
         """Return the subjects of those workloads that are not up."""
-        down = (workload for workload in workloads if not self.is_up(workload))
-        return list(dict.fromkeys(subject for item in down for subject in self.subjects(item)))
+        subjects = []
+        for workload in workloads:
+            if not self.is_up(workload):
+                subjects += self.subjects(workload)
+        return list(dict.fromkeys(subjects))
 
     def count_ready(self, workload: Workload) -> int:
         """Return how many pods of a workload are ready."""
-        return sum(self.is_ready(pod) for pod in self.stack.pods_of(workload))
+        return len(self._ready_among(self.stack.pods_of(workload)))
+
+    def _ready_among(self, pods: list[Pod]) -> list[Pod]:
+        return list(filter(self.is_ready, pods))
 
     def current_pods(self, workload: Workload) -> list[Pod]:
         """Return a workload's active pods, without old ones if enough new ones are ready."""
@@ -166,11 +175,12 @@ class Cluster:
         if not workload.traits.has_replica_sets or not active:
             return active
         new = [pod for pod in active if pod.revision == active[0].revision]
-        # The youngest pod may only replace an old one. The condition names the newest ReplicaSet.
-        progress = workload.condition("Progressing").message
-        is_newest = '"' not in progress or is_in_newest_replica_set(new[0], workload)
-        is_enough = sum(self.is_ready(pod) for pod in new) >= workload.replicas
-        return new if is_newest and is_enough else active
+        # The youngest pod may only replace an old one.
+        if workload.newest_revision not in (None, new[0].revision):
+            return active
+        if len(self._ready_among(new)) < workload.replicas:
+            return active
+        return new
 
     def waits(self, container: LiveContainer) -> list[ContainerWait]:
         """Return what a container and its probes wait for, according to the pod's spec."""
@@ -188,11 +198,15 @@ class Cluster:
             return [self.subject(workload)]
         if not workload.traits.numbers_pods:
             return [Subject(workload)]
-        pods = {pod.name: pod for pod in reversed(self.stack.pods_of(workload))}
-        # The pods that do not exist yet only wait for their turn.
-        names = sorted(name for name, pod in pods.items() if not self.is_ready(pod))
-        names = names or [name for name in workload.pod_names if name not in pods][:1]
-        return [Subject(workload, name) for name in names or [""]]
+        pods = {pod.name: pod for pod in self.stack.pods_of(workload)}
+        down = [Subject(workload, name) for name in sorted(pods) if not self.is_ready(pods[name])]
+        if down:
+            return down
+        # After the first missing pod, the others only wait for their turn.
+        for name in workload.pod_names:
+            if name not in pods:
+                return [Subject(workload, name)]
+        return [Subject(workload)]
 
     def is_up(self, workload: Workload, asked: str = "") -> bool:
         """Return True if a workload is rolled out and does not crash, or has succeeded.
@@ -206,8 +220,9 @@ class Cluster:
         if isinstance(workload, Pod) and workload.state.phase == "Succeeded":
             return True
         active = self.current_pods(workload)
-        needs_pods = workload.status.desired_number_scheduled != 0 or workload.name == asked
-        return all(self.is_ready(pod) for pod in active) and bool(active or not needs_pods)
+        if not active:
+            return workload.status.desired_number_scheduled == 0 and workload.name != asked
+        return all(map(self.is_ready, active))
 
     def events(self, about: Object, selector: str = "type=Warning") -> list[Event]:
         """Return the events about an object and its ReplicaSets, the newest first."""
@@ -218,9 +233,11 @@ class Cluster:
     def completed(self, namespace: str, job: str) -> float:
         """Return when a job with this name last succeeded, or 0. Its events outlive it."""
         events = self.requests.get("events", namespace, "--field-selector=reason=Completed")
-        of_jobs = (event for event in only(Event, events) if event.involved.kind == "Job")
-        own = (event for event in of_jobs if event.involved.name == job)
-        return max((event.time for event in own), default=0)
+        last = 0.0
+        for event in only(Event, events):
+            if (event.involved.kind, event.involved.name) == ("Job", job):
+                last = max(last, event.time)
+        return last
 
     def since(self, time: float) -> str:
         """Return how long ago a time was."""
@@ -228,16 +245,19 @@ class Cluster:
 
     def called(self, resource: Named) -> str:
         """Return the name of an object in a sentence."""
-        is_near = resource.namespace == self.home
-        return resource.name if is_near else f"{resource.name} in namespace {resource.namespace}"
+        if resource.namespace == self.home:
+            return resource.name
+        return f"{resource.name} in namespace {resource.namespace}"
 
     def command(self, namespace: str, words: str) -> str:
         """Return a kubectl command that reaches the same cluster and namespace as the search.
 
         The `words` must be safe in a shell, as the names of objects are.
         """
-        where = () if namespace in ("", self._default) else ("-n", namespace)
-        return " ".join(("kubectl", words, *map(shlex.quote, (*where, *self._options))))
+        options = list(self._options)
+        if namespace not in ("", self._default):
+            options = ["-n", namespace, *options]
+        return " ".join(("kubectl", words, *map(shlex.quote, options)))
 
     def describe_command(self, resource: Named) -> str:
         """Return the command that shows an object with its events."""
@@ -251,5 +271,7 @@ class Cluster:
 
     def logs_command(self, container: LiveContainer, *, previous: bool = False) -> str:
         """Return the command that shows the log of a container."""
-        words = f"logs {container.pod.name} -c {container.name}{' --previous' * previous}"
+        words = f"logs {container.pod.name} -c {container.name}"
+        if previous:
+            words += " --previous"
         return self.command(container.pod.namespace, words)

@@ -6,7 +6,7 @@ Times are in seconds since 1970, and 0 if they are unknown.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import cached_property
@@ -73,13 +73,6 @@ def controller_kind(workload: Workload) -> WorkloadKind | None:
     return workload_kind(workload.controller)
 
 
-def is_in_newest_replica_set(pod: Pod, workload: Workload) -> bool:
-    """Return True if the workload's condition Progressing names the pod's ReplicaSet."""
-    if pod.controller is None:
-        return False
-    return f'"{pod.controller.name}"' in workload.condition("Progressing").message
-
-
 def containers_of(pod: Pod) -> list[LiveContainer]:
     """Return all containers of a pod, in the order in which they start."""
     reported = pod.state.init_container_statuses + pod.state.container_statuses
@@ -104,8 +97,12 @@ def container_at(pod: Pod, port: int | None) -> LiveContainer:
 
 def passes_probe_on(pod: Pod, port: int | None) -> bool:
     """Return True if the kubelet reaches a port at the pod's address."""
-    probes = (item.spec.readiness_probe for item in containers_of(pod) if item.is_ready)
-    return port is not None and any(probed_port(pod, probe) == port for probe in probes)
+    if port is None:
+        return False
+    for container in containers_of(pod):
+        if container.is_ready and probed_port(pod, container.spec.readiness_probe) == port:
+            return True
+    return False
 
 
 class ProbeKind(StrEnum):
@@ -147,9 +144,9 @@ class LiveContainer:
     @property
     def which(self) -> str:
         """The words that name the container, or "" if it is the only main container."""
-        if self.is_init:
+        if self.is_init or len(self.pod.pod.containers) > 1:
             return f" ({self.where} {self.name})"
-        return f" (container {self.name})" if len(main_containers(self.pod)) > 1 else ""
+        return ""
 
     @property
     def ports(self) -> dict[int, str]:
@@ -286,29 +283,45 @@ class LiveContainer:
         """Return True if the container has ended unexpectedly, and has not recovered."""
         if self.end is _NO_END:
             return False
-        is_task = not self.is_init and self.pod.pod.restart_policy != "Always"
-        if (self.must_end or is_task) and self.exit_code == 0:
+        if self._may_end and self.exit_code == 0:
             return False
         if not self.running_since:
             return self.waiting.reason in ("", "CrashLoopBackOff", "RunContainerError")
-        # A container can be ready between two crashes, but one crash is not a loop.
-        if self.is_ready and self.restarts < 2:
-            return False
-        lasted = self.ended - self.end.started_at
+        return not self._has_recovered(now)
+
+    @property
+    def _may_end(self) -> bool:
+        if self.is_init:
+            return self.must_end
+        return self.pod.pod.restart_policy != "Always"
+
+    def _has_recovered(self, now: float) -> bool:
+        """Return True unless the present run is probably just one more round of a crash loop."""
+        last_run = self.ended - self.end.started_at
         # The reason is `Unknown` after a restart of the node.
-        is_loop = lasted < LONG_RUN and self.end.reason != "Unknown"
-        needed = lasted + 5
-        if self.is_ready:
-            # The runs of a loop differ in length, so only a much longer run shows a recovery.
-            average = (self.running_since - self.pod.created) / self.restarts
-            needed = min(2 * max(lasted, average) + 10, STABLE_SECONDS * (self.restarts - 1))
-        return is_loop and now - self.running_since < needed
+        if last_run >= LONG_RUN or self.end.reason == "Unknown":
+            return True
+        present_run = now - self.running_since
+        if not self.is_ready:
+            return present_run >= last_run + 5
+        # A container can be ready between two crashes, but one crash is not a loop.
+        if self.restarts < 2:
+            return True
+        # The runs of a loop differ in length, so only a much longer run shows a recovery.
+        average_run = (self.running_since - self.pod.created) / self.restarts
+        much_longer = 2 * max(last_run, average_run) + 10
+        return present_run >= min(much_longer, STABLE_SECONDS * (self.restarts - 1))
 
     def quoted(self, lines: Iterable[str]) -> tuple[str, ...]:
         """Return lines that the container has printed, without secrets."""
-        variables = self.spec.env
-        secret = (variable for variable in variables if SECRET_NAME.search(variable.name))
-        values = (variable.value or "" for variable in secret)
+        secrets = list(_literal_secrets(self.spec))
+        return tuple(masked(line, secrets) for line in lines)
+
+
+def _literal_secrets(spec: Container) -> Iterator[str]:
+    for variable in spec.env:
+        if variable.value is None or not SECRET_NAME.search(variable.name):
+            continue
         # A path or a URL only shows where a secret is.
-        known = [value for value in values if len(value) > 5 and not re.match(r"/|\w+://", value)]
-        return tuple(masked(line, known) for line in lines)
+        if len(variable.value) > 5 and not re.match(r"/|\w+://", variable.value):
+            yield variable.value

@@ -1,89 +1,139 @@
 """Find the subjects that would wait for each other even if everything else were fixed."""
 
+from collections import defaultdict
+from collections.abc import Mapping
+from itertools import chain
+
+from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.graphs import components, with_edges
+from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.releases import Release
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selects
-from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step, Subject
+from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few, listed
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import main_containers
 
 
-def cycles(cluster: Cluster, known: dict[Subject, list[Step]]) -> dict[Diagnosis, list[Step]]:
+def cycles(
+    cluster: Cluster, departures: Mapping[Subject, list[Step]]
+) -> dict[Diagnosis, list[Step]]:
     """Return a cause for each cycle, with the steps that form it."""
-    known = {subject: [step for step in own if step.waits] for subject, own in known.items()}
-    stuck = set(known)
-
-    def is_free(subject: Subject) -> bool:
-        free = [step for step in known[subject] if step.to not in stuck]
-        choices = {step.choice for step in free} - {""}
-        return all(step in free or step.choice in choices for step in known[subject])
-
-    # Waiters come before their dependencies here, so most subjects get free in the first pass.
-    while stuck:
-        count = len(stuck)
-        for subject in reversed(known):
-            if subject in stuck and is_free(subject):
-                stuck.remove(subject)
-        if len(stuck) == count:
-            break
-    steps = [step for own in known.values() for step in own if {step.subject, step.to} <= stuck]
-    pairs = [(step.subject, step.to) for step in steps if isinstance(step.to, Subject)]
-    component = components(with_edges(dict.fromkeys(stuck, ()), pairs))
-    inside: dict[Subject, list[Step]] = {}
-    for step in steps:
-        if isinstance(step.to, Subject) and component[step.to] == component[step.subject]:
-            inside.setdefault(component[step.to], []).append(step)
-    found: dict[Diagnosis, list[Step]] = {}
-    for cycle in inside.values():
-        found.setdefault(_cause(cluster, cycle), []).extend(cycle)
+    waits = {}
+    for subject, steps in departures.items():
+        waits[subject] = [step for step in steps if step.waits]
+    found: dict[Diagnosis, list[Step]] = defaultdict(list)
+    for cycle in _cycles_among(_stuck(waits)):
+        found[_cause(cluster, cycle)] += cycle
     return found
+
+
+def _stuck(waits: dict[Subject, list[Step]]) -> dict[Subject, list[Step]]:
+    """Return the subjects that would still wait after all causes are fixed, with their waits."""
+    stuck = dict(waits)
+    has_changed = True
+    while has_changed:
+        has_changed = False
+        # Waiters come before their dependencies, so most subjects get free in the first pass.
+        for subject in reversed(list(stuck)):
+            if _can_get_free(stuck[subject], stuck):
+                del stuck[subject]
+                has_changed = True
+    return stuck
+
+
+def _can_get_free(steps: list[Step], stuck: Mapping[Subject, list[Step]]) -> bool:
+    """Return True if each wait for a stuck subject has an alternative that is not stuck."""
+    open_choices = {step.choice for step in steps if step.choice and step.to not in stuck}
+    return all(step.choice in open_choices for step in steps if step.to in stuck)
+
+
+def _cycles_among(stuck: dict[Subject, list[Step]]) -> list[list[Step]]:
+    """Return the steps within each strongly connected component."""
+    edges = {}
+    for step in chain.from_iterable(stuck.values()):
+        if isinstance(step.to, Subject) and step.to in stuck:
+            edges[step] = step.subject, step.to
+    component = components(with_edges(dict.fromkeys(stuck, ()), edges.values()))
+    inside = defaultdict(list)
+    for step, (start, end) in edges.items():
+        if component[start] == component[end]:
+            inside[component[start]].append(step)
+    return list(inside.values())
 
 
 def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     members = tuple(dict.fromkeys(step.subject.reference for step in steps))
-    first, names = steps[0].subject.resource, sorted(map(cluster.called, members))
-    command = cluster.command(first.namespace, f"get {first} -o yaml")
+    first = steps[0].subject.resource
+    if len(members) == 1 and isinstance(first, Workload):
+        return _within_workload(cluster, first, steps)
+    names = first_few(sorted(map(cluster.called, members)))
     if all(isinstance(step.subject.resource, Release) for step in steps):
-        sentence = f"Flux's order has a cycle through {first_few(names)}"
-        return Diagnosis(Trouble.CYCLE, sentence, members, command, "then correct dependsOn")
-    if len(names) > 1:
-        sentence = f"{first_few(names)} wait for each other{' in a cycle' * (len(names) > 2)}"
-        return Diagnosis(
-            Trouble.CYCLE, sentence, members, command, "then remove one of these waits"
-        )
-    # Only releases and workloads can wait for themselves.
-    assert isinstance(first, Workload)
-    peers = f"the pods of {names[0]} wait for each other"
-    # A pod can have a name before it is ready, but it cannot have an open port before it has
-    # started.
-    only_names = not any(":" in step.target or "/" in step.target for step in steps)
-    headless = (item for item in cluster.stack.services.values() if item.is_headless)
-    own = (service for service in headless if selects(service, first))
-    hidden = next((service for service in own if not service.publishes_early), None)
-    changes = [f"set publishNotReadyAddresses: true in {hidden}"] if hidden else []
+        sentence = f"Flux's order has a cycle through {names}"
+        return _cycle(cluster, members, sentence, "then correct dependsOn")
+    sentence = f"{names} wait for each other"
+    if len(members) > 2:
+        sentence += " in a cycle"
+    return _cycle(cluster, members, sentence, "then remove one of these waits")
+
+
+def _within_workload(cluster: Cluster, workload: Workload, steps: list[Step]) -> Diagnosis:
+    """Return the cause that the pods of a workload wait for each other, or for themselves."""
+    name = cluster.called(workload)
+    itself = (workload.reference,)
+    peers = f"the pods of {name} wait for each other"
     # Only the order of a StatefulSet gives a step without a target.
     is_ordered = not all(step.target for step in steps)
+    # A pod can have a name before it is ready, but no open port before it has started.
+    needs_ports = any(map(_needs_more_than_a_name, steps))
     # A server that already runs may open its port first, and then wait for a quorum.
-    containers = (
-        container for pod in cluster.stack.pods_of(first) for container in main_containers(pod)
-    )
-    may_listen = is_ordered and any(container.running_since for container in containers)
-    changes += [] if only_names or may_listen else ["wait only for their names, without a port"]
+    may_listen = is_ordered and _has_started(cluster, workload)
+
+    changes = []
+    service = _service_that_hides(cluster, workload)
+    if service:
+        changes.append(f"set publishNotReadyAddresses: true in {service}")
+    if needs_ports and not may_listen:
+        changes.append("wait only for their names, without a port")
+
     if is_ordered:
         rest = listed((" (create it again)", *changes))
-        advice = Edit("then set podManagementPolicy: Parallel", first, rest)
+        advice = Edit("then set podManagementPolicy: Parallel", workload, rest)
         sentence = f"{peers}, but start one after another (OrderedReady)"
-        return Diagnosis(Trouble.CYCLE, sentence, members, command, advice)
-    if hidden and only_names and first.traits.numbers_pods:
-        command = cluster.command(first.namespace, f"get {hidden} -o yaml")
+        return _cycle(cluster, itself, sentence, advice)
+    if service and not needs_ports and workload.traits.numbers_pods:
         sentence = f"{peers}, but their names resolve only when they are ready"
-        return Diagnosis(
-            Trouble.CYCLE, sentence, (hidden.reference,), command, f"then {changes[0]}"
-        )
-    if changes and len({step.subject for step in steps}) > 1:
-        return Diagnosis(Trouble.CYCLE, peers, members, command, f"then {listed(changes)}")
-    advice = Edit("then remove this wait", first)
-    return Diagnosis(Trouble.CYCLE, f"{names[0]} waits for itself", members, command, advice)
+        return _cycle(cluster, (service.reference,), sentence, f"then {listed(changes)}")
+    pods = {step.subject for step in steps}
+    if changes and len(pods) > 1:
+        return _cycle(cluster, itself, peers, f"then {listed(changes)}")
+    advice = Edit("then remove this wait", workload)
+    return _cycle(cluster, itself, f"{name} waits for itself", advice)
+
+
+def _needs_more_than_a_name(step: Step) -> bool:
+    return ":" in step.target or "/" in step.target
+
+
+def _has_started(cluster: Cluster, workload: Workload) -> bool:
+    for pod in cluster.stack.pods_of(workload):
+        if any(container.running_since for container in main_containers(pod)):
+            return True
+    return False
+
+
+def _service_that_hides(cluster: Cluster, workload: Workload) -> Service | None:
+    """Return a Service under which a workload's pods have names only when they are ready."""
+    for service in cluster.stack.services.values():
+        if service.is_headless and not service.publishes_early and selects(service, workload):
+            return service
+    return None
+
+
+def _cycle(
+    cluster: Cluster, objects: tuple[Reference, ...], sentence: str, advice: Advice
+) -> Diagnosis:
+    command = cluster.command(objects[0].namespace, f"get {objects[0]} -o yaml")
+    return Diagnosis(Trouble.CYCLE, sentence, objects, command, advice)

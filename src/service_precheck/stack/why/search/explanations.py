@@ -1,12 +1,16 @@
 """Turn the steps of a search into explanations: one for each thing to fix."""
 
+from collections import defaultdict
+from collections.abc import Hashable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
+from itertools import chain
 
+from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.why.answer.answer import Explanation
-from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Named, Step, Subject
+from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Named, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -16,78 +20,112 @@ from .cycles import cycles
 
 def explanations_in(cluster: Cluster, steps: list[Step]) -> list[Explanation]:
     """Return each cause with the steps that lead to it, the one with the most workloads first."""
-    known: dict[Subject, list[Step]] = {}
+    departures = defaultdict(list)
     for step in _merged(cluster, steps):
-        known.setdefault(step.subject, []).append(step)
-    order = {step: number for number, step in enumerate(_in_order(known))}
-    arrivals: dict[Subject | Diagnosis, list[Step]] = {}
-    for step in order:
-        arrivals.setdefault(step.to, []).append(step)
-    ends = {cause: last for cause, last in arrivals.items() if isinstance(cause, Diagnosis)}
+        departures[step.subject].append(step)
+    position = {step: number for number, step in enumerate(_in_order(departures))}
+    arrivals = defaultdict(list)
+    for step in position:
+        arrivals[step.to].append(step)
+    last_steps = {end: own for end, own in arrivals.items() if isinstance(end, Diagnosis)}
+    last_steps |= cycles(cluster, departures)
     explanations = []
-    for cause, last in (ends | cycles(cluster, known)).items():
-        found, queue = set(last), list(last)
-        for step in queue:
-            new = [arrival for arrival in arrivals.get(step.subject, ()) if arrival not in found]
-            found.update(new)
-            queue += new
-        explanations.append(Explanation(cause, tuple(sorted(found, key=order.__getitem__))))
+    for cause, last in last_steps.items():
+        way = sorted(_with_predecessors(last, arrivals), key=position.__getitem__)
+        explanations.append(Explanation(cause, tuple(way)))
     return sorted(explanations, key=lambda explanation: -len(explanation.resources))
 
 
-def _in_order(known: dict[Subject, list[Step]]) -> list[Step]:
+def _with_predecessors(
+    last: list[Step], arrivals: Mapping[Subject | Diagnosis, list[Step]]
+) -> set[Step]:
+    """Return some steps, and all those that lead to them."""
+    found = set(last)
+    queue = list(last)
+    for step in queue:
+        new = set(arrivals.get(step.subject, ())) - found
+        found |= new
+        queue += new
+    return found
+
+
+def _in_order(departures: Mapping[Subject, list[Step]]) -> list[Step]:
     """Return all steps, with those of waiters before those of their dependencies."""
-    remaining = dict(known)
+    remaining = dict(departures)
     ordered: list[Step] = []
     while remaining:
-        sorter = TopologicalSorter[Subject](dict.fromkeys(remaining, ()))
-        for step in (step for own in remaining.values() for step in own):
-            if isinstance(step.to, Subject) and step.to in remaining:
-                sorter.add(step.to, step.subject)
-        with suppress(CycleError):
-            sorter.prepare()
-        while ready := sorter.get_ready():
-            ordered += (step for subject in ready for step in remaining.pop(subject))
-            sorter.done(*ready)
-        if remaining:
+        subjects = _sorted_up_to_a_cycle(remaining)
+        if not subjects:
             # In a cycle, go on with the subject that the search has found first.
-            ordered += remaining.pop(next(iter(remaining)))
+            subjects = [next(iter(remaining))]
+        for subject in subjects:
+            ordered += remaining.pop(subject)
     return ordered
+
+
+def _sorted_up_to_a_cycle(departures: Mapping[Subject, list[Step]]) -> list[Subject]:
+    """Return the subjects that no cycle leads to, the waiters first."""
+    sorter = TopologicalSorter[Subject](dict.fromkeys(departures, ()))
+    for step in chain.from_iterable(departures.values()):
+        if isinstance(step.to, Subject) and step.to in departures:
+            sorter.add(step.to, step.subject)
+    with suppress(CycleError):
+        sorter.prepare()
+    subjects: list[Subject] = []
+    while ready := sorter.get_ready():
+        subjects += ready
+        sorter.done(*ready)
+    return subjects
 
 
 def _merged(cluster: Cluster, steps: list[Step]) -> list[Step]:
     """Return the steps, with one diagnosis for those that share a sentence or evidence."""
-    keys: dict[Subject | Diagnosis, object] = {}
-    groups: dict[object, dict[Step, Diagnosis]] = {}
+    keys: dict[Diagnosis, Hashable] = {}
+    groups: dict[Hashable, dict[Step, Diagnosis]] = defaultdict(dict)
     for step in steps:
-        if isinstance(cause := step.to, Diagnosis):
-            groups.setdefault(keys.setdefault(cause, _key(step, cause)), {})[step] = cause
-    shared = {key: _shared(cluster, group) for key, group in groups.items()}
-    return [replace(step, to=shared[keys[step.to]]) if step.kind else step for step in steps]
+        if isinstance(step.to, Diagnosis):
+            key = keys.setdefault(step.to, _key(step, step.to))
+            groups[key][step] = step.to
+    merged = {}
+    for group in groups.values():
+        cause = _shared(cluster, group)
+        for step in group:
+            merged[step] = replace(step, to=cause)
+    return [merged.get(step, step) for step in steps]
 
 
-def _key(step: Step, cause: Diagnosis) -> object:
+def _key(step: Step, cause: Diagnosis) -> Hashable:
     """Return a value that is the same for causes that belong together."""
-    if cause.kind == Trouble.STARTING and not step.target:
+    if cause.kind is Trouble.STARTING and not step.target:
         # The pods of a workload are often at different stages of their start.
         return step.subject.resource
-    return (cause.kind, cause.evidence) if cause.evidence else cause
+    if cause.evidence:
+        return cause.kind, cause.evidence
+    return cause
 
 
 def _shared(cluster: Cluster, group: dict[Step, Diagnosis]) -> Diagnosis:
     """Return one cause for a group of steps. It names all the objects to correct."""
     steps = sorted(group, key=lambda step: step.subject.name)
     first = group[steps[0]]
-    sentence, advice = first.sentence, first.advice
+    sentence = first.sentence
     # The pods of an operator are workloads of their own, but they share their sentence.
     others = {group[step]: step.subject.resource for step in steps if group[step] != first}
-    if others and first.kind != Trouble.STARTING:
-        names = [*map(cluster.called, others.values())]
+    if others and first.kind is not Trouble.STARTING:
+        names = list(map(cluster.called, others.values()))
         sentence += f", and the same goes for {first_few(names)}"
-    if isinstance(advice, Edit) and str(advice.resource) == str(steps[0].subject.resource):
-        advice = replace(advice, sources=tuple(_source(step.subject.resource) for step in steps))
-    objects = dict.fromkeys(resource for cause in group.values() for resource in cause.objects)
+    objects: dict[Reference, None] = {}
+    for cause in group.values():
+        objects |= dict.fromkeys(cause.objects)
+    advice = _advice_for_all(first.advice, [step.subject.resource for step in steps])
     return replace(first, sentence=sentence, advice=advice, objects=tuple(objects))
+
+
+def _advice_for_all(advice: Advice, resources: list[Named]) -> Advice:
+    """If the advice is to edit the first of these objects, extend it to all of them."""
+    if isinstance(advice, Edit) and str(advice.resource) == str(resources[0]):
+        return replace(advice, sources=tuple(map(_source, resources)))
+    return advice
 
 
 def _source(resource: Named) -> Named:

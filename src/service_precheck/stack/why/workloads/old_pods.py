@@ -8,7 +8,6 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import is_in_newest_replica_set
 from service_precheck.stack.why.traffic.services import outdated
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Target
@@ -80,8 +79,8 @@ def _is_left_in_stateful_set(workload: Workload, pod: Pod) -> bool:
 def _is_left_in_replica_set(workload: Workload, pod: Pod, pods: list[Pod]) -> bool:
     if not workload.status.updated_replicas:
         return True
-    # The youngest pod may only replace an old one. The condition names the newest ReplicaSet.
-    if pod.revision == pods[0].revision or is_in_newest_replica_set(pod, workload):
+    # The youngest pod may only replace an old one.
+    if pod.revision in (pods[0].revision, workload.newest_revision):
         return False
     return workload.condition("ReplicaFailure").is_present or workload.spec.paused
 

@@ -1,0 +1,171 @@
+"""Put a whole answer into one sentence."""
+
+import re
+
+from service_precheck.stack.model.objects.networking import Ingress, Service
+from service_precheck.stack.model.objects.releases import Release
+
+from .answer import Answer, Conclusion, Explanation
+from .steps import Diagnosis, Named, Step, is_job
+from .troubles import Trouble
+from .words import first_few, listed, pods_are_ready
+
+# The sentence contains at most this many causes.
+MAX_CAUSES = 3
+# It counts the workloads that are up if there are more than this.
+_MAX_UP = 5
+# These objects pass traffic on.
+ROUTES = Ingress | Service
+_NUMBERS = ("one", "two", "three", "four", "five", "six", "seven", "eight", "nine")
+
+
+def headline(answer: Answer) -> str:
+    """Return the first line of an answer."""
+    match answer.verdict:
+        case Conclusion.UP:
+            return _up(answer)
+        case Conclusion.UNKNOWN:
+            return _unknown(answer)
+        case Conclusion.STARTING:
+            return _starting(answer.causes)
+        case Conclusion.BROKEN:
+            return _broken(answer)
+
+
+def _up(answer: Answer) -> str:
+    if answer.name:
+        state = "complete" if is_job(answer.resources[0]) else "up"
+        return f"{answer.name} is {state}."
+    if len(answer.resources) > _MAX_UP:
+        names = f"{len(answer.resources)} workloads"
+    else:
+        names = listed(workload.name for workload in answer.resources)
+    return f"Everything in {answer.namespace} is up: {names}."
+
+
+def _unknown(answer: Answer) -> str:
+    topic = f"everything in {answer.namespace}"
+    if answer.name:
+        topic = answer.name
+    unread = first_few(list(map(str, answer.blind_spots)))
+    return f"Cannot tell whether {topic} is up: kubectl cannot list {unread}."
+
+
+def _starting(causes: list[Diagnosis]) -> str:
+    sentences = _first_sentences(causes)
+    if len(causes) > MAX_CAUSES:
+        sentences += f"; {len(causes) - MAX_CAUSES} more are starting"
+    return f"Nothing is broken: {sentences}."
+
+
+def _broken(answer: Answer) -> str:
+    causes = answer.causes
+    if answer.name:
+        name = answer.name
+    elif _is_about_the_only_workload(answer):
+        name = answer.resources[0].name
+    else:
+        return f"{_namespace_state(answer)}, for {_reasons(causes)}."
+    if len(causes) > 1:
+        return f"{name} {_state(answer)}, for {_reasons(causes)}."
+    # Avoid "shop is not up: shop ...", but keep "shop and orders wait for each other".
+    sentence = re.sub(rf"^{re.escape(name)} (?!and |in )", "it ", causes[0].sentence)
+    return f"{name} {_state(answer)}: {sentence}."
+
+
+def _is_about_the_only_workload(answer: Answer) -> bool:
+    return len(answer.resources) == len(answer.down) == 1 and not _broken_routes(answer)
+
+
+def _reasons(causes: list[Diagnosis]) -> str:
+    """Return a text such as "two reasons: ...; ..."."""
+    count = len(causes)
+    sentences = _first_sentences(causes)
+    if count == 1:
+        return f"one reason: {sentences}"
+    if count > MAX_CAUSES:
+        sentences += f"; and {count - MAX_CAUSES} more below"
+    if count > len(_NUMBERS):
+        return f"{count} reasons: {sentences}"
+    return f"{_NUMBERS[count - 1]} reasons: {sentences}"
+
+
+def _first_sentences(causes: list[Diagnosis]) -> str:
+    return "; ".join(cause.sentence for cause in causes[:MAX_CAUSES])
+
+
+def _state(answer: Answer) -> str:
+    """Return the words after the name of the object in question."""
+    if any(answer.ready_pods):
+        return f"is only partly up ({pods_are_ready(sum(answer.ready_pods))})"
+    if not answer.exists:
+        return _absent_state(answer)
+    if not answer.down:
+        return _ready_state(answer)
+    if any(map(_is_certain_deadlock, answer.explanations)):
+        return "will never be up"
+    return "is not up"
+
+
+def _is_certain_deadlock(explanation: Explanation) -> bool:
+    if explanation.cause.kind is not Trouble.CYCLE:
+        return False
+    # A step with a quote rests on a log, which may mislead.
+    return not any(step.quotes for step in explanation.steps)
+
+
+def _absent_state(answer: Answer) -> str:
+    if all(cause.kind is Trouble.MISSING for cause in answer.causes):
+        return "does not exist"
+    return "does not exist, and Flux is blocked"
+
+
+def _ready_state(answer: Answer) -> str:
+    """Return what is wrong with the workloads in question, although their pods are ready."""
+    own = [step for step in _side_steps(answer) if step.subject.resource in answer.resources]
+    if not own:
+        return "is ready, but others cannot use it"
+    targets = dict.fromkeys(step.target for step in own if step.target)
+    if targets:
+        return f"is ready, but cannot reach {first_few(list(targets))}"
+    return "still runs, but Flux cannot update it"
+
+
+def _side_steps(answer: Answer) -> list[Step]:
+    """Return the steps that keep nothing from starting."""
+    return [step for step in answer.steps if not step.waits]
+
+
+def _namespace_state(answer: Answer) -> str:
+    """Return the start of the headline about a whole namespace that is broken."""
+    routes = _broken_routes(answer)
+    down = len(answer.down) - len(answer.only_slow)
+    if down and routes:
+        return f"{_not_up(answer, down)}, and traffic cannot pass {_route_names(routes)}"
+    if down:
+        return _not_up(answer, down)
+    if routes:
+        return f"Traffic cannot pass {_route_names(routes)}"
+    if any(isinstance(resource, Release) for resource in answer.affected):
+        return f"Flux cannot bring {answer.namespace} up to date"
+    targets = {step.target for step in _side_steps(answer)}
+    return f"Traffic cannot reach {first_few(sorted(targets))}"
+
+
+def _not_up(answer: Answer, count: int) -> str:
+    total = len(answer.resources)
+    if total == 1:
+        return f"{answer.resources[0].name} is not up"
+    if count == 1:
+        return f"1 of {total} workloads is not up"
+    return f"{count} of {total} workloads are not up"
+
+
+def _broken_routes(answer: Answer) -> list[Named]:
+    return [resource for resource in answer.affected if isinstance(resource, ROUTES)]
+
+
+def _route_names(routes: list[Named]) -> str:
+    if len(routes) > MAX_CAUSES:
+        return f"{len(routes)} services or ingresses"
+    return listed(routes)
