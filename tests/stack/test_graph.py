@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck.stack.graph import show
+from service_precheck.stack.graph import drawing, show
+from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.graph.namespace import with_likely_namespace
 from tests.bed.process import TOOLBOX, run
 from tests.stack.builders import (
@@ -32,8 +33,8 @@ def app(name: str, *targets: str, **variables: str) -> list[Json]:
     return [with_pod(workload(name, *targets), containers=[main]), service(name)]
 
 
-def graph(*manifests: Json) -> show.Graph:
-    return show.Graph(graph_of(*manifests).stack)
+def graph(*manifests: Json) -> Graph:
+    return Graph(graph_of(*manifests).stack)
 
 
 def edges(*manifests: Json) -> list[Json]:
@@ -121,13 +122,13 @@ def test_diagrams() -> None:
     """Equal names get separate boxes, and a name cannot end its label."""
     twin = workload("b") | {"metadata": {"name": "b", "namespace": 'x"]'}}
     graphs = [graph(*app("a", "redis://b:80"), *app("b"), twin)]
-    assert list(map(str.strip, show.mermaid(graphs)))[1:] == [
+    assert list(map(str.strip, drawing.mermaid(graphs)))[1:] == [
         'n0["a"]',
         'n1[("default/deployment/b")]',
         'n2["x#34;]/deployment/b"]',
         "n0 ==> n1",
     ]
-    assert list(map(str.strip, show.dot(graphs)))[-3:-1] == [
+    assert list(map(str.strip, drawing.dot(graphs)))[-3:-1] == [
         'n2 [label="x&#34;]/deployment/b", shape=box]',
         'n0 -> n1 [label="", penwidth=2.5]',
     ]

@@ -8,7 +8,8 @@ from service_precheck.command_line import Arguments
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.core.text import escaped
 from service_precheck.engine.state import ExitStatus
-from service_precheck.stack.graph import show
+from service_precheck.stack.graph import drawing, show
+from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.graph.namespace import with_likely_namespace
 from service_precheck.stack.inputs.kubectl import Kubectl, read_cluster
 from service_precheck.stack.model.objects.stack import Stack
@@ -19,7 +20,7 @@ from .printing import print_error
 from .stacks import INPUT_OPTIONS, read_inputs
 from .syntax import Syntax
 
-FORMATS = {"text": show.text, "json": show.as_json, "mermaid": show.mermaid, "dot": show.dot}
+FORMATS = {"text": show.text, "json": show.as_json, "mermaid": drawing.mermaid, "dot": drawing.dot}
 CLUSTER_OPTIONS = (
     Option("cluster", FLAG, "read a namespace of a cluster instead of files", False),
     Option("all-namespaces", FLAG, "read all namespaces of a cluster", False),
@@ -50,10 +51,11 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         stacks, status = [_from_cluster(parsed)], 0
     else:
         inputs = read_inputs(SYNTAX.program, parsed)
-        stacks, status = inputs.stacks, ExitStatus.MISTAKE if inputs.broken else 0
+        stacks = inputs.stacks
+        status = ExitStatus.MISTAKE if inputs.broken else 0
         if not parsed.options["namespace"]:
             stacks = list(map(_in_likely_namespace, stacks))
-    graphs = [show.Graph(stack) for stack in stacks if stack.workloads or stack.releases]
+    graphs = [Graph(stack) for stack in stacks if stack.workloads or stack.releases]
     if not graphs:
         raise OperatorError((Mistake("", "there are no workloads", "check the path or namespace"),))
     print(*FORMATS[parsed.options["output"]](graphs), sep="\n")

@@ -9,7 +9,13 @@ from enum import Enum
 from service_precheck.core.text import escaped
 
 
-class Shape(Enum):
+class _Look(Enum):
+    def __init__(self, mermaid: str, dot: str) -> None:
+        self.mermaid = mermaid
+        self.dot = dot
+
+
+class Shape(_Look):
     """The look of a box in Mermaid and in DOT."""
 
     PLAIN = "[{}]", "shape=box"
@@ -17,7 +23,7 @@ class Shape(Enum):
     ROUND = "([{}])", "shape=box, style=rounded"
 
 
-class Line(Enum):
+class Line(_Look):
     """The look of an arrow in Mermaid and in DOT."""
 
     PLAIN = "-->", "penwidth=1"
@@ -56,11 +62,13 @@ class Diagram:
         """Yield the lines of a Mermaid flowchart."""
         yield "flowchart LR"
         for box, name in self._ids.items():
-            yield f"    {name}{box.shape.value[0].format(_quoted(box.label, '#'))}"
+            yield f"    {name}{box.shape.mermaid.format(_quoted(box.label, '#'))}"
             if box.is_marked:
                 yield f"    style {name} stroke:red,stroke-width:4px"
         for arrow in self._arrows:
-            line = arrow.line.value[0] + (arrow.label and f"|{_quoted(arrow.label, '#')}|")
+            line = arrow.line.mermaid
+            if arrow.label:
+                line += f"|{_quoted(arrow.label, '#')}|"
             yield f"    {self._ids[arrow.start]} {line} {self._ids[arrow.end]}"
 
     def dot(self) -> Iterator[str]:
@@ -68,10 +76,12 @@ class Diagram:
         yield "digraph {"
         yield "    rankdir=LR; node [fontname=Helvetica]; edge [fontname=Helvetica, fontsize=10]"
         for box, name in self._ids.items():
-            look = box.shape.value[1] + ", color=red, penwidth=3" * box.is_marked
+            look = box.shape.dot
+            if box.is_marked:
+                look += ", color=red, penwidth=3"
             yield f"    {name} [label={_quoted(box.label, '&#')}, {look}]"
         for arrow in self._arrows:
-            look = f"label={_quoted(arrow.label, '&#')}, {arrow.line.value[1]}"
+            look = f"label={_quoted(arrow.label, '&#')}, {arrow.line.dot}"
             yield f"    {self._ids[arrow.start]} -> {self._ids[arrow.end]} [{look}]"
         yield "}"
 
