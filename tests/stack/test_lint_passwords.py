@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.inputs.flux import Variables
+from service_precheck.stack.inputs.flux.variables import Variables
 from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.api.documents import Document

@@ -4,9 +4,8 @@
 |---|---|
 | `repository`, `environments` | which files and folders form a stack |
 | `flux` | what Flux applies for a Kustomization |
-| `layers`, `kustomize` | what a kustomize folder refers to, and how to render it safely |
-| `replacements` | how to keep kustomize from copying the values of Secrets |
-| `manifests`, `documents` | which objects a file contains |
+| `kustomize` | what a kustomize folder refers to, and how to render it safely |
+| `manifests`, `documents` | which documents a file contains |
 | `boundary` | which files a run may use; no other module touches the file system |
 | `gaps` | what could not be read |
 | `kubectl` | which objects a cluster has, and how to ask it |

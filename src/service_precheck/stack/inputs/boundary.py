@@ -26,7 +26,7 @@ MAX_SCRATCH_FILES = 10_000
 MAX_SCRATCH_BYTES = 128 << 20
 
 
-class Outside(OSError):
+class BeyondBoundary(OSError):
     """Raised for a path beyond the boundary, whether or not it exists."""
 
     def __init__(self) -> None:
@@ -65,11 +65,11 @@ class Boundary:
         return path
 
     def resolve(self, path: Path) -> Path:
-        """Return a path without links. It need not exist. Raises Outside."""
+        """Return a path without links. It need not exist. Raises BeyondBoundary."""
         if path not in self._resolved:
             found = _real(path)
             if _is_in_git(found) or not any(map(found.is_relative_to, self._roots)):
-                raise Outside
+                raise BeyondBoundary
             self._resolved[path] = found
         return self._resolved[path]
 
@@ -77,7 +77,7 @@ class Boundary:
         """Return True if a path is inside. It need not exist."""
         try:
             self.resolve(path)
-        except Outside:
+        except BeyondBoundary:
             return False
         return True
 
@@ -107,7 +107,7 @@ class Boundary:
         return sorted(folders), sorted(others)
 
     def read(self, path: Path) -> bytes:
-        """Return the content of a regular file or an operand. Raises OSError, such as Outside."""
+        """Return the content of a regular file or an operand. Raises OSError."""
         if path == STDIN:
             return sys.stdin.buffer.read()
         if path in self._streams:
@@ -141,7 +141,7 @@ def scratch(files: Iterable[tuple[PurePath, bytes]]) -> Iterator[Path]:
     accepted, size = [], 0
     for name, data in files:
         if name.anchor or ".." in name.parts:
-            raise Outside
+            raise BeyondBoundary
         accepted.append((name, data))
         size += len(data)
         if len(accepted) > MAX_SCRATCH_FILES or size > MAX_SCRATCH_BYTES:
@@ -164,10 +164,10 @@ def _named(given: str) -> Path:
         owner = git_root(path) or _working_directory()
         leaves_owner = owner and path.is_relative_to(owner) and not target.is_relative_to(owner)
         if leaves_owner and os.path.islink(step):
-            raise Outside
+            raise BeyondBoundary
         path = target
     if _is_in_git(path):
-        raise Outside
+        raise BeyondBoundary
     return path
 
 
@@ -176,9 +176,9 @@ def _real(path: Path) -> Path:
         found = os.path.realpath(path)
         # After a loop of links, `realpath` leaves the remaining links in the path.
         if found != str(path) and found != os.path.realpath(found):
-            raise Outside
+            raise BeyondBoundary
     except (RecursionError, ValueError):
-        raise Outside from None
+        raise BeyondBoundary from None
     return Path(found)
 
 
@@ -199,5 +199,5 @@ def _as_mistake(given: str, verb: str) -> Iterator[None]:
         yield
     except OSError as error:
         problem = f"cannot {verb} the file: {error.strerror}"
-        remedy = "name a path without links" if isinstance(error, Outside) else ""
+        remedy = "name a path without links" if isinstance(error, BeyondBoundary) else ""
         raise OperatorError((Mistake(mask(given), problem, remedy),)) from error

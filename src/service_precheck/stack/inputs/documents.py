@@ -23,8 +23,6 @@ MAX_GROWTH, FREE_LENGTH = 20, 1_000_000
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 # Only these can be numbers, booleans or null. Dates and `on` are text, as in kustomize.
 _TYPED = re.compile(r"[-+]?\d[\w.+]{0,30}|true|false|null|~|", re.IGNORECASE)
-# kustomize rewrites annotations, so it accepts this key twice, and repeated keys below it.
-_REPEATABLE = ("<<", "annotations")
 # JSON writes an emoji as two escapes, which libyaml rejects.
 _SURROGATE_PAIR = re.compile(r"\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}", re.ASCII)
 
@@ -37,16 +35,16 @@ class InvalidYaml(Exception):
         self.line = line
 
 
-def load(text: str, flaws: list[InvalidYaml] | None = None) -> Iterator[tuple[Json, int]]:
+def load(text: str, rejections: list[InvalidYaml] | None = None) -> Iterator[tuple[Json, int]]:
     """Yield each mapping in a text, or the items of a List, with its line. Raises InvalidYaml.
 
-    At the end, `flaws` gets the repeated keys, and the documents that are not mappings.
+    At the end, `rejections` gets the repeated keys, and the documents that are not mappings.
     """
     with _as_invalid_yaml(text):
         builder = _Builder(_with_emojis(text))
         yield from builder.documents()
-    if flaws is not None:
-        flaws.extend(builder.flaws)
+    if rejections is not None:
+        rejections.extend(builder.rejections)
 
 
 def load_values(text: str) -> list[object]:
@@ -60,14 +58,22 @@ def _as_invalid_yaml(text: str) -> Iterator[None]:
     try:
         yield
     except yaml.MarkedYAMLError as error:
-        # The scanner notices a missing quote or colon only in a later line.
-        is_late = error.context in ("while scanning a quoted scalar", "while scanning a simple key")
-        mark = (is_late and error.context_mark) or error.problem_mark
-        line = min(mark.line, text.rstrip().count("\n")) + 1 if mark else 1
+        line = _line_of_error(error, text)
         raise InvalidYaml(f"this is not valid YAML: {error.problem}", line) from None
     except yaml.reader.ReaderError as error:
         line = text.encode().count(b"\n", 0, error.position) + 1
         raise InvalidYaml("this is not valid YAML: it has a control character", line) from None
+
+
+def _line_of_error(error: yaml.MarkedYAMLError, text: str) -> int:
+    mark = error.problem_mark
+    if error.context in ("while scanning a quoted scalar", "while scanning a simple key"):
+        # The scanner notices a missing quote or colon only in a later line.
+        mark = error.context_mark
+    if mark is None:
+        return 1
+    last = text.rstrip().count("\n")
+    return min(mark.line, last) + 1
 
 
 def dump(documents: Iterable[object]) -> bytes:
@@ -82,16 +88,19 @@ class _Builder:
         # The rough number of characters so far, with aliases replaced by their values.
         self._size = 0
         self._deepest = 0
+        # The value of each anchor, with its size and its number of levels.
         self._anchors: dict[str | None, tuple[object, int, int]] = {}
         self._lines: dict[int, int] = {}
-        self.flaws: list[InvalidYaml] = []
+        self.rejections: list[InvalidYaml] = []
 
     def values(self) -> Iterator[object]:
         for event in self._events:
             if isinstance(event, yaml.NodeEvent):
                 value = self._value(event, 0)
                 if value and not isinstance(value, dict):
-                    self.flaws.append(InvalidYaml("this document is not a mapping", _line(event)))
+                    self.rejections.append(
+                        InvalidYaml("this document is not a mapping", _line(event))
+                    )
                 yield value
 
     def documents(self) -> Iterator[tuple[Json, int]]:
@@ -116,7 +125,8 @@ class _Builder:
             value, size, levels = self._anchors[event.anchor]
             self._grow(event, size, depth + levels)
             return value
-        size, deepest, self._deepest = self._size, self._deepest, depth
+        size, deepest = self._size, self._deepest
+        self._deepest = depth
         value = self._content(event, depth)
         self._anchors[event.anchor] = value, self._size - size, self._deepest - depth
         self._deepest = max(deepest, self._deepest)
@@ -128,27 +138,40 @@ class _Builder:
             is_plain = event.implicit[0] or str(event.tag).endswith((":int", ":bool"))
             return _scalar(event.value) if is_plain else event.value
         self._grow(event, 1, depth)
-        items: list[object] = []
-        while isinstance(child := next(self._events), yaml.NodeEvent):
-            flaw_count = len(self.flaws)
-            items.append(self._value(child, depth + 1))
-            if items[-2:-1] == ["annotations"]:
-                del self.flaws[flaw_count:]
         if isinstance(event, yaml.SequenceStartEvent):
-            return items
+            return [self._value(child, depth + 1) for child in self._children()]
+        return self._mapping(event, depth)
+
+    def _children(self) -> Iterator[yaml.NodeEvent]:
+        """Yield the first event of each node, until the current list or mapping ends."""
+        for event in self._events:
+            if not isinstance(event, yaml.NodeEvent):
+                return
+            yield event
+
+    def _mapping(self, start: yaml.NodeEvent, depth: int) -> Json:
         mapping: Json = {}
-        for key, value in zip(items[::2], items[1::2], strict=True):
-            if isinstance(key, (dict, list)):
-                raise InvalidYaml("this is not valid YAML: a key is not text", _line(event))
+        keys = []
+        children = self._children()
+        for child in children:
+            key = self._value(child, depth + 1)
+            earlier_rejections = len(self.rejections)
+            value = self._value(next(children), depth + 1)
             if key == "<<":
                 for merged in listed(value):
                     mapping = part(merged) | mapping
-            else:
-                mapping[str(key)] = value
-        keys = [key for key in items[::2] if isinstance(key, str) and key not in _REPEATABLE]
+                continue
+            if key == "annotations":
+                # kustomize rewrites them, so it accepts this key twice, and repeated keys below it.
+                del self.rejections[earlier_rejections:]
+            elif isinstance(key, str):
+                keys.append(key)
+            elif isinstance(key, (dict, list)):
+                raise InvalidYaml("this is not valid YAML: a key is not text", _line(start))
+            mapping[str(key)] = value
         if len(set(keys)) < len(keys):
-            self.flaws.append(InvalidYaml("this mapping has a key twice", _line(event)))
-        self._lines[id(mapping)] = _line(event)
+            self.rejections.append(InvalidYaml("this mapping has a key twice", _line(start)))
+        self._lines[id(mapping)] = _line(start)
         return mapping
 
     def _grow(self, event: yaml.Event, size: int, depth: int) -> None:
@@ -162,7 +185,9 @@ class _Builder:
 
 def listed(value: object) -> list[object]:
     """Return a list as it is, nothing for null, and any other value as the only item."""
-    return value if isinstance(value, list) else [] if value is None else [value]
+    if value is None:
+        return []
+    return value if isinstance(value, list) else [value]
 
 
 def lowered(fields: Json) -> Json:
@@ -184,3 +209,9 @@ def _line(event: yaml.Event) -> int:
 
 def _with_emojis(text: str) -> str:
     return _SURROGATE_PAIR.sub(lambda pair: json.loads(f'"{pair[0]}"'), text)
+
+
+def with_metadata(manifest: Json, name: str, values: Json) -> Json:
+    """Return a manifest with further `labels` or `annotations`."""
+    metadata = part(manifest, "metadata")
+    return manifest | {"metadata": metadata | {name: part(metadata, name) | values}}

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from itertools import chain
 from pathlib import Path
 
 from service_precheck.stack.model.api.documents import Document
@@ -20,6 +20,10 @@ from .manifests import Content
 
 # Keeps the cost linear in a collection of unrelated examples, where the rest is a stack of its own.
 MAX_COPIES = 10
+
+# The names of the variants on the way to a path, such as `("prod", "europe")`.
+_Names = tuple[str, ...]
+_Groups = dict[_Names, list[Path]]
 
 
 @dataclass(frozen=True)
@@ -42,37 +46,92 @@ def environments(contents: Mapping[Path, Content]) -> Iterator[Environment]:
     """
     variants: set[Path] = set()
     contested: set[Reference] = set()
-    for resource, first, second in _conflicts(contents):
-        contested.add(resource)
-        for path, other in ((first, second), (second, first)):
-            own = [folder for folder in (path, *path.parents) if not other.is_relative_to(folder)]
-            variants.update(own[-1:])
-    groups = defaultdict[tuple[str, ...], list[Path]](list)
+    for reference, first, second in _conflicts(contents):
+        contested.add(reference)
+        variants.update(_branch(first, second), _branch(second, first))
+
+    groups: _Groups = {}
     for path in contents:
-        names = (step.name for step in (*reversed(path.parents), path) if step in variants)
-        groups[tuple(names)].append(path)
-    shared = {key[:length] for key in groups for length in range(len(key))}
-    leaves = groups.keys() - shared
-    copies = sum(len(groups.get(key[:length], [])) for key in leaves for length in range(len(key)))
-    may_share = copies <= MAX_COPIES * len(contents)
-    for key in sorted(leaves if may_share else groups):
-        lengths = range(0 if may_share else len(key), len(key) + 1)
-        paths = [path for length in lengths for path in groups.get(key[:length], [])]
-        present = {resource.reference for path in paths for resource in contents[path].objects}
-        first = min(groups[key])
-        common = Path(os.path.commonpath([path for path in paths if path != STDIN] or paths))
-        top = next((step for step in (first, *first.parents) if step in variants), common)
-        yield Environment(paths, top, not (may_share and contested <= present))
+        names = tuple(step.name for step in _steps_to(path) if step in variants)
+        groups.setdefault(names, []).append(path)
+
+    innermost = _innermost(groups)
+    if _copy_count(innermost, groups) > MAX_COPIES * len(contents):
+        for _, own in sorted(groups.items()):
+            yield Environment(own, _top(own, variants), is_partial=True)
+        return
+    for names in innermost:
+        own = groups[names]
+        paths = list(chain(*_outer_groups(names, groups), own))
+        is_partial = not contested.issubset(_references(paths, contents))
+        yield Environment(paths, _top(own, variants), is_partial)
+
+
+def _steps_to(path: Path) -> list[Path]:
+    return [*reversed(path.parents), path]
+
+
+def _branch(path: Path, other: Path) -> Iterator[Path]:
+    """Yield the first step to a path that does not also lead to another path, if there is one."""
+    for step in _steps_to(path):
+        if not other.is_relative_to(step):
+            yield step
+            return
+
+
+def _innermost(groups: _Groups) -> list[_Names]:
+    """Return the groups that have no further variants inside."""
+    outer: set[_Names] = set()
+    for names in groups:
+        outer.update(_prefixes(names))
+    return sorted(groups.keys() - outer)
+
+
+def _prefixes(names: _Names) -> list[_Names]:
+    return [names[:length] for length in range(len(names))]
+
+
+def _outer_groups(names: _Names, groups: _Groups) -> list[list[Path]]:
+    return [groups.get(prefix, []) for prefix in _prefixes(names)]
+
+
+def _copy_count(innermost: list[_Names], groups: _Groups) -> int:
+    """Return how many shared paths all environments would have together."""
+    count = 0
+    for names in innermost:
+        count += sum(map(len, _outer_groups(names, groups)))
+    return count
+
+
+def _references(paths: list[Path], contents: Mapping[Path, Content]) -> Iterator[Reference]:
+    for path in paths:
+        for document in contents[path].documents:
+            yield document.reference
+
+
+def _top(paths: list[Path], variants: set[Path]) -> Path:
+    for step in reversed(_steps_to(min(paths))):
+        if step in variants:
+            return step
+    files = [path for path in paths if path != STDIN]
+    if not files:
+        return STDIN
+    return Path(os.path.commonpath(files))
 
 
 def _conflicts(contents: Mapping[Path, Content]) -> Iterator[tuple[Reference, Path, Path]]:
+    """Yield each object that two paths define, with these paths."""
     last: dict[Reference, tuple[Path, Document]] = {}
     for path in sorted(contents):
-        for resource in contents[path].objects:
-            other_path, other = last.get(resource.reference, (path, resource))
-            last[resource.reference] = path, resource
-            # The applications of one environment often repeat a Namespace or a ConfigMap.
-            differs = resource.manifest.get("data") != other.manifest.get("data")
-            is_unique = issubclass(class_for(resource.reference), (Release, Service, Workload))
-            if other_path != path and (differs or is_unique):
-                yield resource.reference, other_path, path
+        for document in contents[path].documents:
+            other_path, other = last.get(document.reference, (path, document))
+            last[document.reference] = path, document
+            if other_path != path and not _may_repeat(document, other):
+                yield document.reference, other_path, path
+
+
+def _may_repeat(document: Document, other: Document) -> bool:
+    """The applications of one environment often repeat a Namespace or a ConfigMap."""
+    if issubclass(class_for(document.reference), (Release, Service, Workload)):
+        return False
+    return document.manifest.get("data") == other.manifest.get("data")

@@ -1,4 +1,4 @@
-"""Read Kubernetes objects from files and standard input."""
+"""Read the documents of Kubernetes objects from files and standard input."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from service_precheck.stack.model.containers.resolved import MAX_VARIABLE_LENGTH
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
 
-from .boundary import STDIN, Boundary, Outside
+from .boundary import STDIN, BeyondBoundary, Boundary
 from .documents import InvalidYaml, load
 from .gaps import BrokenFile, Gap, Gaps, Unseen
 
@@ -32,31 +32,32 @@ _CIPHERTEXT = ("ENC[AES256_GCM,", "RU5DW0FFUzI1Nl9HQ00s")
 
 @dataclass
 class Content:
-    """Objects, the files and folders that they come from, and the parts that are missing."""
+    """Documents, the files and folders that they come from, and the parts that are missing."""
 
-    objects: list[Document] = field(default_factory=list)
+    documents: list[Document] = field(default_factory=list)
     paths: set[Path] = field(default_factory=set)
     gaps: Gaps = field(default_factory=set)
 
     def add(self, *others: Content) -> Content:
         """Add other contents to this one, and return it."""
         for other in others:
-            self.objects += other.objects
+            self.documents += other.documents
             self.paths |= other.paths
             self.gaps |= other.gaps
         return self
 
 
-class Files:
+class ManifestFiles:
     """Reads each file once. `namespace` is for objects that do not name one."""
 
     def __init__(self, boundary: Boundary, namespace: str, *, has_relative_names: bool) -> None:
         self.boundary = boundary
         self.namespace = namespace
         self._has_relative_names = has_relative_names
-        self._parsed: dict[Path, tuple[Content, bool]] = {}
+        self._contents: dict[Path, Content] = {}
+        self._likely_manifests: set[Path] = set()
         # For each file that `read` has parsed, the reasons why kustomize rejects it as a resource.
-        self.flaws: dict[Path, list[InvalidYaml]] = {}
+        self.rejections: dict[Path, list[InvalidYaml]] = {}
 
     def name(self, path: Path) -> str:
         """Return a path as messages show it."""
@@ -65,27 +66,27 @@ class Files:
         return os.path.relpath(path) if self._has_relative_names else str(path)
 
     def read(self, path: Path, *, is_manifest: bool = False) -> Content:
-        """Return a file's objects. It can be broken only if it `is_manifest`, or looks like one."""
-        if path not in self._parsed:
-            content = Content(paths={path})
+        """Return a file's content. It can be broken only if it `is_manifest`, or looks like one."""
+        if path not in self._contents:
             try:
                 source = decoded(self.boundary.read(path))
-                if not is_manifest and _is_unrelated(path, source):
-                    return Content()
-                self._parse(source, path, content)
-                is_likely = content.objects or _is_chart(path, source) or _MANIFEST.search(source)
-                self._parsed[path] = content, bool(is_likely)
             except OSError as error:
-                content.gaps.add(self.broken(path, error))
-                self._parsed[path] = content, True
-        content, seems_manifest = self._parsed[path]
-        return content if is_manifest or seems_manifest else Content()
+                return Content([], {path}, {self.broken(path, error)})
+            if not is_manifest and _is_unrelated(path, source):
+                return Content()
+            content = self._contents[path] = self._parse(source, path)
+            if content.documents or _is_chart(path, source) or _MANIFEST.search(source):
+                self._likely_manifests.add(path)
+        if is_manifest or path in self._likely_manifests:
+            return self._contents[path]
+        return Content()
 
     def kustomization_in(self, folder: Path) -> Path | None:
         """Return the kustomization file of a folder."""
-        names = (name for name in KUSTOMIZATIONS if self.boundary.has_entry(folder, name))
-        files = (folder / name for name in names)
-        return next((file for file in files if not self.boundary.is_folder(file)), None)
+        for name in KUSTOMIZATIONS:
+            if self.boundary.has_entry(folder, name) and not self.boundary.is_folder(folder / name):
+                return folder / name
+        return None
 
     def walk(self, top: Path, gaps: Gaps, *, enters_kustomizations: bool) -> Iterator[Path]:
         """Yield the kustomize folders in a folder, and the files that may be manifests.
@@ -106,7 +107,10 @@ class Files:
                 gaps.add(self.broken(folder, error))
                 continue
             pending += (folder / name for name in reversed(folders) if name not in _SKIPPED_FOLDERS)
-            for file in (folder / name for name in names if name not in KUSTOMIZATIONS):
+            for name in names:
+                if name in KUSTOMIZATIONS:
+                    continue
+                file = folder / name
                 if file.suffix in SUFFIXES and self.boundary.is_file(file):
                     yield self.boundary.resolve(file)
                 elif file.suffix in (*SUFFIXES, "") and not self.boundary.contains(file):
@@ -117,7 +121,7 @@ class Files:
     ) -> Gap | BrokenFile:
         """Return the gap for an error. With markup next to the error, the file is a template."""
         name = self.name(path)
-        if isinstance(error, Outside):
+        if isinstance(error, BeyondBoundary):
             return Gap(Unseen.OUTSIDE, name)
         if isinstance(error, OSError):
             return BrokenFile(name, 1, f"cannot read the file: {error.strerror}", "check its mode")
@@ -126,28 +130,29 @@ class Files:
             return Gap(Unseen.TEMPLATE, name)
         return BrokenFile(name, error.line, str(error))
 
-    def _parse(self, source: str, path: Path, content: Content) -> None:
+    def _parse(self, source: str, path: Path) -> Content:
         name = self.name(path)
         if _is_chart(path, source):
-            content.gaps.add(Gap(Unseen.TEMPLATE, name))
-            return
-        flaws = self.flaws.setdefault(path, [])
+            return Content([], {path}, {Gap(Unseen.TEMPLATE, name)})
+        content = Content(paths={path})
+        rejections = self.rejections.setdefault(path, [])
         try:
-            for manifest, line in load(source, flaws):
-                resource = Document(manifest, self.namespace, f"{name}:{line}")
-                if resource.kind.startswith(_CIPHERTEXT):
-                    content.gaps.add(Gap(Unseen.ENCRYPTED, resource.source))
-                elif "{{" in resource.name + resource.namespace:
+            for manifest, line in load(source, rejections):
+                document = Document(manifest, self.namespace, f"{name}:{line}")
+                if document.kind.startswith(_CIPHERTEXT):
+                    content.gaps.add(Gap(Unseen.ENCRYPTED, document.source))
+                elif "{{" in document.name + document.namespace:
                     content.gaps.add(Gap(Unseen.TEMPLATE, name))
-                elif resource.kind and text(manifest, "apiVersion"):
-                    content.objects.append(resource)
+                elif document.kind and document.api_version:
+                    content.documents.append(document)
                 elif manifest.keys() >= {"apiVersion", "metadata", "spec"}:
                     problem = "the object lacks its kind or apiVersion"
                     content.gaps.add(BrokenFile(name, line, problem, "add it"))
-                elif manifest and not resource.kind:
-                    flaws.append(InvalidYaml("this resource has no kind", line))
+                elif manifest and not document.kind:
+                    rejections.append(InvalidYaml("this resource has no kind", line))
         except InvalidYaml as error:
             content.gaps.add(self.broken(path, error, source))
+        return content
 
 
 def _is_chart(path: Path, source: str) -> bool:
@@ -173,25 +178,26 @@ def decoded(data: bytes) -> str:
     return data.decode(encoding, "replace").replace("\r\n", "\n")
 
 
-def without_ciphertext(resource: Document) -> Document:
+def without_ciphertext(document: Document) -> Document:
     """Return an object with None for each value that SOPS has encrypted, or else itself."""
-    manifest = resource.manifest
+    manifest = document.manifest
     for name in ("data", "stringData"):
         values = part(manifest, name)
-        if keys := [key for key in values if text(values, key).startswith(_CIPHERTEXT)]:
+        keys = [key for key in values if text(values, key).startswith(_CIPHERTEXT)]
+        if keys:
             manifest = manifest | {name: values | dict.fromkeys(keys)}
-    if manifest is resource.manifest:
-        return resource
-    return Document(manifest, resource.namespace, resource.source)
+    if manifest is document.manifest:
+        return document
+    return Document(manifest, document.namespace, document.source)
 
 
-def opaque(objects: Iterable[Document]) -> Iterator[Gap]:
+def opaque(documents: Iterable[Document]) -> Iterator[Gap]:
     """Yield a gap for each object whose content only the cluster can see."""
-    for resource in objects:
-        if resource.kind == "HelmRelease":
-            yield Gap(Unseen.CHART, resource.source)
-        elif resource.kind == "SealedSecret" or without_ciphertext(resource) is not resource:
-            yield Gap(Unseen.ENCRYPTED, resource.source, resource.name)
+    for document in documents:
+        if document.kind == "HelmRelease":
+            yield Gap(Unseen.CHART, document.source)
+        elif document.kind == "SealedSecret" or without_ciphertext(document) is not document:
+            yield Gap(Unseen.ENCRYPTED, document.source, document.name)
 
 
 def oversized(resource: Object) -> BrokenFile | None:

@@ -6,9 +6,17 @@ import os
 from collections import defaultdict
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
+from enum import Enum, auto
+from functools import cached_property
 from pathlib import Path
 
 from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.stack.inputs.flux.folders import cluster_folder, find_folder, path_of
+from service_precheck.stack.inputs.flux.follow import Reconciler
+from service_precheck.stack.inputs.flux.sources import is_source, kustomizations
+from service_precheck.stack.inputs.kustomize.build import Kustomize
+from service_precheck.stack.inputs.kustomize.layer import Layer
+from service_precheck.stack.inputs.kustomize.loading import Layers
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.parsing import class_for, parse_object
@@ -17,18 +25,8 @@ from service_precheck.stack.model.objects.workloads import Workload
 
 from .boundary import STDIN, Boundary
 from .environments import Environment, environments
-from .flux import (
-    Cluster,
-    cluster_folder,
-    find_folder,
-    is_source,
-    kustomizations,
-    path_of,
-)
 from .gaps import BrokenFile, Gap, Gaps, Unseen
-from .kustomize import Kustomize
-from .layers import Layers
-from .manifests import KUSTOMIZATIONS, Content, Files, opaque, oversized, without_ciphertext
+from .manifests import KUSTOMIZATIONS, Content, ManifestFiles, opaque, oversized, without_ciphertext
 
 
 @dataclass(frozen=True)
@@ -45,19 +43,27 @@ def read_stacks(
 ) -> Inputs:
     """Read files and folders. `-` is standard input. Raises OperatorError."""
     boundary = Boundary(list(map(_operand, paths)))
-    files = Files(boundary, namespace, has_relative_names=not any(map(os.path.isabs, paths)))
+    has_absolute_path = any(map(os.path.isabs, paths))
+    files = ManifestFiles(boundary, namespace, has_relative_names=not has_absolute_path)
     repository = _Repository(files, may_download=may_download)
     stacks = sorted(repository.stacks(), key=lambda stack: stack.name)
-    unseen = defaultdict(list)
+    broken = []
+    places = defaultdict(list)
     for gap in repository.gaps:
-        if isinstance(gap, Gap):
-            unseen[gap.kind].append(gap.place)
-    return Inputs(
-        [stack for stack in stacks if stack.workloads or stack.releases or stack.services]
-        or [stack for stack in stacks if stack.objects],
-        sorted(gap for gap in repository.gaps if isinstance(gap, BrokenFile)),
-        {kind: sorted(unseen[kind]) for kind in Unseen if kind in unseen},
-    )
+        if isinstance(gap, BrokenFile):
+            broken.append(gap)
+        else:
+            places[gap.kind].append(gap.place)
+    unseen = {kind: sorted(places[kind]) for kind in Unseen if kind in places}
+    return Inputs(_relevant(stacks), sorted(broken), unseen)
+
+
+def _relevant(stacks: list[Stack]) -> list[Stack]:
+    """Leave out the stacks that only configure something, unless there are no others."""
+    running = [stack for stack in stacks if stack.workloads or stack.releases or stack.services]
+    if running:
+        return running
+    return [stack for stack in stacks if stack.objects]
 
 
 def _operand(given: str) -> str:
@@ -73,69 +79,110 @@ def _neighbourhood(folder: Path, content: Content) -> Hashable:
     """Return one key for sibling folders with the same namespaces. An overlay gets its own."""
     if content.gaps or not all(path.is_relative_to(folder) for path in content.paths):
         return folder
-    members = (
-        item
-        for item in content.objects
-        if issubclass(class_for(item.reference), (Service, Workload))
-    )
-    return folder.parent, frozenset(member.namespace for member in members)
+    namespaces = set()
+    for document in content.documents:
+        if issubclass(class_for(document.reference), (Service, Workload)):
+            namespaces.add(document.namespace)
+    return folder.parent, frozenset(namespaces)
+
+
+def _nearest(path: Path, folders: set[Path | None]) -> Path | None:
+    """Return the innermost of some folders that contains a path."""
+    for folder in (path, *path.parents):
+        if folder in folders:
+            return folder
+    return None
+
+
+class _Loose(Enum):
+    """The groups for files outside the folder of any cluster."""
+
+    NEXT_TO_FLUX = auto()
+    PLAIN = auto()
 
 
 class _Repository:
     """The input. An entry is a file or a kustomize folder that nothing else includes."""
 
-    def __init__(self, files: Files, *, may_download: bool) -> None:
+    def __init__(self, files: ManifestFiles, *, may_download: bool) -> None:
         self._files = files
-        self._boundary = boundary = files.boundary
+        self._boundary = files.boundary
         self._layers = Layers(files, may_download=may_download)
         self._kustomize = Kustomize(files.namespace, may_download=may_download)
-        self._named = {path for path in boundary.operands if not boundary.is_folder(path)}
-        self._raw = {path: files.read(path, is_manifest=True) for path in sorted(self._named)}
-        piped = self._raw.get(STDIN)
-        if piped and len(boundary.operands) > 1 and not piped.objects and not piped.gaps:
+        # The content of each file and each kustomize folder, before rendering.
+        self._raw: dict[Path, Content] = {}
+        self._overlays: dict[Path, Layer] = {}
+        self.gaps: Gaps = set()
+
+        folders = list(filter(self._boundary.is_folder, self._boundary.operands))
+        self._named = set(self._boundary.operands).difference(folders)
+        for file in sorted(self._named):
+            self._add_named_file(file)
+        for folder in folders:
+            self._add_folder(folder)
+        for content in self._raw.values():
+            self.gaps |= content.gaps
+
+    def _add_named_file(self, file: Path) -> None:
+        content = self._raw[file] = self._files.read(file, is_manifest=True)
+        if content.documents or content.gaps:
+            return
+        # The other operands would hide that the first command of a pipeline has failed.
+        if file == STDIN and len(self._boundary.operands) > 1:
             problem = "there are no Kubernetes objects in standard input"
             raise OperatorError((Mistake("", problem, "check the command that renders them"),))
-        self._overlays = {}
-        self.gaps: Gaps = set()
-        for top in filter(boundary.is_folder, boundary.operands):
-            for path in files.walk(top, self.gaps, enters_kustomizations=True):
-                if boundary.is_folder(path):
-                    self._overlays[path] = self._layers.load(path)
-                    self._raw[path] = self._overlays[path].raw
-                else:
-                    self._raw.setdefault(path, files.read(path))
-        self.gaps.update(*(content.gaps for content in self._raw.values()))
-        # The kustomize folders, and the subfolders from which they take files.
-        self._managed = self._overlays.keys() | {
-            path.parent
-            for top in self._overlays
-            for path in self._raw[top].paths
-            if path not in self._overlays and top in path.parents
-        }
+
+    def _add_folder(self, top: Path) -> None:
+        for path in self._files.walk(top, self.gaps, enters_kustomizations=True):
+            if self._boundary.is_folder(path):
+                self._overlays[path] = self._layers.load(path)
+                self._raw[path] = self._overlays[path].raw
+            else:
+                self._raw.setdefault(path, self._files.read(path))
+
+    @cached_property
+    def _managed(self) -> set[Path]:
+        """The kustomize folders, and the subfolders from which they take files."""
+        folders = set(self._overlays)
+        for top, layer in self._overlays.items():
+            for file in layer.raw.paths.difference(self._overlays):
+                if top in file.parents:
+                    folders.add(file.parent)
+        return folders
 
     def stacks(self) -> Iterator[Stack]:
         """Yield the stacks, and add their gaps to `gaps`."""
+        for group, contents in self._groups().items():
+            found = list(environments(contents))
+            if isinstance(group, Path) and len(found) == 1:
+                yield self._stack(found[0], self._files.name(group))
+                continue
+            for environment in found:
+                yield self._stack(environment, self._files.name(environment.top))
+
+    def _groups(self) -> dict[Hashable, dict[Path, Content]]:
+        """Return the entries that may run together, each with all that it applies."""
         entries = self._entries()
         flux = self._flux_entries(entries)
-        applied = {path for content in flux.values() for path in content.paths}
+        applied = Content().add(*flux.values()).paths
+        entries = [path for path in entries if path in flux or path not in applied]
         clusters = {cluster_folder(path, self._boundary) for path in flux}
         flux_folders = {path.parent for path in flux}
+
         groups = defaultdict[Hashable, dict[Path, Content]](dict)
-        entries = [path for path in entries if path in flux or path not in applied]
         for path, content in zip(entries, self._render(entries), strict=True):
-            cluster = next((top for top in (path, *path.parents) if top in clusters), None)
-            if path in self._overlays and path not in flux:
-                groups[cluster or _neighbourhood(path, content)][path] = content
-            elif self._is_unlisted(path, flux.get(path), applied):
+            if self._is_unlisted(path, flux.get(path), applied):
                 self.gaps.add(Gap(Unseen.UNLISTED, self._files.name(path)))
-            else:
-                loose = "flux" if path.parent in flux_folders else "plain"
-                groups[cluster or loose][path] = flux.get(path, content)
-        for group, contents in groups.items():
-            found = list(environments(contents))
-            for environment in found:
-                top = group if isinstance(group, Path) and len(found) == 1 else environment.top
-                yield self._stack(environment, self._files.name(top))
+                continue
+            group: Hashable = _Loose.PLAIN
+            if cluster := _nearest(path, clusters):
+                group = cluster
+            elif path in self._overlays and path not in flux:
+                group = _neighbourhood(path, content)
+            elif path.parent in flux_folders:
+                group = _Loose.NEXT_TO_FLUX
+            groups[group][path] = flux.get(path, content)
+        return groups
 
     def _is_unlisted(self, path: Path, followed: Content | None, applied: set[Path]) -> bool:
         """Return True for a file that its kustomization leaves out, such as an unused patch."""
@@ -146,43 +193,50 @@ class _Repository:
         return path.parent in self._managed or not applied.isdisjoint(path.parents)
 
     def _entries(self) -> list[Path]:
-        included = {path for top in self._overlays for path in self._raw[top].paths - {top}}
-        entries = []
-        for path, content in self._raw.items():
-            if path in included:
-                continue
-            if path in self._overlays:
-                if not self._overlays[path].is_component:
-                    entries.append(path)
-            elif content.objects or any(isinstance(gap, BrokenFile) for gap in content.gaps):
-                entries.append(path)
-        return entries
+        included: set[Path] = set()
+        for folder, layer in self._overlays.items():
+            included |= layer.raw.paths - {folder}
+        return [path for path in self._raw if path not in included and self._can_stand_alone(path)]
+
+    def _can_stand_alone(self, path: Path) -> bool:
+        if path in self._overlays:
+            return not self._overlays[path].is_component
+        content = self._raw[path]
+        if content.documents:
+            return True
+        return any(isinstance(gap, BrokenFile) for gap in content.gaps)
 
     def _flux_entries(self, entries: list[Path]) -> dict[Path, Content]:
         """Return the entries with Kustomizations that no other applies, and all that they apply."""
-        releases = {path: kustomizations(self._raw[path].objects) for path in entries}
-        targets = {
-            find_folder(path_of(r), path, self._boundary)
-            for path in entries
-            for r in releases[path]
-        }
-        # These files may define the sources of an entry.
-        neighbours = defaultdict[Path, list[Document]](list)
+        # The files next to an entry may define its sources.
+        sources = defaultdict[Path, list[Document]](list)
         for path in entries:
-            neighbours[path.parent] += filter(is_source, self._raw[path].objects)
+            sources[path.parent] += filter(is_source, self._raw[path].documents)
         found: dict[Path, Content] = {}
         applied: set[Path] = set()
-        # This order only saves work: an entry below a target is probably applied by another.
-        for path in sorted(entries, key=lambda p: len(targets.intersection((p, *p.parents)))):
-            if releases[path] and path not in applied:
-                cluster = Cluster(path, self._layers, self._kustomize)
-                cluster.learn(neighbours[path.parent])
-                content = cluster.follow(*self._render([path]))
-                for other in content.paths:
-                    found.pop(other, None)
-                found[path] = content
-                applied |= content.paths
+        for path in self._with_kustomizations(entries):
+            if path in applied:
+                continue
+            reconciler = Reconciler(path, self._layers, self._kustomize)
+            reconciler.sources.learn(sources[path.parent])
+            content = reconciler.follow(*self._render([path]))
+            for other in content.paths:
+                found.pop(other, None)
+            found[path] = content
+            applied |= content.paths
         return found
+
+    def _with_kustomizations(self, entries: list[Path]) -> list[Path]:
+        found = []
+        targets = set()
+        for path in entries:
+            releases = kustomizations(self._raw[path].documents)
+            if releases:
+                found.append(path)
+            for release in releases:
+                targets.add(find_folder(path_of(release), path, self._boundary))
+        # This order only saves work: an entry below a target is probably applied by another.
+        return sorted(found, key=lambda path: len(targets.intersection((path, *path.parents))))
 
     def _render(self, entries: list[Path]) -> list[Content]:
         layers = {path: self._overlays[path] for path in entries if path in self._overlays}
@@ -191,16 +245,17 @@ class _Repository:
 
     def _stack(self, environment: Environment, name: str) -> Stack:
         content = Content().add(*self._render(environment.paths))
-        if kustomizations(content.objects):
-            content = Cluster(environment.paths[-1], self._layers, self._kustomize).follow(content)
+        if kustomizations(content.documents):
+            reconciler = Reconciler(environment.paths[-1], self._layers, self._kustomize)
+            content = reconciler.follow(content)
         objects = []
-        for document in content.objects:
+        for document in content.documents:
             resource = parse_object(without_ciphertext(document))
             if broken := oversized(resource):
                 content.gaps.add(broken)
             else:
                 objects.append(resource)
-        self.gaps.update(content.gaps, opaque(content.objects))
+        self.gaps.update(content.gaps, opaque(content.documents))
         return Stack(
             objects,
             name,

@@ -10,9 +10,8 @@ import json
 import re
 
 from service_precheck.kubernetes.objects import Json, part, text
+from service_precheck.stack.inputs.documents import lowered
 from service_precheck.stack.model.containers.resolved import MASKED
-
-from .documents import lowered
 
 _ANNOTATION = "precheck-mask"
 _MASK_PATH = f"metadata.annotations.{_ANNOTATION}"

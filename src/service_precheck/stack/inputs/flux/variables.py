@@ -1,0 +1,75 @@
+"""Replace variables such as `${DB_HOST:=db}`, as a Kustomization's `postBuild` does."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+
+from service_precheck.kubernetes.objects import Json, part, parts, text
+from service_precheck.stack.inputs.manifests import without_ciphertext
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.meta import Reference
+
+_VARIABLE = re.compile(r"\$(\$)|\$\{(\w+)(?::?[-=]([^${}]*))?\}")
+_SWITCH = "kustomize.toolkit.fluxcd.io/substitute"
+# The variables of one Kustomization may insert this many characters.
+MAX_INSERTED = 5_000_000
+_NUMBERS = ("containerPort", "number", "port", "replicas", "targetPort")
+
+
+class Variables:
+    """The variables of a Kustomization. `is_complete` is False if one of their objects is absent.
+
+    An unknown variable stays as it is. Values from Secrets count as unknown, because a message may
+    quote the field that gets them. `inserted` counts the characters that `substitute` has added.
+    """
+
+    def __init__(self, release: Document, documents: Mapping[Reference, Document]) -> None:
+        self._settings = part(release.manifest, "spec", "postBuild")
+        self._values: Json = {}
+        self.is_complete = True
+        self.inserted = 0
+        for item in parts(self._settings, "substituteFrom"):
+            wanted = Reference.of("v1", text(item, "kind"), release.namespace, text(item, "name"))
+            found = documents.get(wanted)
+            if found is None:
+                self.is_complete = False
+                continue
+            manifest = without_ciphertext(found).manifest
+            values = part(manifest, "data") | part(manifest, "stringData")
+            self._values |= dict.fromkeys(values) if found.kind == "Secret" else values
+        self._values |= part(self._settings, "substitute")
+
+    def substitute(self, manifest: Json) -> Json:
+        """Return a manifest with the values of the variables."""
+        if not self._settings:
+            return manifest
+        for place in ("annotations", "labels"):
+            if text(manifest, "metadata", place, _SWITCH) == "disabled":
+                return manifest
+        return part(self._in(manifest))
+
+    def _in(self, value: object, field: str = "") -> object:
+        if isinstance(value, dict):
+            return {name: self._in(item, name) for name, item in value.items()}
+        if isinstance(value, list):
+            return [self._in(item) for item in value]
+        if not isinstance(value, str) or "$" not in value:
+            return value
+        value = _VARIABLE.sub(self._value, value)
+        if field in _NUMBERS and re.fullmatch(r"\d{1,9}", value):
+            return int(value)
+        return value
+
+    def _value(self, match: re.Match[str]) -> str:
+        dollar, name, default = match.groups()
+        if dollar:
+            return dollar
+        # An absent object may set the variable, so that its default does not apply.
+        value = self._values.get(name, default if self.is_complete else None)
+        if value is None or self.inserted > MAX_INSERTED:
+            return match[0]
+        self.inserted += len(str(value))
+        if value == "" and default:
+            return default
+        return str(value)

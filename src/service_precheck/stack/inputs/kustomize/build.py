@@ -1,0 +1,199 @@
+"""Render layers with kustomize, in a temporary folder."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from enum import Enum
+from itertools import chain
+from pathlib import PurePath
+
+from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.kubernetes.objects import Json, part, text
+from service_precheck.stack.inputs.boundary import scratch
+from service_precheck.stack.inputs.documents import InvalidYaml, load, with_metadata
+from service_precheck.stack.inputs.gaps import BrokenFile, Gap, Gaps, Unseen
+from service_precheck.stack.inputs.manifests import Content
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.objects.base import OWN_SCHEMA, PATCH_NAME
+from service_precheck.stack.model.objects.workload_kinds import workload_kind
+from service_precheck.system import programs
+
+from .copies import SOURCE_ANNOTATION, Tolerance, files_of, gaps_in_reach
+from .layer import Layer
+
+LIMITS = programs.Limits(120, memory_bytes=1024 * programs.MIB, output_bytes=64 * programs.MIB)
+DOWNLOAD_SECONDS = 300
+# The end of a generated name.
+_HASH = re.compile(r"-[24-9bcdfghkmt]{10}$")
+# Some builds of kubectl ask the current cluster for its version before any command.
+_ENVIRONMENT = {"KUBECONFIG": os.devnull, "GIT_TERMINAL_PROMPT": "0"}
+# kustomize 4 copies variables into ConfigMaps. So it gets only those with which a version manager
+# starts it, and for downloads those of git.
+_INHERITED = re.compile(r"PATH|HOME|SYSTEMROOT|XDG_\w+|(AQUA|ASDF|MISE)_\w*(DIR|CONFIG|VERSION)")
+_FOR_DOWNLOADS = re.compile(r"(GIT|SSH|SSL_CERT)_\w+|\w+_(PROXY|proxy)|USERPROFILE")
+
+
+class BuildFailure(Enum):
+    """Why a build fails. We never show kustomize's errors, because they quote whole Secrets."""
+
+    ABSENT = "it refers to an object that it lacks"
+    DUPLICATE = "it contains an object twice"
+    UNKNOWN_FIELD = "a kustomization has an unknown field"
+    OTHER = "kustomize rejects it"
+
+
+_PHRASES = {
+    BuildFailure.ABSENT: (
+        "no matches for|no resource matches|nothing selected|cannot merge or replace"
+    ),
+    BuildFailure.DUPLICATE: "already registered id|ID conflict",
+    BuildFailure.UNKNOWN_FIELD: "unknown field",
+}
+
+
+class Kustomize:
+    """Renders each layer once. `namespace` is for objects that do not name one."""
+
+    def __init__(self, namespace: str, *, may_download: bool) -> None:
+        self._limits = replace(LIMITS, seconds=DOWNLOAD_SECONDS) if may_download else LIMITS
+        self._environment = _inherited_variables(may_download=may_download)
+        self._namespace = namespace
+        self._rendered: dict[Layer, Content] = {}
+
+    def render(self, layers: list[Layer]) -> list[Content]:
+        """Return the content of each layer. Raises OperatorError without kustomize and kubectl."""
+        self._rendered |= {layer: layer.raw for layer in layers if layer.is_plain}
+        new = [layer for layer in dict.fromkeys(layers) if layer not in self._rendered]
+        with ThreadPoolExecutor(os.cpu_count()) as pool:
+            self._rendered.update(zip(new, pool.map(self._render, new), strict=True))
+        return [self._rendered[layer] for layer in layers]
+
+    def _render(self, layer: Layer) -> Content:
+        content = Content([], layer.raw.paths, set(layer.raw.gaps))
+        try:
+            reason = self._fill(content, layer)
+        except OSError as error:
+            reason = str(error.strerror)
+        except (programs.LimitExceeded, InvalidYaml) as error:
+            reason = str(error)
+        if reason:
+            problem = f"the folder does not build: {reason}"
+            remedy = "kustomize build or flux build shows the details"
+            content.gaps.add(BrokenFile(layer.source, 1, problem, remedy))
+        return content
+
+    def _fill(self, content: Content, layer: Layer) -> str:
+        """Add the documents. Return why the build fails, or "" if the user is not to blame."""
+        tolerances = list(Tolerance) if layer.raw.gaps else [Tolerance.NONE]
+        failure = BuildFailure.OTHER
+        for tolerance in tolerances:
+            done = self._build(layer, tolerance)
+            if done.status == 0:
+                content.documents = list(self._documents(done.output, layer))
+                if tolerance is Tolerance.VALUES:
+                    content.gaps.add(Gap(Unseen.UNBUILT, layer.source))
+                return ""
+            failure = _failure_in(done.errors)
+        if not _is_our_fault(failure, layer):
+            return failure.value
+        content.gaps.add(Gap(Unseen.UNBUILT, layer.source))
+        return ""
+
+    def _build(self, layer: Layer, tolerance: Tolerance) -> programs.Completed:
+        command = _command(layer)
+        with scratch(files_of(layer, PurePath("top"), tolerance, layer.raw.gaps)) as folder:
+            # kustomize clones into TMPDIR, and cannot clean up if we kill it.
+            environment = self._environment | _ENVIRONMENT | {"TMPDIR": str(folder)}
+            return programs.run([*command, str(folder / "top")], environment, self._limits)
+
+    def _documents(self, output: str, layer: Layer) -> Iterator[Document]:
+        sources = {document.source for document in layer.raw.documents}
+        has_own_schema = _has_own_schema(layer)
+        for manifest, line in load(output):
+            source = str(part(manifest, "metadata", "annotations").pop(SOURCE_ANNOTATION, ""))
+            is_generated = not source
+            if is_generated:
+                source = f"{layer.source}:1"
+            elif source not in sources:
+                raise InvalidYaml(f"it sets the reserved annotation {SOURCE_ANNOTATION}", line)
+            if has_own_schema and workload_kind(Document(manifest).reference):
+                manifest = with_metadata(manifest, "annotations", {OWN_SCHEMA: "true"})
+            named = _with_patch_name(manifest, layer, is_generated=is_generated)
+            yield Document(named, self._namespace, source)
+
+
+def _inherited_variables(*, may_download: bool) -> dict[str, str]:
+    names = list(filter(_INHERITED.fullmatch, os.environ))
+    if may_download:
+        names += filter(_FOR_DOWNLOADS.fullmatch, os.environ)
+    return {name: os.environ[name] for name in names}
+
+
+def _failure_in(errors: str) -> BuildFailure:
+    for failure, phrase in _PHRASES.items():
+        if re.search(phrase, errors):
+            return failure
+    return BuildFailure.OTHER
+
+
+def _is_our_fault(failure: BuildFailure, layer: Layer) -> bool:
+    """Return True if even the most tolerant build may fail only because our copy differs."""
+    if layer.lacks_changes:
+        # A later patch may need a field or a name from the one that we have left out.
+        return failure is not BuildFailure.UNKNOWN_FIELD
+    if failure is BuildFailure.DUPLICATE:
+        return layer.may_list_too_much
+    return failure is BuildFailure.ABSENT and _has_strict_plugins(layer, layer.raw.gaps)
+
+
+def _has_strict_plugins(layer: Layer, outer: Gaps) -> bool:
+    """Return True if a built-in plugin may need an object that we have left out."""
+    gaps = gaps_in_reach(layer, outer)
+    if not gaps:
+        return False
+    if layer.fields.keys() & {"generators", "transformers"}:
+        return True
+    children = chain.from_iterable(layer.children.values())
+    return any(isinstance(child, Layer) and _has_strict_plugins(child, gaps) for child in children)
+
+
+def _has_own_schema(layer: Layer) -> bool:
+    """Return True if a layer or one of its children replaces kustomize's built-in schema."""
+    if "openapi" in layer.fields:
+        return True
+    children = chain(*layer.children.values())
+    return any(isinstance(child, Layer) and _has_own_schema(child) for child in children)
+
+
+def _with_patch_name(manifest: Json, layer: Layer, *, is_generated: bool) -> Json:
+    """Record the name that patches must use, if kustomize changes it after them."""
+    name = patch_name = text(manifest, "metadata", "name")
+    if workload_kind(Document(manifest).reference):
+        patch_name = _without_affixes(name, layer)
+    elif is_generated:
+        patch_name = _HASH.sub("", name)
+    if patch_name == name:
+        return manifest
+    return with_metadata(manifest, "annotations", {PATCH_NAME: patch_name})
+
+
+def _without_affixes(name: str, layer: Layer) -> str:
+    """Return a name without the prefix and the suffix of the outermost overlay."""
+    prefix, suffix = text(layer.fields, "nameprefix"), text(layer.fields, "namesuffix")
+    match layer.children.get("resources"):
+        case [Layer() as inner] if not (prefix or suffix):
+            return _without_affixes(name, inner)
+    return name.removeprefix(prefix).removesuffix(suffix)
+
+
+def _command(layer: Layer) -> tuple[str, str]:
+    for program, verb in (("kustomize", "build"), ("kubectl", "kustomize")):
+        if path := programs.find(program):
+            return path, verb
+    problem = "cannot render a kustomization without kustomize or kubectl"
+    advice = "install one of them, and put it on the PATH"
+    raise OperatorError((Mistake("", problem, advice, layer.source),))

@@ -1,0 +1,105 @@
+"""Build the files that kustomize gets in the place of the repository."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from enum import IntEnum
+from pathlib import PurePath
+
+from service_precheck.kubernetes.objects import Json, parts, text
+from service_precheck.stack.inputs.documents import dump, listed, load, with_metadata
+from service_precheck.stack.inputs.gaps import Gap, Gaps, Unseen
+from service_precheck.stack.inputs.manifests import Content
+from service_precheck.stack.model.api.documents import Document
+
+from .layer import GENERATORS, Layer
+
+# Carries an object's file and line. With this prefix, it survives a patch of all annotations.
+SOURCE_ANNOTATION = "internal.config.kubernetes.io/precheck-source"
+
+
+class Tolerance(IntEnum):
+    """How much a build gives up, because it refers to objects that we have left out."""
+
+    NONE = 0
+    PATCHES = 1  # the patches of these objects
+    VALUES = 2  # also replacements, and generators that merge
+
+
+def files_of(
+    layer: Layer, folder: PurePath, tolerance: Tolerance, outer: Gaps
+) -> Iterator[tuple[PurePath, bytes]]:
+    """Yield the paths and contents for a layer. `outer` has the gaps of the layer around it."""
+    gaps = gaps_in_reach(layer, outer)
+    # kustomize rejects an empty kustomization, unless it has a name.
+    fields = {"metadata": {"name": "layer"}} | _tolerant(layer, tolerance, gaps)
+    for field, children in layer.children.items():
+        names = []
+        for index, child in enumerate(children):
+            name = f"{field}{index}"
+            match child:
+                case Layer():
+                    yield from files_of(child, folder / name, tolerance, gaps)
+                case Content():
+                    yield folder / name, dump(map(_with_source, child.documents))
+                case url:
+                    name = url
+            names.append(name)
+        fields[field] = names
+    for name, data in layer.files.items():
+        yield folder / name, data
+    yield folder / "kustomization.yaml", dump([fields])
+
+
+def gaps_in_reach(layer: Layer, outer: Gaps) -> Gaps:
+    """Return the gaps that a layer's patches may refer to, given those of the layer around it."""
+    return outer if layer.is_component else layer.raw.gaps
+
+
+def _with_source(document: Document) -> Json:
+    return with_metadata(document.manifest, "annotations", {SOURCE_ANNOTATION: document.source})
+
+
+def _tolerant(layer: Layer, tolerance: Tolerance, gaps: Gaps) -> Json:
+    """Return a layer's fields, changed so that kustomize accepts the absence of objects."""
+    fields = dict(layer.fields)
+    if not gaps:
+        return fields
+    if tolerance >= Tolerance.PATCHES:
+        patches: list[Json] = []
+        for path in listed(fields.pop("patchesstrategicmerge", None)):
+            patches += _targeted({"path": path}, layer, gaps)
+        for patch in parts(fields, "patches"):
+            patches += _targeted(patch, layer, gaps)
+        fields["patches"] = patches
+    if tolerance >= Tolerance.VALUES:
+        fields |= {"replacements": [], "vars": []}
+        for name in GENERATORS:
+            fields[name] = list(filter(_creates_object, parts(fields, name)))
+    return fields
+
+
+def _creates_object(generator: Json) -> bool:
+    return text(generator, "behavior") in ("", "create")
+
+
+def _targeted(patch: Json, layer: Layer, gaps: Gaps) -> Iterator[Json]:
+    """Yield the same patch with a `target`, which may match nothing."""
+    source = text(patch, "patch")
+    if not source:
+        source = layer.files.get(text(patch, "path"), b"").decode(errors="replace")
+    if "target" in patch or not source:
+        yield patch
+        return
+    lacks_only_secrets = all(isinstance(gap, Gap) and gap.kind is Unseen.ABSENT for gap in gaps)
+    for manifest, _ in load(source):
+        single: Json = {"patch": dump([manifest]).decode()}
+        kind = text(manifest, "kind")
+        if kind == "Secret" or not lacks_only_secrets:
+            single["target"] = {
+                "kind": kind,
+                "name": re.escape(text(manifest, "metadata", "name")),
+                "namespace": re.escape(text(manifest, "metadata", "namespace")),
+            }
+        yield single

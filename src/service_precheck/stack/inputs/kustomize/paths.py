@@ -1,0 +1,62 @@
+"""Resolve the paths and URLs in a kustomization."""
+
+from __future__ import annotations
+
+import re
+from functools import cache
+from pathlib import Path
+
+from service_precheck.stack.inputs.boundary import BeyondBoundary
+from service_precheck.stack.inputs.gaps import Unseen
+from service_precheck.stack.inputs.manifests import ManifestFiles
+
+from .layer import Layer
+
+_REMOTE = re.compile(r"[\w+]+://|git::|[\w.-]+@|([\w-]+\.)+[a-zA-Z]{2,}[:/]")
+# With these, kustomize would "download" files of this machine.
+_LOCAL_URL = re.compile(r"file:|[/\\]\.\.|::[/.]", re.IGNORECASE)
+
+
+class PathFinder:
+    """Decides which entries kustomize may get. `read` returns a file's bytes, and keeps them."""
+
+    def __init__(self, files: ManifestFiles, *, may_download: bool) -> None:
+        self.files = files
+        self.read = cache(files.boundary.read)
+        self._boundary = files.boundary
+        self._may_download = may_download
+
+    def find(self, layer: Layer, entry: str, *, is_secret: bool = False) -> Path | str:
+        """Return a file or a kustomize folder of the repository, or a URL. Raises LeftOut."""
+        try:
+            path = self._boundary.resolve(layer.folder / entry)
+        except BeyondBoundary:
+            raise layer.leave_out(Unseen.OUTSIDE, entry) from None
+        if self._boundary.is_file(path) or self.files.kustomization_in(path):
+            layer.raw.paths.add(path)
+            return path
+        first_folder = entry.partition("/")[0]
+        if _REMOTE.match(entry) and not self._boundary.has_entry(layer.folder, first_folder):
+            if not self._may_download:
+                raise layer.leave_out(Unseen.REMOTE, entry)
+            if _LOCAL_URL.search(entry):
+                raise layer.leave_out(Unseen.OUTSIDE, entry)
+            return entry
+        if has_placeholder(entry):
+            raise layer.leave_out(Unseen.TEMPLATE, entry)
+        if is_secret:
+            # People keep such files out of git on purpose.
+            raise layer.leave_out(Unseen.ABSENT, entry)
+        if self._boundary.is_folder(path):
+            raise layer.reject(f"{shown_path(entry)} has no kustomization.yaml", "add one")
+        raise layer.reject(f"{shown_path(entry)} does not exist", "correct or remove the entry")
+
+
+def has_placeholder(path: str) -> bool:
+    """Return True if Flux or a template engine must complete a path."""
+    return "$" in path or "{{" in path
+
+
+def shown_path(entry: str) -> str:
+    """Return a path for a message, unless it may be a misplaced URL or value, with a secret."""
+    return entry if re.fullmatch(r"[\w./ -]{1,200}", entry) else "a path in it"
