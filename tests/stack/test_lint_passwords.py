@@ -42,7 +42,7 @@ def test_warning(program: list[str], target: str, post_build: Json, exposed: lis
     gate["envFrom"] = [{"secretRef": {"name": name}} for name in ("keys", "sealed")]
     apps = release("apps", postBuild=post_build)
     shop = with_pod(workload("shop"), initContainers=[gate])
-    shop = Variables(Document(apps), {}).substitute(shop)
+    shop = Variables(Document(apps), {}).substitute(Document(shop)).manifest
     found = list(findings(graph_of(SECRET, apps, *applied("apps", shop))))
     remedies = [finding.remedy for finding in found if finding.rule is Rule.COMMAND_LINE]
     assert len(remedies) == len(exposed)

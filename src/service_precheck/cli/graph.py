@@ -17,7 +17,7 @@ from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG, PATH, TEXT, choice
 
 from .printing import print_error
-from .stacks import INPUT_OPTIONS, read_inputs
+from .stacks import INPUT_OPTIONS, read_inputs, warn_about_fields
 from .syntax import Syntax
 
 FORMATS = {"text": show.text, "json": show.as_json, "mermaid": drawing.mermaid, "dot": drawing.dot}
@@ -52,6 +52,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     else:
         inputs = read_inputs(SYNTAX.program, parsed)
         stacks = inputs.stacks
+        warn_about_fields(SYNTAX.program, stacks)
         status = ExitStatus.MISTAKE if inputs.broken else 0
         if not parsed.options["namespace"]:
             stacks = list(map(_in_likely_namespace, stacks))

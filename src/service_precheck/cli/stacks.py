@@ -10,6 +10,7 @@ from dataclasses import replace
 from service_precheck.command_line import Arguments
 from service_precheck.core.errors import Masked, Mistake, OperatorError
 from service_precheck.core.text import escaped
+from service_precheck.stack.inputs.flaws import WrongField, wrong_fields
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import Inputs, read_stacks
 from service_precheck.stack.model.objects.stack import Stack
@@ -62,9 +63,27 @@ def read_inputs(program: str, parsed: Arguments) -> Inputs:
     return inputs if inputs.stacks else replace(inputs, stacks=[Stack([])])
 
 
+def warn_about_fields(program: str, stacks: list[Stack]) -> None:
+    """Report a few fields of the wrong type on standard error, besides those in broken files."""
+    fields: list[WrongField] = []
+    for stack in stacks:
+        fields += (field for field in wrong_fields(stack.objects) if not field.is_error)
+    fields.sort(key=lambda field: not field.flaw.is_lost)
+    lines = list(dict.fromkeys(map(_warning, fields)))
+    for line in lines[:MAX_PLACES]:
+        print_error(f"{escaped(line)}\n")
+    if more := lines[MAX_PLACES:]:
+        print_error(f"{program}: and {len(more)} more; precheck lint shows all\n")
+
+
+def _warning(field: WrongField) -> str:
+    return f"{field.owner.source}: warning: {field.owner}: {field.problem}; {field.remedy}"
+
+
 def _notes(program: str, inputs: Inputs) -> Iterator[str]:
     for kind, places in inputs.unseen.items():
-        note = _NOTES[kind].format(n=len(places), s="s" * (len(places) > 1), program=program)
+        plural = "s" if len(places) > 1 else ""
+        note = _NOTES[kind].format(n=len(places), s=plural, program=program)
         yield f"{program}: {note}"
         if note.endswith(":"):
             distinct = list(dict.fromkeys(places))

@@ -13,7 +13,7 @@ from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.model.containers.resolved import MAX_VARIABLE_LENGTH, as_started
 from service_precheck.stack.model.objects.configs import Secret
 from tests.stack.builders import service, shell, with_pod, workload
-from tests.stack.inputs.trees import flux, manifest, read, services, write
+from tests.stack.inputs.trees import manifest, read, services, write
 
 HEAD = "apiVersion: v1\nkind: ConfigMap\n"
 
@@ -99,24 +99,6 @@ def test_an_encrypted_secret() -> None:
     inputs = read({"a.yaml": manifest("Secret", "db", stringData=values)})
     assert inputs.stacks[0].all(Secret)[0].reveal() == {"url": None, "user": "shop"}
     assert inputs.unseen == {Unseen.ENCRYPTED: ["a.yaml:1"]}
-
-
-@pytest.mark.parametrize(
-    ("document", "count"),
-    [
-        (flux("a", "./a", dependsOn=["b"]), 1),
-        (service("a", ports=80), 1),
-        (with_pod(workload("a"), initContainers={"name": "wait"}), 1),
-        (with_pod(workload("a"), containers=[{"env": ["A=secret99"]}]), 1),
-        (with_pod(workload("a"), containers=[{"env": None}], volumes="${VOLUMES}"), 0),
-        (manifest("Proxy", "a", "x.io/v1", spec={"ports": [80]}), 0),
-    ],
-)
-def test_a_field_of_the_wrong_type(document: object, count: int) -> None:
-    """Such a field would hide waits, so that lint would pass."""
-    broken = read({"a.yaml": document}).broken
-    assert [(file.file, file.line) for file in broken] == [("a.yaml", 1)] * count
-    assert "secret99" not in str(broken)
 
 
 @pytest.mark.parametrize("text", ['{"a": [1]}', '{"a": {"apiVersion": "v1"}}', "a: b"])

@@ -13,6 +13,7 @@ import pytest
 from service_precheck.stack.model.objects.configs import ConfigMap
 from service_precheck.system import programs
 from tests.bed.process import TOOLBOX, Gate
+from tests.stack.builders import with_pod, workload
 from tests.stack.inputs.trees import read, write
 
 LIMITS = programs.Limits(50, 256 * programs.MIB, programs.MIB)
@@ -81,3 +82,11 @@ def test_a_program_in_the_repository(monkeypatch: pytest.MonkeyPatch) -> None:
     install(Path("kustomize"), "")
     monkeypatch.setenv("PATH", ":.")
     assert programs.find("kustomize") is None
+
+
+def test_a_wrong_field_in_a_failed_build(tmp_path: Path) -> None:
+    """The error names the patch, although its object reaches no stack."""
+    install(tmp_path / "kustomize", "raise SystemExit(1)")
+    patch = with_pod(workload("a"), containers={"name": "main"})
+    broken = read({"a/": {"patches": [{"path": "patch.yaml"}]}, "a/patch.yaml": patch}).broken
+    assert [file.source for file in broken] == ["a/kustomization.yaml:1", "a/patch.yaml:1"]

@@ -28,7 +28,7 @@ def parsed(**fields: object) -> Workload:
         ({"env": ["A=b"]}, "env[0]", Expected.MAPPING),
         ({"args": "db:5432"}, "args", Expected.LIST),
         ({"args": ["a", {"db": 5432}]}, "args[1]", Expected.TEXT),
-        ({"ports": [{"containerPort": "80"}]}, "ports[0].containerPort", Expected.NUMBER),
+        ({"ports": [{"containerPort": "web"}]}, "ports[0].containerPort", Expected.NUMBER),
         ({"readinessProbe": True}, "readinessProbe", Expected.MAPPING),
     ],
 )

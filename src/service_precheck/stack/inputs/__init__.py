@@ -7,6 +7,6 @@
 | `kustomize` | what a kustomize folder refers to, and how to render it safely |
 | `manifests`, `documents` | which documents a file contains |
 | `boundary` | which files a run may use; no other module touches the file system |
-| `gaps` | what could not be read |
+| `gaps`, `flaws` | what could not be read, and which fields have the wrong type |
 | `kubectl` | which objects a cluster has, and how to ask it |
 """

@@ -7,7 +7,7 @@ import json
 import os
 import re
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from service_precheck.kubernetes.objects import part, text
@@ -80,6 +80,11 @@ class ManifestFiles:
         if is_manifest or path in self._likely_manifests:
             return self._contents[path]
         return Content()
+
+    def documents(self) -> Iterator[Document]:
+        """Yield the documents of all files so far, including patches."""
+        for content in self._contents.values():
+            yield from content.documents
 
     def kustomization_in(self, folder: Path) -> Path | None:
         """Return the kustomization file of a folder."""
@@ -188,7 +193,7 @@ def without_ciphertext(document: Document) -> Document:
             manifest = manifest | {name: values | dict.fromkeys(keys)}
     if manifest is document.manifest:
         return document
-    return Document(manifest, document.namespace, document.source)
+    return replace(document, manifest=manifest)
 
 
 def opaque(documents: Iterable[Document]) -> Iterator[Gap]:

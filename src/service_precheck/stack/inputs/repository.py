@@ -25,17 +25,22 @@ from service_precheck.stack.model.objects.workloads import Workload
 
 from .boundary import STDIN, Boundary
 from .environments import Environment, environments
+from .flaws import WrongField, wrong_fields, wrong_lists
 from .gaps import BrokenFile, Gap, Gaps, Unseen
 from .manifests import KUSTOMIZATIONS, Content, ManifestFiles, opaque, oversized, without_ciphertext
 
 
 @dataclass(frozen=True)
 class Inputs:
-    """The stacks in the input, its broken files, and the place of each part that is unseen."""
+    """The stacks in the input, its broken files, and the place of each part that is unseen.
+
+    It `has_lost_fields` if some value is missing from the stacks because of its type.
+    """
 
     stacks: list[Stack]
     broken: list[BrokenFile]
     unseen: dict[Unseen, list[str]]
+    has_lost_fields: bool = False
 
 
 def read_stacks(
@@ -47,7 +52,8 @@ def read_stacks(
     files = ManifestFiles(boundary, namespace, has_relative_names=not has_absolute_path)
     repository = _Repository(files, may_download=may_download)
     stacks = sorted(repository.stacks(), key=lambda stack: stack.name)
-    broken = []
+    wrong = repository.wrong_fields()
+    broken = [field.as_broken_file() for field in wrong if field.is_error]
     places = defaultdict(list)
     for gap in repository.gaps:
         if isinstance(gap, BrokenFile):
@@ -55,7 +61,8 @@ def read_stacks(
         else:
             places[gap.kind].append(gap.place)
     unseen = {kind: sorted(places[kind]) for kind in Unseen if kind in places}
-    return Inputs(_relevant(stacks), sorted(broken), unseen)
+    has_lost_fields = any(field.flaw.is_lost for field in wrong)
+    return Inputs(_relevant(stacks), sorted(broken), unseen, has_lost_fields)
 
 
 def _relevant(stacks: list[Stack]) -> list[Stack]:
@@ -112,6 +119,8 @@ class _Repository:
         # The content of each file and each kustomize folder, before rendering.
         self._raw: dict[Path, Content] = {}
         self._overlays: dict[Path, Layer] = {}
+        self._in_stacks: set[Document] = set()
+        self._wrong: list[WrongField] = []
         self.gaps: Gaps = set()
 
         folders = list(filter(self._boundary.is_folder, self._boundary.operands))
@@ -159,6 +168,13 @@ class _Repository:
                 continue
             for environment in found:
                 yield self._stack(environment, self._files.name(environment.top))
+
+    def wrong_fields(self) -> list[WrongField]:
+        """Return the worst field at each place, even if several stacks share it. Call this last."""
+        others = (item for item in self._files.documents() if item not in self._in_stacks)
+        found = [*self._wrong, *wrong_lists(others)]
+        found.sort(key=lambda field: (field.is_error, field.flaw.is_lost))
+        return list({field.owner.source: field for field in found}.values())
 
     def _groups(self) -> dict[Hashable, dict[Path, Content]]:
         """Return the entries that may run together, each with all that it applies."""
@@ -256,8 +272,8 @@ class _Repository:
             else:
                 objects.append(resource)
         self.gaps.update(content.gaps, opaque(content.documents))
-        return Stack(
-            objects,
-            name,
-            has_unseen_parts=environment.is_partial or bool(content.gaps),
-        )
+        wrong = list(wrong_fields(objects))
+        self._wrong += wrong
+        self._in_stacks.update(content.documents)
+        has_gaps = bool(content.gaps) or any(field.is_error for field in wrong)
+        return Stack(objects, name, has_unseen_parts=environment.is_partial or has_gaps)

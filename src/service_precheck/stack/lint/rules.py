@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from service_precheck.stack.inputs.flaws import wrong_fields
 from service_precheck.stack.lint.connections.check import check_connection
 from service_precheck.stack.lint.gates.arguments import check_arguments
 from service_precheck.stack.lint.gates.passwords import check_passwords
@@ -17,7 +18,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.startup import Startup
 
 from .cycles import check_cycles, check_local
-from .findings import Finding, Level
+from .findings import Finding, Level, Rule
 from .objects import check_object, check_release
 
 # This annotation lists the rules that do not apply to an object.
@@ -47,6 +48,10 @@ def _all(startup: Startup) -> Iterator[Finding]:
     for release in stack.releases:
         yield from check_release(release, stack)
     yield from check_cycles(startup)
+    for field in wrong_fields(stack.objects):
+        # The errors are among the broken files.
+        if not field.is_error:
+            yield Finding(Level.WARNING, Rule.MANIFEST, field.owner, field.problem, field.remedy)
 
 
 def _of_workload(workload: Workload, stack: Stack) -> Iterator[Finding]:

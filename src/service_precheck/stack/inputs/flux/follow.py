@@ -108,11 +108,10 @@ class Reconciler:
         labels: Json = {f"{group}/name": release.name, f"{group}/namespace": release.namespace}
         common = part(release.manifest, "spec", "commonMetadata")
         documents = []
-        for document in content.documents:
-            manifest = variables.substitute(document.manifest)
-            manifest = with_metadata(manifest, "labels", part(common, "labels") | labels)
+        for document in map(variables.substitute, content.documents):
+            manifest = with_metadata(document.manifest, "labels", part(common, "labels") | labels)
             manifest = with_metadata(manifest, "annotations", part(common, "annotations"))
-            documents.append(Document(manifest, document.namespace, document.source))
+            documents.append(replace(document, manifest=manifest))
         if variables.inserted > MAX_INSERTED:
             problem = f"the variables of {release} repeat too much text"
             broken = BrokenFile.at(release.source, problem, "shorten their values")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from dataclasses import replace
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.stack.inputs.manifests import without_ciphertext
@@ -14,7 +15,10 @@ _VARIABLE = re.compile(r"\$(\$)|\$\{(\w+)(?::?[-=]([^${}]*))?\}")
 _SWITCH = "kustomize.toolkit.fluxcd.io/substitute"
 # The variables of one Kustomization may insert this many characters.
 MAX_INSERTED = 5_000_000
-_NUMBERS = ("containerPort", "number", "port", "replicas", "targetPort")
+# The paths below a very long key would fill the memory.
+MAX_PATH_LENGTH = 400
+# These fields take a name or a number, so their type does not show which one a text is.
+_PORTS = (".port", ".targetPort")
 
 
 class Variables:
@@ -40,24 +44,29 @@ class Variables:
             self._values |= dict.fromkeys(values) if found.kind == "Secret" else values
         self._values |= part(self._settings, "substitute")
 
-    def substitute(self, manifest: Json) -> Json:
-        """Return a manifest with the values of the variables."""
+    def substitute(self, document: Document) -> Document:
+        """Return a document with the values of the variables."""
         if not self._settings:
-            return manifest
+            return document
         for place in ("annotations", "labels"):
-            if text(manifest, "metadata", place, _SWITCH) == "disabled":
-                return manifest
-        return part(self._in(manifest))
+            if text(document.manifest, "metadata", place, _SWITCH) == "disabled":
+                return document
+        paths: set[str] = set()
+        manifest = {name: self._in(item, name, paths) for name, item in document.manifest.items()}
+        return replace(document, manifest=manifest, substituted=frozenset(paths))
 
-    def _in(self, value: object, field: str = "") -> object:
+    def _in(self, value: object, path: str, paths: set[str]) -> object:
+        """Return the new value for a path. `paths` gets those of all texts with variables."""
+        path = path[-MAX_PATH_LENGTH:]
         if isinstance(value, dict):
-            return {name: self._in(item, name) for name, item in value.items()}
+            return {name: self._in(item, f"{path}.{name}", paths) for name, item in value.items()}
         if isinstance(value, list):
-            return [self._in(item) for item in value]
+            return [self._in(item, f"{path}[{at}]", paths) for at, item in enumerate(value)]
         if not isinstance(value, str) or "$" not in value:
             return value
+        paths.add(path)
         value = _VARIABLE.sub(self._value, value)
-        if field in _NUMBERS and re.fullmatch(r"\d{1,9}", value):
+        if path.endswith(_PORTS) and re.fullmatch(r"\d{1,9}", value):
             return int(value)
         return value
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 import functools
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
@@ -22,6 +23,8 @@ Value = TypeVar("Value")
 
 # A variable, a template, a directive such as `$patch`, or a value that SOPS has encrypted.
 _PLACEHOLDER = re.compile(r"\W*(\$|\{\{|ENC\[)")
+# kubectl follows YAML 1.1 here, but our reader leaves these words as text.
+_OLD_BOOLEANS = {"yes": True, "on": True, "no": False, "off": False}
 
 
 class Timestamp(float):
@@ -45,6 +48,8 @@ class Expected(StrEnum):
     TIME = "a time"
     # A number or a boolean stands for text. The model reads it as if it had quotes.
     QUOTES = "in quotes"
+    # The reverse. The model reads the text as if it had no quotes.
+    NO_QUOTES = "without quotes"
 
 
 @dataclass(frozen=True)
@@ -53,6 +58,11 @@ class Flaw:
 
     path: str
     expected: Expected
+
+    @property
+    def is_lost(self) -> bool:
+        """True if the model lacks the field's value."""
+        return self.expected not in (Expected.QUOTES, Expected.NO_QUOTES)
 
 
 _EXPECTED: dict[object, Expected] = {
@@ -96,10 +106,24 @@ def _by_parts(value: object, wanted: type, path: str, flaws: list[Flaw]) -> obje
         return _mapping(value, get_args(wanted)[1], path, flaws)
     if isinstance(value, list) and shape is tuple:
         return _tuple(value, get_args(wanted)[0], path, flaws)
+    return _mismatched(value, shape, path, flaws)
+
+
+def _mismatched(value: object, shape: type, path: str, flaws: list[Flaw]) -> object:
+    """Return what a value of another type clearly means, or None."""
     if isinstance(value, int | float) and shape is str:
         flaws.append(Flaw(path, Expected.QUOTES))
         return str(value).lower()
-    if not _PLACEHOLDER.match(str(value)):
+    if shape is bool and str(value).lower() in _OLD_BOOLEANS:
+        return _OLD_BOOLEANS[str(value).lower()]
+    if shape in (bool, int):
+        with suppress(msgspec.ValidationError, UnicodeError):
+            meant: object = msgspec.convert(value, shape, strict=False)
+            if isinstance(value, str):
+                flaws.append(Flaw(path, Expected.NO_QUOTES))
+            return meant
+    # Charts often render `{}` for an empty list, or the reverse. That hides nothing.
+    if value and not _PLACEHOLDER.match(str(value)):
         flaws.append(Flaw(path, _EXPECTED.get(shape, Expected.MAPPING)))
     return None
 

@@ -18,11 +18,14 @@ class Document:
 
     default_namespace: the namespace of an object that does not name one.
     source: the file that contains it, with a line number, or "".
+    substituted: the paths of the texts with Flux's variables. Flux parses them again, so that they
+        may have any type.
     """
 
     manifest: Json = field(repr=False)
     default_namespace: str = ""
     source: str = ""
+    substituted: frozenset[str] = frozenset()
 
     def __str__(self) -> str:
         return str(self.reference)

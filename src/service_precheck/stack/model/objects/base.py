@@ -45,7 +45,12 @@ class Object:
 
     def _read(self, wanted: type[Value], *path: str) -> Value:
         """Return a field whose type the kind's API defines."""
-        return self._document.read(wanted, path, self.flaws)
+        flaws: list[Flaw] = []
+        value = self._document.read(wanted, path, flaws)
+        for flaw in flaws:
+            if flaw.path not in self._document.substituted:
+                self.flaws.append(flaw)
+        return value
 
     def _try_to_read(self, wanted: type[Value], *path: str) -> Value:
         """Return a field that most kinds share. A custom kind may give it another type."""

@@ -1,0 +1,108 @@
+"""Judge and describe fields of the wrong type. Each object gets at most one message.
+
+A wrong structure hides whole parts of an object, such as its containers, so its file is broken.
+Any other flaw is a warning, because a script may replace the value before it applies the file.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+
+from service_precheck.stack.model.api.conversion import Expected, Flaw
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.custom import CustomResource
+from service_precheck.stack.model.objects.parsing import parse_object
+from service_precheck.stack.model.objects.workloads import Workload
+
+from .gaps import BrokenFile
+
+MAX_SHOWN_PATH = 200
+_STRUCTURES = (Expected.LIST, Expected.MAPPING, Expected.TEXT)
+# Unlike other fields, these hardly hold a placeholder that an overlay replaces.
+_MAIN_LIST = re.compile(
+    r"\.(containers|dependsOn|env|envFrom|initContainers|ports|volumes)(\[\d+\])?$"
+)
+# The problem and the remedy.
+_WORDING = {
+    Expected.BOOLEAN: ("is not a boolean", "write true or false"),
+    Expected.LIST: ("is not a list", "start each item with a dash"),
+    Expected.MAPPING: ("is not a mapping", "write keys with values, as in name: NAME"),
+    Expected.NUMBER: ("is not a number", "write a whole number"),
+    Expected.TEXT: ("is not text", "write one value, in quotes if it contains a colon"),
+    Expected.TIME: ("is not a time", "remove it"),
+    Expected.QUOTES: ("is not text", "put its value in quotes"),
+    Expected.NO_QUOTES: ("must not be text", "remove the quotes"),
+}
+
+
+@dataclass(frozen=True)
+class WrongField:
+    """The worst flaw of an object, and the number of its `others`."""
+
+    owner: Object
+    flaw: Flaw
+    others: int
+
+    @property
+    def is_error(self) -> bool:
+        """True if the file counts as broken."""
+        return self.flaw.expected in _STRUCTURES
+
+    @property
+    def problem(self) -> str:
+        """The path of the field and what is wrong with it, without its value."""
+        fact, _ = _WORDING[self.flaw.expected]
+        problem = f"the field {self.flaw.path[:MAX_SHOWN_PATH]} {fact}"
+        if self.others:
+            problem += f" (one of {self.others + 1} wrong fields)"
+        return problem
+
+    @property
+    def remedy(self) -> str:
+        """What to write instead."""
+        _, remedy = _WORDING[self.flaw.expected]
+        return remedy
+
+    def as_broken_file(self) -> BrokenFile:
+        """Return the error for the object's file."""
+        return BrokenFile.at(self.owner.source, f"{self.owner}: {self.problem}", self.remedy)
+
+
+def wrong_fields(objects: Iterable[Object]) -> Iterator[WrongField]:
+    """Yield the worst field of each object that is ready to apply, if it has a wrong one."""
+    for resource in objects:
+        flaws = [flaw for flaw in resource.flaws if not _is_repaired(flaw)]
+        yield from _worst(resource, flaws)
+
+
+def wrong_lists(documents: Iterable[Document]) -> Iterator[WrongField]:
+    """Yield the errors in patches and bases. kustomize would fail without naming their files."""
+    for resource in map(parse_object, documents):
+        flaws = [flaw for flaw in resource.flaws if _is_main_list(flaw)]
+        yield from _worst(resource, flaws)
+
+
+def _is_repaired(flaw: Flaw) -> bool:
+    """kustomize puts all annotations of an object in quotes."""
+    return flaw.expected is Expected.QUOTES and flaw.path.startswith("metadata.annotations.")
+
+
+def _is_main_list(flaw: Flaw) -> bool:
+    return flaw.expected in (Expected.LIST, Expected.MAPPING) and bool(_MAIN_LIST.search(flaw.path))
+
+
+def _worst(resource: Object, flaws: list[Flaw]) -> Iterator[WrongField]:
+    if flaws and _has_known_schema(resource):
+        worst = max(flaws, key=lambda flaw: (flaw.expected in _STRUCTURES, flaw.is_lost))
+        yield WrongField(resource, worst, len(set(flaws)) - 1)
+
+
+def _has_known_schema(resource: Object) -> bool:
+    """Return False for the files of other tools, and for forks such as Volcano's Job."""
+    if isinstance(resource, Workload):
+        group = resource.reference.group
+        return group == resource.traits.group or "." not in group
+    return type(resource) not in (Object, CustomResource)
