@@ -286,3 +286,19 @@ def test_depends_on_with_unseen_parts(source: str, levels: list[str]) -> None:
         (parse_object(Document(item, "default")) for item in manifests), has_unseen_parts=True
     )
     assert [finding.level for finding in findings(Startup(stack))] == levels
+
+
+@pytest.mark.parametrize(
+    ("targets", "port", "expected"),
+    [
+        ((), 8080, "warning port: set targetPort to 8080"),
+        (("api:80", "api:81"), 8080, "warning port: set targetPort to 8080"),
+        ((), 81, ""),
+    ],
+)
+def test_a_dead_end(targets: tuple[str, ...], port: int, expected: str) -> None:
+    """A Service that reaches no port of its pods gets one warning, with or without clients."""
+    container = {"ports": [{"containerPort": port}], "readinessProbe": {"httpGet": {"port": port}}}
+    server = with_pod(workload("api"), containers=[container])
+    entry = service("api", ports=[{"port": 80}, {"port": 81}])
+    assert_verdict(expected, workload("web", *targets), server, entry)

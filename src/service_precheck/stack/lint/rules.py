@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from service_precheck.stack.inputs.flaws import wrong_fields
 from service_precheck.stack.lint.connections.check import check_connection
+from service_precheck.stack.lint.connections.ports import check_service
 from service_precheck.stack.lint.gates.arguments import check_arguments
 from service_precheck.stack.lint.gates.passwords import check_passwords
 from service_precheck.stack.lint.gates.programs import check_programs
@@ -45,6 +46,8 @@ def _all(startup: Startup) -> Iterator[Finding]:
     stack = startup.stack
     for workload in stack.workloads:
         yield from _of_workload(workload, stack)
+    for service in stack.services.values():
+        yield from check_service(service, stack)
     for release in stack.releases:
         yield from check_release(release, stack)
     yield from check_cycles(startup)

@@ -83,7 +83,7 @@ def _first_mistake(edge: Edge, stack: Stack) -> Finding | None:
             return (
                 too_few_addresses(edge, service, stack)
                 or inactive_servers(edge, service, stack)
-                or no_listener(edge, destination)
+                or no_listener(edge, destination, stack)
                 or name_only(edge, service, stack)
             )
         case _:

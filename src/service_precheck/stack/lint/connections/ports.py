@@ -2,13 +2,23 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from service_precheck.stack.lint.findings import Finding, Level, Rule, action_of, either
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.routing.faults import NoPort, UndeclaredPort, UnknownPortName
+from service_precheck.stack.model.routing.ports import dead_end
 from service_precheck.stack.model.routing.route import Route
 
 from .pods import is_own_service
+
+
+def check_service(service: Service, stack: Stack) -> Iterator[Finding]:
+    """Yield the warning that no port of a Service leads anywhere, even if it has no client."""
+    if suspicion := dead_end(service, stack):
+        yield _wrong_target_port(suspicion)
 
 
 def no_port(edge: Edge, fault: NoPort) -> Finding | None:
@@ -32,14 +42,15 @@ def no_port_name(edge: Edge, fault: UnknownPortName) -> Finding:
     return Finding(_level(edge), Rule.PORT, fault.service, problem, remedy)
 
 
-def no_listener(edge: Edge, destination: Route) -> Finding | None:
+def no_listener(edge: Edge, destination: Route, stack: Stack) -> Finding | None:
     """Return the warning that the pods at the end of a route seem to listen on other ports."""
     suspicion = destination.undeclared_port
     if suspicion is None or suspicion.is_plausible:
         return None
     if destination.service.is_headless:
         return _wrong_pod_port(edge, suspicion)
-    if not suspicion.unused:
+    # `check_service` reports a dead end once, for all its ports and clients.
+    if not suspicion.unused or dead_end(destination.service, stack):
         return None
     return _wrong_target_port(suspicion)
 

@@ -122,6 +122,7 @@ def undeclared_port(service: Service, port: int, stack: Stack) -> UndeclaredPort
     return UndeclaredPort(service, port, target, declared, tuple(sorted(unused)), is_plausible)
 
 
+@once_per_stack
 def dead_end(service: Service, stack: Stack) -> UndeclaredPort | None:
     """Return the first port of a Service if all of its ports most likely lead nowhere.
 
