@@ -59,8 +59,17 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     graphs = [Graph(stack) for stack in stacks if stack.workloads or stack.releases]
     if not graphs:
         raise OperatorError((Mistake("", "there are no workloads", "check the path or namespace"),))
+    for stack in stacks:
+        _note_missing_templates(stack)
     print(*FORMATS[parsed.options["output"]](graphs), sep="\n")
     return status
+
+
+def _note_missing_templates(stack: Stack) -> None:
+    for workload in stack.workloads:
+        if wanted := workload.missing_template:
+            note = f"cannot see the pod template of {workload} in {wanted}"
+            print_error(f"{SYNTAX.program}: {escaped(note)}\n")
 
 
 def _in_likely_namespace(stack: Stack) -> Stack:

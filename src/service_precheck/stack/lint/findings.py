@@ -9,6 +9,7 @@ from enum import StrEnum
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
 
@@ -77,6 +78,13 @@ class Finding:
     problem: str
     remedy: str
     cause: str = ""
+
+    @property
+    def location(self) -> Object:
+        """The object to edit. Most rules are about a pod template, which may be in another one."""
+        if isinstance(self.subject, Workload) and self.rule is not Rule.MANIFEST:
+            return self.subject.template_owner
+        return self.subject
 
 
 def missing(client: Object, action: str, what: str, near: list[str], *, is_sure: bool) -> Finding:

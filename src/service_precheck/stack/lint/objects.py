@@ -1,4 +1,4 @@
-"""Find mistakes in dependencies on objects: `kube:` targets and `dependsOn`."""
+"""Find mistakes in dependencies on objects: `kube:` targets, `workloadRef` and `dependsOn`."""
 
 from __future__ import annotations
 
@@ -104,6 +104,16 @@ def _without_backends(edge: Edge, place: Place, stack: Stack) -> Finding | None:
             return inactive_servers(edge, service, stack)
         case _:
             return None
+
+
+def check_template(workload: Workload, stack: Stack) -> Iterator[Finding]:
+    """Yield the finding that `workloadRef` names no object."""
+    wanted = workload.missing_template
+    if wanted is None or "$" in wanted.name:
+        return
+    if not stack.named(wanted.kind, wanted.namespace, wanted.name):
+        action = f"takes its pod template from {wanted}"
+        yield from _absent(workload, action, wanted, stack, is_expected=True)
 
 
 def check_release(release: Release, stack: Stack) -> Iterator[Finding]:

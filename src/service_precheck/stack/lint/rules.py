@@ -20,7 +20,7 @@ from service_precheck.stack.model.start.startup import Startup
 
 from .cycles import check_cycles, check_local
 from .findings import Finding, Level, Rule
-from .objects import check_object, check_release
+from .objects import check_object, check_release, check_template
 
 # This annotation lists the rules that do not apply to an object.
 IGNORE = "service-precheck/ignore"
@@ -30,7 +30,7 @@ def findings(startup: Startup) -> Iterator[Finding]:
     """Yield each mistake in a stack once, the errors first, unless an annotation ignores it."""
     seen = set()
     for finding in sorted(_all(startup), key=lambda finding: finding.level != Level.ERROR):
-        if finding.rule in _ignored_rules(finding.subject):
+        if finding.rule in _ignored_rules(finding.subject) + _ignored_rules(finding.location):
             continue
         key = finding.rule, finding.subject, finding.cause or finding.problem
         if key not in seen:
@@ -58,6 +58,7 @@ def _all(startup: Startup) -> Iterator[Finding]:
 
 
 def _of_workload(workload: Workload, stack: Stack) -> Iterator[Finding]:
+    yield from check_template(workload, stack)
     containers = resolved_containers(workload, stack)
     for container in containers:
         yield from check_arguments(container)

@@ -26,6 +26,9 @@ def no_pods(edge: Edge, service: Service, stack: Stack) -> Finding | None:
             return None
         level = Level.WARNING
         remedy = "correct the selector, unless its pods are already in the cluster"
+    elif near.missing_template:
+        # The labels of its pods are unknown.
+        return None
     else:
         if is_created and not edge.blocks:
             return None

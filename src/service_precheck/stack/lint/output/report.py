@@ -66,10 +66,10 @@ def _merged(stacks: list[Stack]) -> Iterator[MergedFinding]:
             stacks_by_source[resource.source].add(stack.name)
         for finding in findings(Startup(stack)):
             # Overlays may put the same object into different namespaces.
-            subject = finding.subject
-            key = subject.source, str(subject), finding.level, finding.problem, finding.remedy
+            source = finding.location.source
+            key = source, str(finding.subject), finding.level, finding.problem, finding.remedy
             copies[key].setdefault(stack.name, finding)
     for by_stack in copies.values():
         finding = next(iter(by_stack.values()))
-        is_general = stacks_by_source[finding.subject.source] == set(by_stack)
+        is_general = stacks_by_source[finding.location.source] == set(by_stack)
         yield MergedFinding(finding, list(by_stack), is_general)

@@ -45,7 +45,7 @@ def _results(report: LintReport) -> Iterator[dict[str, object]]:
         yield _result(Rule.MANIFEST, Level.ERROR, f"{file.problem}; {file.remedy}", file.source)
     for result in report.results:
         finding = result.finding
-        yield _result(finding.rule, finding.level, result.message, finding.subject.source)
+        yield _result(finding.rule, finding.level, result.message, finding.location.source)
 
 
 def _result(rule: Rule, level: Level, message: str, source: str) -> dict[str, object]:

@@ -19,7 +19,7 @@ def text(report: LintReport) -> Iterator[str]:
     """Yield a line for each finding, and a summary."""
     for result in report.results:
         finding = result.finding
-        source = escaped(finding.subject.source)
+        source = escaped(finding.location.source)
         yield f"{source}: {finding.level}: {result.message} [{finding.rule}]"
     yield f"checked {_size(report.inputs.stacks)}: {', '.join(_totals(report))}"
 
@@ -66,7 +66,7 @@ def _fields(result: MergedFinding) -> dict[str, object]:
         "rule": finding.rule,
         "object": str(subject),
         "namespace": subject.namespace,
-        "source": subject.source,
+        "source": finding.location.source,
         "stacks": list(filter(None, result.stacks)),
         "wrong": finding.problem,
         "right": finding.remedy,

@@ -12,7 +12,7 @@ import msgspec
 
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.documents import Document
-from service_precheck.stack.model.api.meta import Labels
+from service_precheck.stack.model.api.meta import Labels, Reference
 from service_precheck.stack.model.api.pods import PodLists, PodSpec, PodTemplate
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind
 from service_precheck.stack.model.api.workloads import WorkloadSpec, WorkloadStatus
@@ -79,6 +79,13 @@ class Workload(Object):
         twin = type(self)(self._document)
         twin.template = PodTemplate(self.template.metadata, spec)
         return twin
+
+    @property
+    def missing_template(self) -> Reference | None:
+        """The object in `workloadRef`, if the stack has no template from it."""
+        if self.spec.workload_ref is None or self.pod.containers:
+            return None
+        return self.spec.workload_ref.resolve(self.namespace)
 
     @property
     def lifetime(self) -> Lifetime:
