@@ -302,3 +302,23 @@ def test_a_dead_end(targets: tuple[str, ...], port: int, expected: str) -> None:
     server = with_pod(workload("api"), containers=[container])
     entry = service("api", ports=[{"port": 80}, {"port": 81}])
     assert_verdict(expected, workload("web", *targets), server, entry)
+
+
+def test_the_cost_of_a_shared_service_is_linear() -> None:
+    """The clients, the backends and the policies all grow. The cost is a count of calls."""
+
+    def calls(size: int) -> int:
+        manifests = [headless("db")]
+        for at in range(size):
+            server = workload("db", kind="StatefulSet", serviceName="db", replicas=1)
+            manifests += [
+                server | {"metadata": {"name": f"db{at}"}},
+                workload(f"web{at}", "db:80", f"db{at}-0.db:80", f"gone{at}.db:80"),
+                resource("networking.k8s.io/v1 NetworkPolicy", f"deny{at}"),
+            ]
+        with cProfile.Profile() as profile:
+            assert len(list(findings(graph_of(*manifests)))) == size
+        return sum(entry.callcount for entry in profile.getstats())
+
+    _imports, few, many = map(calls, (2, 20, 80))
+    assert many < 4.15 * few

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+
 from service_precheck.stack.model.names.hosts import set_of, set_with_pod
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 
 from .faults import Fault, NoSuchPod, OldSubdomain, OtherServiceName
 from .ports import members
-from .selectors import pods_behind, servers
+from .selectors import pods_behind, servers, services_of
 
 
 def has_host_name(member: Workload, name: str) -> bool:
@@ -31,11 +33,28 @@ def host_of_pod(pod: str, namespace: str, stack: Stack) -> str | None:
     return f"{pod}.{owner.spec.service_name}"
 
 
+def members_named(service: Service, name: str, stack: Stack) -> list[Workload]:
+    """Return the pods and workloads behind a Service that have a host name."""
+    index = _members_by_name(service, stack)
+    candidates = dict.fromkeys(index.get(name, []) + index.get(set_of(name), []))
+    return [member for member in candidates if has_host_name(member, name)]
+
+
+@once_per_stack
+def _members_by_name(service: Service, stack: Stack) -> dict[str, list[Workload]]:
+    index = defaultdict(list)
+    for member in members(service, stack):
+        index[member.name].append(member)
+        if member.pod.hostname:
+            index[member.pod.hostname].append(member)
+    return index
+
+
 def pod_name_fault(service: Service, pod: str, stack: Stack) -> Fault | None:
     """Return the reason why a pod can never have a name under a Service, or None."""
     owner = set_with_pod(pod, service.namespace, stack)
-    if owner is None or owner not in servers(service, stack):
-        if any(has_host_name(member, pod) for member in members(service, stack)):
+    if owner is None or service not in services_of(owner, stack):
+        if members_named(service, pod, stack):
             return None
         return NoSuchPod(service, pod, _all_names(service, stack), None)
     if owner.pod_names and pod not in owner.pod_names:
@@ -48,6 +67,7 @@ def pod_name_fault(service: Service, pod: str, stack: Stack) -> Fault | None:
     return None
 
 
+@once_per_stack
 def _all_names(service: Service, stack: Stack) -> tuple[str, ...]:
     names: list[str] = []
     for server in servers(service, stack):

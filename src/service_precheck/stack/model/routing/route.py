@@ -21,7 +21,7 @@ from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 
 from .faults import Fault, LacksSvc, NoPods, NoPort, NoService, UndeclaredPort
-from .pod_names import has_host_name, pod_name_fault
+from .pod_names import members_named, pod_name_fault
 from .policies import blocking_backend
 from .ports import (
     Backend,
@@ -211,6 +211,6 @@ def backends(service: Service, pod: str, port: int | None, stack: Stack) -> tupl
     """Return the backends for a port of a Service, or only that of the `pod`, despite any fault."""
     found = members(service, stack)
     if pod:
-        found = [member for member in found if has_host_name(member, pod)]
+        found = members_named(service, pod, stack)
     target = None if port is None else target_port(service, port)
     return tuple(backend_at(member, target) for member in found)

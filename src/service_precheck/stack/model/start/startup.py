@@ -24,7 +24,7 @@ from service_precheck.stack.model.needs.waits import ContainerWait, waits
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.releases import Release
-from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind_named
 from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.model.producers.creators import may_appear
@@ -291,12 +291,22 @@ class Startup:
         milestone = Milestone.READY
         if service.publishes_early:
             milestone = Milestone.ADDRESS if is_name else Milestone.STARTED
-        pods = []
-        for workload in servers(service, self.stack):
-            pods += stages(workload, milestone)
-        if pod:
-            pods = [stage for stage in pods if stage.pod in ("", pod)]
-        return Need([_any_of(pods), self._applied(service)], 2)
+        by_pod = _stages_by_pod(service, milestone, self.stack)
+        # A workload whose pods have unknown names may have this pod, too.
+        names = (pod, "") if pod else by_pod
+        options = []
+        for name in names:
+            options += by_pod.get(name, [])
+        return Need([_any_of(options), self._applied(service)], 2)
+
+
+@once_per_stack
+def _stages_by_pod(service: Service, milestone: Milestone, stack: Stack) -> dict[str, list[Stage]]:
+    index = defaultdict(list)
+    for workload in servers(service, stack):
+        for stage in stages(workload, milestone):
+            index[stage.pod].append(stage)
+    return index
 
 
 def _ready(subject: Workload | Release) -> list[Stage]:
