@@ -9,8 +9,6 @@ The process remembers every kind that it finds. It searches for a missing kind a
 seconds, even if many targets need that kind.
 """
 
-import re
-
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
@@ -18,7 +16,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.system import clock, threads
 
 from .client import Client
-from .kinds import Kind, built_in
+from .kinds import Kind, built_in, split_kind
 from .objects import Json, parts, text, values_at
 
 RETRY_SECONDS = 10.0
@@ -64,14 +62,6 @@ def missing_kind(word: str) -> NotReady:
 
 def _key(word: str, client: Client) -> tuple[str, int, str]:
     return client.access.host, client.access.port, word
-
-
-def split_kind(word: str) -> tuple[str, str, str]:
-    """Return the name, the version or "", and the group in `KIND.GROUP` or `KIND.VERSION.GROUP`."""
-    name, _, rest = word.partition(".")
-    version, _, group = rest.partition(".")
-    # A version looks like `v1` or `v2beta3`.
-    return (name, version, group) if re.match(r"v\d", version) and group else (name, "", rest)
 
 
 def _discover(word: str, client: Client) -> Kind:

@@ -149,3 +149,11 @@ def is_object_name(kind: Kind, name: str) -> bool:
 def is_namespace(name: str) -> bool:
     """Return whether a namespace may have this name (a lower-case label of RFC 1123)."""
     return len(name) <= 63 and bool(re.fullmatch(_DNS_LABEL, name))
+
+
+def split_kind(word: str) -> tuple[str, str, str]:
+    """Return the name, the version or "", and the group in `KIND.GROUP` or `KIND.VERSION.GROUP`."""
+    name, _, rest = word.partition(".")
+    version, _, group = rest.partition(".")
+    # A version looks like `v1` or `v2beta3`.
+    return (name, version, group) if re.match(r"v\d", version) and group else (name, "", rest)

@@ -7,8 +7,7 @@ from collections.abc import Iterator
 from itertools import product
 
 from service_precheck.kubernetes import rights
-from service_precheck.kubernetes.discovery import split_kind
-from service_precheck.kubernetes.kinds import Kind, built_in
+from service_precheck.kubernetes.kinds import Kind, built_in, split_kind
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.names.spelling import namesakes

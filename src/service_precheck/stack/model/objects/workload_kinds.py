@@ -5,8 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import Enum, auto
 
-from service_precheck.kubernetes.discovery import split_kind
-from service_precheck.kubernetes.kinds import built_in
+from service_precheck.kubernetes.kinds import built_in, split_kind
 from service_precheck.stack.model.api.meta import Reference
 
 

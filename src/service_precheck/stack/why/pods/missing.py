@@ -2,8 +2,7 @@
 
 import re
 
-from service_precheck.kubernetes.discovery import split_kind
-from service_precheck.kubernetes.kinds import built_in
+from service_precheck.kubernetes.kinds import built_in, split_kind
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit

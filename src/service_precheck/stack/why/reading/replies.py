@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from service_precheck.kubernetes.discovery import split_kind
+from service_precheck.kubernetes.kinds import split_kind
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 
 # The arguments of kubectl.

@@ -3,8 +3,7 @@
 from dataclasses import dataclass
 
 from service_precheck.core.errors import Mistake, OperatorError, closest
-from service_precheck.kubernetes.discovery import split_kind
-from service_precheck.kubernetes.kinds import built_in
+from service_precheck.kubernetes.kinds import built_in, split_kind
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import RELEASES, Object
 from service_precheck.stack.model.objects.releases import Release

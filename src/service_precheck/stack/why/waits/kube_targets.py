@@ -4,8 +4,7 @@ import shlex
 from dataclasses import replace
 
 from service_precheck.core.causes import Cause
-from service_precheck.kubernetes.discovery import split_kind
-from service_precheck.kubernetes.kinds import Kind, built_in
+from service_precheck.kubernetes.kinds import Kind, built_in, split_kind
 from service_precheck.protocols.kube.options import Criterion, Spec
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.names.hosts import Place, service_of
