@@ -74,7 +74,7 @@ def test_a_route_to_a_workload_that_is_switched_off() -> None:
     ingress["spec"] = {"defaultBackend": {"service": {"name": "cart", "port": {"number": 80}}}}
     snapshot.objects += [service, ingress]
     assert snapshot.answer().verdict == "up"
-    assert "behind an ingress: deployment/spare" in snapshot.text()
+    assert "deployment/spare" in " ".join(snapshot.answer().notes)
     assert "spare is scaled to 0" in first_line(snapshot, "ingress/front")
 
 

@@ -11,7 +11,7 @@ Each folder imports only those below it.
 | `workloads` | whether a workload's pods or its controller keep it from being up |
 | `waits` | what a container waits for right now, and how to follow each target |
 | `clients` | why a container cannot use a host, although its route has no fault |
-| `traffic` | why a connection through a Service or an Ingress fails |
+| `traffic` | why a connection through a Service, an Ingress or a route fails |
 | `producers` | why Flux or an operator has not brought its objects up |
 | `pods` | why a pod cannot start, crashes, or is not ready |
 | `logs` | what the log of a gate or of another program says |

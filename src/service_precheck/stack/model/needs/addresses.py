@@ -26,7 +26,8 @@ from service_precheck.stack.model.containers.settings import (
 )
 from service_precheck.stack.model.names.hosts import place_of, service_at, set_with_pod
 from service_precheck.stack.model.names.spelling import is_typo, lookalikes
-from service_precheck.stack.model.objects.networking import HttpRoute, Ingress, Service
+from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import servers
@@ -246,6 +247,6 @@ def _public_hosts(stack: Stack) -> set[str]:
     """Return the names under which browsers reach the stack."""
     hosts: set[str] = set()
     for resource in stack.objects:
-        if isinstance(resource, Ingress | HttpRoute):
+        if isinstance(resource, Router):
             hosts.update(resource.hosts)
     return hosts

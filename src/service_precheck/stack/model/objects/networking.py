@@ -2,15 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass
 from functools import cached_property
 
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.networking import (
-    IngressBackend,
-    IngressSpec,
-    LoadBalancerStatus,
     PolicySpec,
     ServiceSpec,
 )
@@ -55,52 +50,6 @@ class Service(Object):
         """The ports of the Service. There are none if one is unknown, such as `${PORT}`."""
         ports = tuple(entry.port for entry in self.spec.ports)
         return ports if all(ports) else ()
-
-
-@dataclass(frozen=True)
-class Forwarding:
-    """The Service and the port that get some `requests`, such as `shop.example/api`."""
-
-    requests: str
-    service: str
-    port: int | str
-
-
-class Ingress(Object):
-    """An Ingress. It `has_address` if a controller has reported where it serves it."""
-
-    def __init__(self, document: Document) -> None:
-        super().__init__(document)
-        self.spec = self._read(IngressSpec, "spec")
-        self.has_address = bool(self._read(LoadBalancerStatus, "status", "loadBalancer").ingress)
-        self.hosts = tuple(rule.host for rule in self.spec.rules)
-
-    @property
-    def forwardings(self) -> list[Forwarding]:
-        """The paths that lead to Services."""
-        found: list[Forwarding] = []
-        for rule in self.spec.rules:
-            for path in rule.http.paths:
-                found += _to_service(rule.host + path.path, path.backend)
-        found += _to_service("unmatched requests", self.spec.default_backend)
-        return found
-
-
-def _to_service(requests: str, backend: IngressBackend) -> Iterator[Forwarding]:
-    if backend.service is None:
-        return
-    port = backend.service.port
-    # With this port, AWS's controller takes the name for an action in an annotation.
-    if port.name != "use-annotation":
-        yield Forwarding(requests, backend.service.name, port.name or port.number)
-
-
-class HttpRoute(Object):
-    """An HTTPRoute of the Gateway API."""
-
-    def __init__(self, document: Document) -> None:
-        super().__init__(document)
-        self.hosts = self._read(tuple[str, ...], "spec", "hostnames")
 
 
 class NetworkPolicy(Object):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
 from service_precheck.stack.model.api.meta import Reference
 
 from .autoscalers import Autoscaler, ScaledObject
@@ -13,10 +14,11 @@ from .claims import Claim
 from .configs import ConfigMap, Secret
 from .custom import CustomResource
 from .events import Event
-from .networking import HttpRoute, Ingress, NetworkPolicy, Service
+from .networking import NetworkPolicy, Service
 from .pods import Pod
 from .rbac import AccessRole, RoleBinding
 from .releases import FluxSource, Release
+from .routers import ROUTE_KINDS, GatewayRoute, Ingress
 from .secret_producers import Certificate, ExternalSecret, SealedSecret
 from .workload_kinds import workload_kind
 from .workloads import Workload
@@ -32,7 +34,7 @@ _CLASSES: dict[str, type[Object]] = {
     "service": Service,
     "ingress.networking.k8s.io": Ingress,
     "ingress.extensions": Ingress,
-    "httproute.gateway.networking.k8s.io": HttpRoute,
+    **{f"{kind}.{GATEWAY_GROUP}": GatewayRoute for kind in ROUTE_KINDS},
     "gateway.gateway.networking.k8s.io": CustomResource,
     "networkpolicy.networking.k8s.io": NetworkPolicy,
     # Permissions

@@ -15,8 +15,9 @@ from service_precheck.stack.model.names.hosts import (
     service_of,
 )
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.networking import Ingress, NetworkPolicy, Service
+from service_precheck.stack.model.objects.networking import NetworkPolicy, Service
 from service_precheck.stack.model.objects.pods import Pod
+from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 
@@ -189,7 +190,7 @@ def _number_of(service: Service, name: str) -> int | None:
 def _lacks_port(client: Object, service: Service, port: int | str) -> bool:
     if service_port(service, port) or not service.ports:
         return False
-    if isinstance(client, Ingress):
+    if isinstance(client, Router):
         # Its controller looks the port up, even in a headless Service.
         return True
     return service.has_cluster_ip or isinstance(port, str)

@@ -2,8 +2,9 @@
 
 import re
 
-from service_precheck.stack.model.objects.networking import Ingress, Service
+from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.routers import Router
 
 from .answer import Answer, Conclusion, Explanation
 from .steps import Diagnosis, Named, Step, is_job
@@ -15,7 +16,7 @@ MAX_CAUSES = 3
 # It counts the workloads that are up if there are more than this.
 _MAX_UP = 5
 # These objects pass traffic on.
-ROUTES = Ingress | Service
+ROUTES = Router | Service
 _NUMBERS = ("one", "two", "three", "four", "five", "six", "seven", "eight", "nine")
 
 
@@ -167,5 +168,5 @@ def _broken_routes(answer: Answer) -> list[Named]:
 
 def _route_names(routes: list[Named]) -> str:
     if len(routes) > MAX_CAUSES:
-        return f"{len(routes)} services or ingresses"
+        return f"{len(routes)} services or routes"
     return listed(routes)

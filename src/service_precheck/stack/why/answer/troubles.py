@@ -20,6 +20,7 @@ class Trouble(StrEnum):
     OFF = "off"
     SELECTOR = "selector"
     PORT = "port"
+    ROUTE = "route"
     LOOKUP = "lookup"
     POLICY = "policy"
     PERMISSION = "permission"
@@ -58,6 +59,7 @@ TROUBLES = {
     Trouble.OFF: "A workload is scaled to zero, suspended or paused, or a release is suspended",
     Trouble.SELECTOR: "A selector matches no pod",
     Trouble.PORT: "The Service does not have the port, or nothing listens behind it",
+    Trouble.ROUTE: "A gateway is not ready, or has not accepted an HTTPRoute or a GRPCRoute",
     Trouble.LOOKUP: (
         "The pod does not resolve the name of a Service to its address, for example because of "
         "hostAliases"

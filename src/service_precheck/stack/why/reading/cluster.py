@@ -10,8 +10,9 @@ from service_precheck.stack.model.needs.intent import meant_by
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.events import Event
-from service_precheck.stack.model.objects.networking import Ingress, NetworkPolicy, Service
+from service_precheck.stack.model.objects.networking import NetworkPolicy, Service
 from service_precheck.stack.model.objects.pods import Pod
+from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.faults import NoService
@@ -24,7 +25,7 @@ from service_precheck.stack.why.answer.words import duration
 from .containers import LiveContainer, containers_of
 from .destinations import Unreadable, namespace_in, ready_pods_in
 from .releases import Releases
-from .requests import Requests, only
+from .requests import ROUTER_KINDS, Requests, only
 
 Result = TypeVar("Result")
 
@@ -50,9 +51,12 @@ class Cluster:
         self._resources: dict[tuple[str, str], dict[str, list[Object]]] = {}
 
     @property
-    def ingresses(self) -> list[Ingress]:
-        """The Ingresses in the namespace of the question."""
-        return only(Ingress, self.requests.find("ingresses", self.home) or ())
+    def routers(self) -> list[Router]:
+        """The Ingresses and routes in the namespace of the question."""
+        found = []
+        for kind in ROUTER_KINDS.values():
+            found += only(Router, self.requests.readable(kind, self.home))
+        return found
 
     @property
     def home_services(self) -> list[Service]:

@@ -12,7 +12,9 @@ from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
+from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
 from service_precheck.stack.model.objects.base import RELEASES, Object
+from service_precheck.stack.model.objects.routers import ROUTE_KINDS
 from service_precheck.stack.model.objects.stack import SomeObject
 from service_precheck.stack.model.objects.workload_kinds import (
     WORKLOAD_KINDS,
@@ -39,6 +41,8 @@ KINDS = ("pods", ",".join((*_CONTROLLERS, "services", "persistentvolumeclaims"))
 # Each of these has its own request, which may fail. Its pods are then workloads of their own.
 CUSTOM_KINDS = tuple(kind.resource for kind in LISTED_WORKLOADS if kind.is_custom)
 FLUX_KINDS = tuple(f"{kind.lower()}s.{group}" for kind, group in RELEASES.items())
+# The argument of `kubectl get` for each kind.
+ROUTER_KINDS = {"ingress": "ingresses"} | {kind: f"{kind}s.{GATEWAY_GROUP}" for kind in ROUTE_KINDS}
 _FIRST = (*KINDS, "ingresses")
 # A log can name any number of namespaces.
 MAX_NAMESPACES = 20
@@ -64,6 +68,8 @@ class Requests:
         self._namespaces = {self.home: _basics(self.home)}
         # The first round has shown which custom kinds the cluster may have.
         self.include(self.home)
+        for kind in ROUTER_KINDS.values():
+            self.get(kind, self.home)
         for kind in FLUX_KINDS:
             self.everywhere(kind, ())
         self.fetch()

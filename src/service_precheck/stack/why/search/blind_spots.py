@@ -8,8 +8,9 @@ from typing import NamedTuple
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.networking import Ingress, Service
+from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.routers import Ingress
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import BlindSpot
 from service_precheck.stack.why.reading import releases

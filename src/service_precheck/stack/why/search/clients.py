@@ -1,12 +1,12 @@
 """Find out why others cannot use workloads that are up."""
 
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.networking import Ingress, Service
+from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.steps import is_job
 from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.traffic import entrances
+from service_precheck.stack.why.traffic import entrances, routers
 
 from .question import Topic
 from .walk import Walk, find_causes
@@ -49,11 +49,9 @@ def _involves(explanation: Explanation, servers: list[Workload], services: list[
         # Others may wait for a Service with the name of a workload, which nobody has created.
         theirs.add(Reference("", "service", server.namespace, server.name))
     involved = set(explanation.cause.objects)
-    backends = {service.name for service in services}
     for step in explanation.steps:
         involved.add(step.subject.reference)
-        if isinstance(step.subject.resource, Ingress) and step.target in backends:
-            return True
+        involved.update(routers.services_behind(step))
     return not theirs.isdisjoint(involved)
 
 

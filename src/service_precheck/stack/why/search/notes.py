@@ -4,16 +4,17 @@ from collections import Counter
 from collections.abc import Iterator
 
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.networking import Ingress, Service
+from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.releases import FluxObject, Release
+from service_precheck.stack.model.objects.routers import GatewayRoute, Ingress, Router
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.words import times
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import STABLE_SECONDS, containers_of
 from service_precheck.stack.why.reading.requests import only
-from service_precheck.stack.why.traffic import entrances
+from service_precheck.stack.why.traffic import routers
 from service_precheck.stack.why.waits import calls
 
 from .walk import Walk, find_causes, is_symptom, only_broken
@@ -25,6 +26,7 @@ _CHECKS = {
     Workload: ("workload", "workloads", "status, restarts"),
     Service: ("service", "services", "selector"),
     Ingress: ("ingress", "ingresses", "backends"),
+    GatewayRoute: ("route", "routes", "status, backends"),
     Release: ("Flux release", "Flux releases", "status, source"),
     Object: ("custom resource", "custom resources", "status"),
 }
@@ -49,7 +51,7 @@ def doubts(cluster: Cluster, examined: list[Object]) -> list[str]:
     workloads = only(Workload, examined)
     return [
         *_recent_restarts(cluster, workloads),
-        *entrances.notes(cluster, only(Ingress, examined)),
+        *routers.notes(cluster, only(Router, examined)),
         *_suspended(cluster, only(Release, examined)),
         *_unread_callees(cluster, workloads),
     ]

@@ -15,12 +15,12 @@ from service_precheck.stack.why.producers.flux.overview import Flux
 from service_precheck.stack.why.reading import releases
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
-from service_precheck.stack.why.reading.requests import FLUX_KINDS, LISTED_WORKLOADS
+from service_precheck.stack.why.reading.requests import FLUX_KINDS, LISTED_WORKLOADS, ROUTER_KINDS
 
 # Several workloads or pods; or one Service, Ingress, release or object of an operator.
 # A mere reference is an object that Flux may have failed to create.
 Topic = list[Workload] | Object | Reference
-_KINDS = ("ingress", "service", *(kind.name.lower() for kind in LISTED_WORKLOADS))
+_KINDS = (*ROUTER_KINDS, "service", *(kind.name.lower() for kind in LISTED_WORKLOADS))
 # The spellings of kubectl and of Flux's own command.
 RELEASE_KINDS = {
     **dict.fromkeys(("ks", "kustomization", "kustomizations"), "Kustomization"),
@@ -146,9 +146,9 @@ def _entrance(cluster: Cluster, question: _Question) -> Object | None:
             remedy = "name a workload that waits for it"
             raise _error(cluster, f"the service {service.name} selects no pods", remedy)
         return service
-    for ingress in cluster.ingresses:
-        if question.means(ingress.reference):
-            return ingress
+    for router in cluster.routers:
+        if question.means(router.reference):
+            return router
     return None
 
 
@@ -189,9 +189,9 @@ def _nearest(cluster: Cluster, candidates: list[Release]) -> Release | None:
 def _not_found(cluster: Cluster, question: _Question) -> Reference:
     name = question.name
     kind = question.kind if question.word else "workload"
-    if kind == "ingress" and cluster.requests.find("ingresses", cluster.home) is None:
-        remedy = "check that you have the role view"
-        raise _error(cluster, "kubectl cannot list the ingresses", remedy)
+    if kind in ROUTER_KINDS and cluster.requests.is_unreadable(ROUTER_KINDS[kind], cluster.home):
+        remedy = "check that your role covers them"
+        raise _error(cluster, f"kubectl cannot list the {ROUTER_KINDS[kind]}", remedy)
     problem = f"there is no {kind} {name}"
     if question.word and kind not in _KINDS:
         problem = f"no pods belong to {question.word}/{name}"

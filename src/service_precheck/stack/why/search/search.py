@@ -33,7 +33,7 @@ def _about_namespace(cluster: Cluster) -> Answer:
         explanations = find_causes(cluster, lambda walk: walk.from_topic(namespace))
     explanations = _most_urgent(explanations)
     lacks = list(cluster.requests.notes())
-    examined: list[Object] = [*workloads, *cluster.home_services, *cluster.ingresses]
+    examined: list[Object] = [*workloads, *cluster.home_services, *cluster.routers]
     examined += Flux(cluster).of_namespace(cluster.home)
     others = notes.unplaced_causes(cluster, explanations)
     down = _down(cluster, workloads, explanations)

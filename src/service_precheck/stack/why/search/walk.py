@@ -4,8 +4,9 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.networking import Ingress, Service
+from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
@@ -14,7 +15,7 @@ from service_precheck.stack.why.producers import operators
 from service_precheck.stack.why.producers.flux.members import applied_workloads
 from service_precheck.stack.why.producers.flux.overview import Flux
 from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.traffic import entrances
+from service_precheck.stack.why.traffic import entrances, routers
 from service_precheck.stack.why.waits import calls
 from service_precheck.stack.why.workloads.workload import workload_steps
 
@@ -108,8 +109,8 @@ class Walk:
                 return self._workload_steps(resource, subject)
             case Service():
                 return entrances.service_steps(self._cluster, resource)
-            case Ingress():
-                return entrances.ingress_steps(self._cluster, resource)
+            case Router():
+                return routers.steps(self._cluster, resource)
             case Reference():
                 return self._flux.absent_steps(resource)
             case Release():

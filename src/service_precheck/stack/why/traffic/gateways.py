@@ -1,0 +1,131 @@
+"""Find out why the parents of a route do not serve it.
+
+For the conditions and their reasons, see `RouteConditionType` in the Gateway API's reference.
+"""
+
+from service_precheck.kubernetes.masking import without_values
+from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
+from service_precheck.stack.model.api.meta import Condition, Reference
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.routers import Attachment, GatewayRoute
+from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step, Subject
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.pods.explainer import ASK_AGAIN, STUCK
+from service_precheck.stack.why.reading.cluster import Cluster
+
+_ADVICE = {
+    "NotAllowedByListeners": "then allow this route in the gateway's allowedRoutes",
+    "NoMatchingListenerHostname": "then compare its hostnames with those of the gateway",
+    "NoMatchingParent": "then compare its parentRefs with the listeners of the gateway",
+    "RefNotPermitted": "then add a ReferenceGrant to the namespace of the backend",
+}
+_GATEWAYS = f"gateways.{GATEWAY_GROUP}"
+
+
+def faults(cluster: Cluster, route: GatewayRoute, *, has_known_backend_fault: bool) -> list[Step]:
+    """Return a step for each gateway that is missing or broken, and for each objection."""
+    steps = []
+    for attachment in route.attachments:
+        words = f"needs the {_name(cluster, attachment.parent)}"
+        cause = _gateway_fault(cluster, route, attachment)
+        if cause:
+            steps.append(Step(Subject(route), words, cause, cause.quotes))
+            continue
+        for objection in attachment.objections:
+            if has_known_backend_fault and _may_repeat_backend_fault(objection):
+                continue
+            cause = _rejected(cluster, route, attachment.parent, objection)
+            steps.append(Step(Subject(route), words, cause, cause.quotes))
+    return steps
+
+
+def unconfirmed(cluster: Cluster, route: GatewayRoute) -> list[Step]:
+    """Return a step for each parent that has not accepted the route's current spec."""
+    command = cluster.command(route.namespace, f"describe {route}")
+    if not route.attachments:
+        advice = Edit("then set parentRefs", route)
+        sentence = f"{route} names no gateway"
+        cause = Diagnosis(Trouble.ROUTE, sentence, (route.reference,), command, advice)
+        return [Step(Subject(route), "has no parentRefs", cause)]
+    steps = []
+    for attachment in route.attachments:
+        if attachment.is_accepted:
+            continue
+        parent = _name(cluster, attachment.parent)
+        sentence = f"the {parent} has not accepted the current version of {route}"
+        if cluster.now - route.created < STUCK:
+            cause = Diagnosis(Trouble.STARTING, f"{sentence} yet", (), command)
+        else:
+            remedy = f"{ASK_AGAIN}; otherwise check parentRefs and the gateway's controller"
+            cause = Diagnosis(Trouble.ROUTE, sentence, (route.reference,), command, remedy)
+        steps.append(Step(Subject(route), f"needs the {parent}", cause))
+    return steps
+
+
+def _may_repeat_backend_fault(objection: Condition) -> bool:
+    if objection.type == "ResolvedRefs":
+        # Controllers may invent reasons for a wrong port, or for a Service without ready pods.
+        return objection.reason not in ("RefNotPermitted", "InvalidKind", "UnsupportedProtocol")
+    return objection.reason == "BackendNotFound"
+
+
+def _rejected(
+    cluster: Cluster, route: GatewayRoute, parent: Reference, objection: Condition
+) -> Diagnosis:
+    what = str(route) if objection.type == "Accepted" else f"a part of {route}"
+    return Diagnosis(
+        Trouble.ROUTE,
+        f"the {_name(cluster, parent)} rejects {what}",
+        (route.reference,),
+        cluster.command(route.namespace, f"describe {route}"),
+        _ADVICE.get(objection.reason, Edit("then correct the rule", route)),
+        quotes=(_quote(objection),),
+    )
+
+
+def _gateway_fault(
+    cluster: Cluster, route: GatewayRoute, attachment: Attachment
+) -> Diagnosis | None:
+    """Return what is wrong with the gateway itself, if the user may read it."""
+    parent = attachment.parent
+    if (parent.group, parent.kind) != (GATEWAY_GROUP, "gateway"):
+        return None
+    gateways = cluster.requests.find(_GATEWAYS, parent.namespace)
+    if gateways is None:
+        return None
+    for gateway in gateways:
+        if gateway.name == parent.name:
+            return _not_programmed(cluster, gateway)
+    if attachment.conditions:
+        # A controller serves this parent, so its own report counts.
+        return None
+    return Diagnosis(
+        Trouble.MISSING,
+        f"there is no {_name(cluster, parent)}",
+        (route.reference,),
+        cluster.command("", f"get {_GATEWAYS} -A"),
+        Edit("then create it, or correct the name and namespace of the parentRef", route),
+        missing_in=parent.namespace,
+    )
+
+
+def _not_programmed(cluster: Cluster, gateway: Object) -> Diagnosis | None:
+    programmed = gateway.condition("Programmed")
+    if not programmed.is_false:
+        return None
+    is_recent = cluster.now - programmed.last_transition_time < STUCK
+    return Diagnosis(
+        Trouble.STARTING if is_recent else Trouble.ROUTE,
+        f"the {_name(cluster, gateway.reference)} is not ready",
+        (gateway.reference,),
+        cluster.command(gateway.namespace, f"describe {_GATEWAYS} {gateway.name}"),
+        quotes=(_quote(programmed),),
+    )
+
+
+def _name(cluster: Cluster, parent: Reference) -> str:
+    return f"{parent.kind} {cluster.called(parent)}"
+
+
+def _quote(condition: Condition) -> str:
+    return without_values(f"{condition.reason}: {condition.message}".strip(": "))
