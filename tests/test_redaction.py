@@ -17,7 +17,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.secrets import Secrets, forget_secrets, keep_secret, printable
-from service_precheck.engine.tree import Leaf
+from service_precheck.engine.plan import LeafPlan, Value
+from service_precheck.engine.session import ProbeSession
+from service_precheck.net.attempt import Shared
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
 
@@ -171,7 +173,7 @@ def test_a_mask_never_reveals_a_common_password(login: str, text: str) -> None:
     """
     target = parse(f"postgresql://{login}@db/shop")
     assert isinstance(target, Target)
-    with Leaf(target, True, 0.0, True).secrets:
+    with ProbeSession(LeafPlan(target, Value.READY), Shared(), lambda: False, print).secrets:
         assert printable(text) == text
 
 

@@ -15,9 +15,10 @@ from hypothesis import strategies as st
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine import prober
+from service_precheck.engine.plan import LeafPlan, Value
 from service_precheck.engine.schedule import ceiling
+from service_precheck.engine.session import credentials_version
 from service_precheck.engine.state import ExitStatus
-from service_precheck.engine.tree import Leaf
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing.grammar import parse
@@ -524,7 +525,7 @@ def test_change_of_a_credential_file_with_a_relative_path(
     versions = set()
     for secret in ("old", "newer"):
         (tmp_path / "secret").write_text(secret)
-        versions.add(Leaf(target, wanted=True, begun=0.0, once=False).credentials_version())
+        versions.add(credentials_version(LeafPlan(target, Value.READY)))
     assert len(versions) == 2
 
 

@@ -32,7 +32,7 @@ def verdicts(sim: Simulation, text: str, pause: float, until: float) -> list[tup
     tree = Tree(parse_all([(text, "")]), sim.begun)
     prober = Prober(tree, sim.begun, workers=cast("Workers", sim))
     (leaf,) = tree.leaves
-    prober.plan(leaf, sim.now)
+    prober.probe_at(leaf, sim.now)
     found = []
     while sim.now < sim.begun + until:
         for due in prober.due(sim.now):

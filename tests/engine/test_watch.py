@@ -11,6 +11,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.state import ExitStatus
+from service_precheck.engine.tree import Activity
 from service_precheck.engine.workers import MAX_WATCHES, News, Workers
 from service_precheck.system import threads
 from tests.engine.simulated import DOWN, UP, Simulation
@@ -128,16 +129,16 @@ def test_watch_that_ended_counts_no_more_successes(sim: Simulation) -> None:
     sim.run("w://a#successes=100", timeout=2)
     assert sim.gate is not None
     (leaf,) = sim.gate._tree.leaves
-    successes, watching = leaf.successes, leaf.watching
+    successes, activity = leaf.successes, leaf.pacing.activity
     sim.post(leaf, AWAY.verdict)
     ended = sim.gate._prober.take(1.0)
     assert ended is not None
     sim.gate._note(*ended)
     sim.post(leaf, News(None))
     assert sim.gate._prober.take(1.0) is None
-    assert (leaf.watching, leaf.running, leaf.successes) == (False, False, 0)
+    assert (leaf.pacing.activity, leaf.successes) == (Activity.IDLE, 0)
     assert successes > 1
-    assert watching
+    assert activity is Activity.WATCHING
 
 
 def test_final_verdict_of_a_watch_ends_the_gate(sim: Simulation) -> None:

@@ -17,10 +17,11 @@ from service_precheck.system import cleanup, clock, signals
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
+from .changes import ChangeFilter
 from .prober import FOREVER, Prober
 from .reports import Report
 from .state import ExitStatus, Outcome, Settings, State
-from .tree import Leaf, Node, Tree
+from .tree import Leaf, Node, Tree, upwards
 from .workers import Workers
 
 # If the loop wakes up this many seconds late, the process was suspended. Each target then gets one
@@ -67,6 +68,7 @@ class Gate:
         self.begun = clock.monotonic()
         self._report = report
         self._tree = Tree(root, self.begun, once=settings.once)
+        self._changes = ChangeFilter(self._tree)
         self._prober = Prober(
             self._tree,
             self.begun,
@@ -83,8 +85,9 @@ class Gate:
         self._cancelled = False
         # Until this time, the gate stays closed while an optional target has no verdict, so that it
         # can report one.
-        has_optional = any(node.optional for node in self._tree.members)
-        self._optional_deadline = self.begun + (OPTIONAL_GRACE_SECONDS if has_optional else 0.0)
+        self._optional_deadline = self.begun
+        if any(node.plan.optional for node in self._tree.members):
+            self._optional_deadline += OPTIONAL_GRACE_SECONDS
         # The number of failures when the gate last checked whether it can still open.
         self._judged = 0
 
@@ -112,15 +115,14 @@ class Gate:
         # children, which it must reap itself.
         reaping = os.getpid() == 1 and signals.owns_children
         for leaf in self._tree.leaves:
-            for note in leaf.target.notes:
-                self._report.noted(leaf.target.name, note)
-            self._prober.plan(leaf, self.begun)
+            for note in leaf.plan.target.notes:
+                self._report.noted(leaf.plan.name, note)
+            self._prober.probe_at(leaf, self.begun)
         sleeping_until = FOREVER
         while True:
             now = clock.monotonic()
-            if now - sleeping_until > SUSPENDED_SECONDS and self._deadlines.postpone(
-                sleeping_until, now
-            ):
+            was_suspended = now - sleeping_until > SUSPENDED_SECONDS
+            if was_suspended and self._deadlines.postpone(sleeping_until, now):
                 self._retry_all(now)
             status = self._judge(now)
             if status is not None:
@@ -162,11 +164,13 @@ class Gate:
     def _retry_all(self, now: float) -> None:
         for leaf in self._tree.leaves:
             if not leaf.settled and not leaf.running:
-                self._prober.plan(leaf, now)
+                self._prober.probe_at(leaf, now)
 
     def _consider(self, leaf: Leaf) -> None:
         """Start an attempt on a leaf that is due, unless it needs no more attempts."""
-        if leaf.expired or (leaf.settled and leaf not in self._prober.confirming):
+        if leaf.expired:
+            return
+        if leaf.settled and leaf not in self._prober.confirmation.pending:
             return
         # The first attempt ends at the time limit at the latest, so that the gate can report its
         # result.
@@ -184,33 +188,52 @@ class Gate:
 
     def _note(self, leaf: Leaf, verdict: Verdict) -> None:
         """Record a verdict, plan the next attempt, and report what changed."""
-        was_ready = self._prober.is_confirming and leaf.wanted and leaf.settled
-        if verdict.cause == Cause.AUTH_REFUSED and leaf.final_refusal:
-            verdict = verdict.replace(final=True)
-        if self.settings.keep_waiting and verdict.final and not verdict.ready:
-            verdict = verdict.replace(final=False)
-        known = verdict
-        interval = leaf.interval or self.settings.interval
-        if verdict.cause == Cause.AUTH_REFUSED and leaf.refusals == 1 and interval is None:
-            # A hint would come too late: the log shows hints only with its first reminder.
-            self._report.noted(leaf.target.name, REFUSED_LOGIN_NOTE)
-        if was_ready and not verdict.ready and not verdict.final:
-            known = verdict.replace(cause=Cause.LOST, seen=f"was ready, then lost: {verdict.seen}")
-        failed_first = leaf.verdict is None and not verdict.ready
-        if failed_first and self._advise is not None and (note := self._advise(leaf.target)):
-            self._report.noted(leaf.target.name, note)
-        self._tree.note(leaf, known)
-        # An overloaded server gets the whole pause that it requires.
-        longest = (
-            FOREVER if verdict.cause == Cause.OVERLOADED else self._deadlines.longest_pause(leaf)
-        )
+        verdict = self._with_finality(leaf, verdict)
+        self._write_notes(leaf, verdict)
+        if self._is_lost(leaf, verdict):
+            seen = f"was ready, then lost: {verdict.seen}"
+            self._tree.note(leaf, verdict.replace(cause=Cause.LOST, seen=seen))
+        else:
+            self._tree.note(leaf, verdict)
+        if verdict.cause == Cause.OVERLOADED:
+            # An overloaded server gets the whole pause that it requires.
+            longest = FOREVER
+        else:
+            longest = self._deadlines.longest_pause(leaf)
         self._prober.retry(leaf, verdict, longest=longest)
         if self._report.verbose:
             self._report.attempted(self._tree.state(leaf))
         self._report_changes(leaf)
 
+    def _with_finality(self, leaf: Leaf, verdict: Verdict) -> Verdict:
+        """Apply the options that decide whether a failure is final."""
+        if verdict.cause == Cause.AUTH_REFUSED and leaf.plan.refusal_is_final:
+            verdict = verdict.replace(final=True)
+        if self.settings.keep_waiting and verdict.final and not verdict.ready:
+            verdict = verdict.replace(final=False)
+        return verdict
+
+    def _write_notes(self, leaf: Leaf, verdict: Verdict) -> None:
+        """Give advice about a verdict that the tree has not recorded yet."""
+        interval = leaf.plan.interval or self.settings.interval
+        is_second_refusal = verdict.cause == Cause.AUTH_REFUSED and leaf.pacing.refusals == 1
+        if is_second_refusal and interval is None:
+            # A hint would come too late: the log shows hints only with its first reminder.
+            self._report.noted(leaf.plan.name, REFUSED_LOGIN_NOTE)
+        failed_first = leaf.verdict is None and not verdict.ready
+        if failed_first and self._advise is not None:
+            note = self._advise(leaf.plan.target)
+            if note:
+                self._report.noted(leaf.plan.name, note)
+
+    def _is_lost(self, leaf: Leaf, verdict: Verdict) -> bool:
+        """Return True if a ready target fails the last check, but may come back."""
+        if verdict.ready or verdict.final:
+            return False
+        return self._prober.confirmation.is_active and leaf.plan.must_be_ready and leaf.ready
+
     def _report_changes(self, node: Node) -> None:
-        for state in self._tree.news(node):
+        for state in self._changes.news(node):
             self._report.changed(state)
 
     def _judge(self, now: float) -> ExitStatus | None:
@@ -220,7 +243,8 @@ class Gate:
             return ExitStatus.TIMED_OUT
         if self.settings.once and tree.unchecked:
             return None
-        if self._prober.confirm(now) and not (now < self._optional_deadline and tree.unchecked):
+        awaits_optional = now < self._optional_deadline and tree.unchecked > 0
+        if self._prober.confirm(now) and not awaits_optional:
             return ExitStatus.OPEN
         for node in self._deadlines.passed(now):
             tree.expire(node)
@@ -228,14 +252,16 @@ class Gate:
         if tree.failures > self._judged:
             self._judged = tree.failures
             if not tree.root.outlook(ignore_deadline=False).can_be_ready:
-                return (
-                    ExitStatus.TIMED_OUT
-                    if tree.root.outlook(ignore_deadline=True).can_be_ready
-                    else ExitStatus.FAILED
-                )
+                return self._failure_status()
         if now >= self._deadlines.end:
             return None if self._deadlines.in_grace(now) else ExitStatus.TIMED_OUT
         return ExitStatus.FAILED if self.settings.once else None
+
+    def _failure_status(self) -> ExitStatus:
+        """Return the exit status of a gate that can no longer open."""
+        if self._tree.root.outlook(ignore_deadline=True).can_be_ready:
+            return ExitStatus.TIMED_OUT
+        return ExitStatus.FAILED
 
 
 class Deadlines:
@@ -253,17 +279,19 @@ class Deadlines:
     @property
     def next(self) -> float:
         """The `monotonic()` time of the next deadline."""
-        return min(self.end, _deadline(self._pending[-1]) if self._pending else FOREVER)
+        if not self._pending:
+            return self.end
+        return min(self.end, _deadline(self._pending[-1]))
 
     def longest_pause(self, leaf: Leaf) -> float:
         """Return the longest pause that leaves time for a last attempt before a deadline."""
-        deadlines = [self.end]
-        node: Node | None = leaf
-        while node is not None:
-            deadlines.append(node.deadline or FOREVER)
-            node = node.parent
-        pauses = (deadline - LAST_ATTEMPT_SECONDS - leaf.checked for deadline in deadlines)
-        return min((pause for pause in pauses if pause >= LAST_ATTEMPT_SECONDS), default=FOREVER)
+        deadlines = [node.deadline for node in upwards(leaf) if node.deadline is not None]
+        longest = FOREVER
+        for deadline in (self.end, *deadlines):
+            pause = deadline - LAST_ATTEMPT_SECONDS - leaf.checked
+            if pause >= LAST_ATTEMPT_SECONDS:
+                longest = min(longest, pause)
+        return longest
 
     def postpone(self, planned: float, now: float) -> bool:
         """Postpone the deadlines that passed while the process was suspended.
@@ -274,7 +302,7 @@ class Deadlines:
         """
         if self._postponed:
             return False
-        later = now + max((leaf.longest_attempt for leaf in self._tree.leaves), default=0.0)
+        later = now + max((leaf.plan.longest_attempt for leaf in self._tree.leaves), default=0.0)
         if planned <= self.end <= now:
             self.end = later
             self._postponed = True
@@ -293,7 +321,7 @@ class Deadlines:
                 break
             self._passed.append(self._pending.pop())
         for node in self._passed:
-            if not node.expired and node.value is not node.wanted:
+            if not node.expired and not node.settled:
                 yield node
 
     def in_grace(self, now: float) -> bool:

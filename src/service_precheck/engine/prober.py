@@ -1,52 +1,45 @@
 """The prober: probes leaves when they are due. Each attempt runs in a thread.
 
 The prober does not know why it probes a leaf. The gate and the monitor decide which leaf to probe,
-and what a verdict means. After each verdict, `retry` plans the next attempt.
+and what a verdict means. After each verdict, `retry` plans the next attempt. Everything here
+runs in the thread of their loop. `session` is the side of the probing threads.
 """
 
 from __future__ import annotations
 
 import math
 import random
-from collections.abc import Callable, Iterator, Sequence
-from errno import EMFILE, ENFILE
+from collections.abc import Callable, Iterator
+from functools import partial
 from heapq import heappop, heappush
 
 from service_precheck.core.causes import NOT_REACHED, Cause
-from service_precheck.core.errors import SHORTAGES, NotReady, origin
-from service_precheck.core.secrets import printable
+from service_precheck.core.errors import origin
 from service_precheck.core.verdict import Verdict
-from service_precheck.net.addresses import host_port
-from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.net.attempt import Shared
 from service_precheck.net.knock import KNOCK_SECONDS
 from service_precheck.system import clock
 from service_precheck.targets import schemes
-from service_precheck.targets.target import NOBODY
 
 from . import schedule
-from .tree import Leaf, Tree
+from .confirmation import Confirmation
+from .session import TOO_EARLY, AttemptOrder, ProbeSession
+from .tree import Activity, Leaf, Tree
 from .workers import News, Workers
 
 FOREVER = math.inf
 # After a refused login, the pauses between attempts are long. During a pause, check at this
 # interval, in seconds, whether the target's credential files have changed.
 CREDENTIAL_CHECK_SECONDS = 1.0
-# The result of an attempt that made no probe, for example because it is too early to retry a
-# refused login.
-TOO_EARLY = object()
 # If N targets are not ready, the delay between two attempts on one of them is at least N times this
 # many seconds, up to the longest delay. So a hundred targets cause 250 attempts per second.
 DELAY_PER_TARGET_SECONDS = 0.004
 # With more closed ports than this, nobody knocks, because each target needs a thread for it.
 MAX_KNOCKS = 25
-# Do not rely on a verdict that is older than this many seconds. See `Prober.confirm`.
-FRESH_SECONDS = 1.0
 # An attempt ends at its deadline, unless a file system or a scheme from another package hangs. If
 # it still runs this many seconds later, report that. With little CPU time, attempts also end a
 # little late.
 LATE_SECONDS = 5.0
-# Do not repeat the last MAX_NOTES notes of a target in the log.
-MAX_NOTES = 64
 
 # The shared generator of `random` belongs to the application, which may have seeded it.
 _draw = random.SystemRandom().random
@@ -78,51 +71,51 @@ class Prober:
         self._stops_at_final = stops_at_final
         # If True, knock at closed ports between the attempts. See `net.knock`.
         self._knocks = knocks
-        self._workers = workers or Workers()
-        self._shared = shared or Shared()
+        workers = workers or Workers()
+        self._workers = workers
+        shared = shared or Shared()
+        self._sessions = {
+            leaf: ProbeSession(leaf.plan, shared, lambda: workers.closed, on_note)
+            for leaf in tree.leaves
+        }
         # A heap of (when, number, leaf, soonest). Ignore an entry if its leaf is now due at another
         # time.
         self._planned: list[tuple[float, int, Leaf, float]] = []
         self._plans = 0
-        # The leaves with an attempt in flight, and the time of the next search for one that is
-        # late.
-        self._awaited: set[Leaf] = set()
+        # The orders that have brought no verdict yet, and the time of the next search for one that
+        # is late.
+        self._awaited: dict[Leaf, AttemptOrder] = {}
         self._late_check = begun + LATE_SECONDS
         self._on_defect = on_defect
-        self._on_note = on_note
         # The verdicts on the defects that `on_defect` has received.
         self._defects: set[str] = set()
-        self._closed = False
-        # True while everything is ready. `confirming` contains the leaves that `confirm` then
-        # probes once more.
-        self.is_confirming = False
-        self.confirming: set[Leaf] = set()
-        # True if one of those attempts was slow.
-        self._met_slow = False
-        # The leaves that `confirm` never probes again.
-        self.trusted: set[Leaf] = set()
+        self.confirmation = Confirmation(tree, interval, once=once)
         # The jitter of the next delays. Attempts that started together get the same, so they stay
         # together.
         self._draw = 0.0
 
-    def plan(self, leaf: Leaf, when: float, soonest: float = FOREVER) -> None:
+    def probe_at(self, leaf: Leaf, when: float, soonest: float = FOREVER) -> None:
         """Plan the next attempt on a leaf for this `monotonic()` time, replacing any earlier plan.
 
         If another leaf is due a little earlier, the attempt starts together with that one, but not
         before `soonest`. So the gate wakes up less often.
         """
-        leaf.due, leaf.knock_until = when, None
+        leaf.pacing.due = when
+        leaf.pacing.knock_until = None
         self._plans += 1
         heappush(self._planned, (when, self._plans, leaf, soonest))
 
     def hasten(self, leaf: Leaf, when: float) -> None:
         """Move the next attempt forward to this time, within the pauses that protect servers."""
         verdict = leaf.verdict
-        if verdict is None or verdict.final or leaf.running or leaf.refusals or leaf.greetings:
+        if verdict is None or verdict.final or leaf.running:
             return
-        when = max(when, leaf.checked + max(leaf.target.scheme.floor, verdict.retry_after or 0))
-        if when < leaf.due:
-            self.plan(leaf, when)
+        if leaf.pacing.refusals or leaf.pacing.last_attempt.greetings:
+            return
+        shortest_pause = max(leaf.plan.target.scheme.floor, verdict.retry_after or 0)
+        when = max(when, leaf.checked + shortest_pause)
+        if when < leaf.pacing.due:
+            self.probe_at(leaf, when)
 
     @property
     def next_due(self) -> float:
@@ -137,10 +130,7 @@ class Prober:
         attempt stays in flight, so that no more threads hang.
         """
         if now >= self._late_check:
-            self._late_check = now + LATE_SECONDS
-            for leaf in self._awaited:
-                if leaf.late_at <= now:
-                    self._workers.post(leaf, News(_late_verdict(leaf)))
+            self._report_late_attempts(now)
         if not self._planned or self._planned[0][0] > now:
             return
         self._draw = _draw()
@@ -149,7 +139,7 @@ class Prober:
             if now < min(when, soonest):
                 return
             heappop(self._planned)
-            if when != leaf.due:
+            if when != leaf.pacing.due:
                 continue
             if leaf.running:
                 # A watch has reported no change since the last verdict, or an attempt still does
@@ -158,25 +148,39 @@ class Prober:
             else:
                 yield leaf
 
+    def _report_late_attempts(self, now: float) -> None:
+        self._late_check = now + LATE_SECONDS
+        for leaf in self._awaited:
+            if self._began(leaf) + leaf.plan.longest_attempt + LATE_SECONDS <= now:
+                self._workers.post(leaf, News(_late_verdict(leaf)))
+
+    def _began(self, leaf: Leaf) -> float:
+        """Return the time at which an awaited attempt began, or FOREVER if it has not yet."""
+        order, began = self._sessions[leaf].start
+        return began if order is self._awaited[leaf] else FOREVER
+
     def start(self, leaf: Leaf, deadline: float) -> None:
-        """Start an attempt or a watch on a leaf.
+        """Hand a leaf's session to a thread, for an attempt or a watch.
 
         If it is too early to retry a refused login, the attempt ends without a verdict, unless a
         credential file of the target has changed. The attempt ends at `deadline` at the latest.
         """
-        leaf.running = True
-        self._awaited.add(leaf)
-        if leaf.target.scheme.watch is not None and not self._once:
-            leaf.watching = self._workers.watch(leaf, self._watch(leaf))
-            if leaf.watching:
+        session = self._sessions[leaf]
+        pacing = leaf.pacing
+        order = AttemptOrder(
+            deadline=deadline,
+            checked=leaf.checked,
+            refused_until=pacing.refused_until if pacing.refusals else -FOREVER,
+            knock_until=pacing.knock_until,
+        )
+        self._awaited[leaf] = order
+        if leaf.plan.target.scheme.watch is not None and not self._once:
+            watch = partial(session.watch, order, stops_at_final=self._stops_at_final)
+            if self._workers.watch(leaf, watch):
+                pacing.activity = Activity.WATCHING
                 return
-
-        def probe(attempt: Attempt) -> Verdict:
-            attempt.deadline = min(attempt.deadline, deadline)
-            return leaf.target.scheme.probe(leaf.target, attempt)
-
-        run = self._attempt if leaf.knock_until is None else self._knock_first
-        self._workers.submit(leaf, lambda: run(leaf, probe))
+        pacing.activity = Activity.PROBING
+        self._workers.submit(leaf, partial(session.probe, order))
 
     @property
     def shortage(self) -> str:
@@ -185,77 +189,7 @@ class Prober:
 
     def waiting(self) -> list[Leaf]:
         """Return the leaves whose attempts have not begun yet, because no thread is free."""
-        return [leaf for leaf in self._awaited if leaf.late_at == FOREVER]
-
-    def _watch(self, leaf: Leaf) -> Callable[[Callable[[object], None]], object]:
-        """Return a function that runs a watch, reports each verdict, and returns the last one."""
-        target, workers = leaf.target, self._workers
-
-        def report_all(attempt: Attempt, report: Callable[[object], None]) -> Verdict:
-            assert target.scheme.watch is not None
-            attempt.cancelled = lambda: workers.closed
-            for verdict in target.scheme.watch(target, attempt):
-                if self._stops_at_final and verdict.final and verdict.ready and leaf.wanted:
-                    return verdict
-                report(verdict)
-            return Verdict(Cause.CLOSED_EARLY, "the watch ended", inconclusive=True)
-
-        return lambda report: self._attempt(leaf, lambda attempt: report_all(attempt, report))
-
-    def _knock_first(self, leaf: Leaf, probe: Callable[[Attempt], Verdict]) -> object:
-        """Knock during the pause before an attempt, then make it. This runs in a worker."""
-        assert leaf.knock_until is not None
-        try:
-            leaf.knocker.knock(leaf.knock_until, lambda: self._closed)
-            return TOO_EARLY if self._closed else self._attempt(leaf, probe)
-        finally:
-            leaf.knocker.discard_results()
-
-    def _attempt(self, leaf: Leaf, probe: Callable[[Attempt], Verdict]) -> object:
-        """Make one attempt and return its verdict, or TOO_EARLY. This runs in a worker."""
-        leaf.knocker.closed.clear()
-        leaf.late_at = clock.monotonic() + leaf.longest_attempt + LATE_SECONDS
-        # Get the version of the credential files before the attempt reads them. If a file changes
-        # in between, the next check notices the change.
-        credentials = leaf.credentials_version()
-        if leaf.refusals:
-            if credentials != leaf.credentials:
-                leaf.refusals = 0
-            elif clock.monotonic() < leaf.refused_until:
-                return TOO_EARLY
-        leaf.credentials = credentials
-        attempt = Attempt(
-            clock.monotonic() + leaf.attempt_timeout,
-            self._shared,
-            kept=leaf.kept,
-            lifetime=leaf.lifetime,
-            memory=leaf.memory,
-            knocker=leaf.knocker,
-            sends_login=leaf.target.has_login,
-            note=lambda text: self._note(leaf, text),
-            is_abandoned=lambda: self._workers.closed,
-        )
-        if leaf.wanted:
-            # Only a new look-up proves that a target is gone.
-            attempt.since, attempt.reuses_addresses = leaf.checked, True
-        if leaf.kept is None:
-            # A connection that is still open may repeat the secrets of earlier attempts.
-            leaf.secrets.forget()
-        try:
-            return _run_probe(probe, leaf, attempt)
-        finally:
-            leaf.kept, leaf.lifetime = attempt.kept, attempt.lifetime
-            leaf.ip = attempt.resolved.get(leaf.target.host, "")
-            if attempt.accepted:
-                leaf.knocker.closed.clear()
-            leaf.is_slow = clock.monotonic() - attempt.started > FRESH_SECONDS
-            if self._closed:
-                leaf.drop()
-
-    def _note(self, leaf: Leaf, text: str) -> None:
-        if text not in leaf.notes:
-            leaf.notes = (*leaf.notes[1 - MAX_NOTES :], text)
-            self._on_note(leaf.target.name, printable(text))
+        return [leaf for leaf in self._awaited if self._began(leaf) == FOREVER]
 
     def take(self, timeout: float) -> tuple[Leaf, Verdict] | None:
         """Return the next verdict and its leaf, or None after `wake` or the timeout."""
@@ -264,49 +198,58 @@ class Prober:
             return None
         leaf: Leaf = done[0]
         result = done[1]
-        running = isinstance(result, News)
-        leaf.late_at = FOREVER
-        self._awaited.discard(leaf)
-        if isinstance(result, News):
-            if not leaf.running:
-                # The watch or the late attempt has ended in the meantime.
-                return None
-            result = leaf.verdict if result.verdict is None else result.verdict
-        leaf.running, leaf.watching = running, running and leaf.watching
+        self._awaited.pop(leaf, None)
+        if not isinstance(result, News):
+            leaf.pacing.activity = Activity.IDLE
+        elif not leaf.running:
+            # The watch or the late attempt has ended in the meantime.
+            return None
+        elif result.verdict is None:
+            result = leaf.verdict
+        else:
+            result = result.verdict
+        self._take_summary(leaf)
         if isinstance(result, KeyboardInterrupt):
             # Without threads, `take` itself makes the attempts, and Ctrl-C can interrupt one.
             raise result
         if result is TOO_EARLY:
-            self.plan(leaf, min(leaf.refused_until, clock.monotonic() + CREDENTIAL_CHECK_SECONDS))
+            next_check = clock.monotonic() + CREDENTIAL_CHECK_SECONDS
+            self.probe_at(leaf, min(leaf.pacing.refused_until, next_check))
             return None
         if not isinstance(result, Verdict):
             result = self._explain_defect(leaf, result)
-        self._met_slow |= leaf.is_slow and leaf in self.confirming
-        self.confirming.discard(leaf)
-        if result.final and not leaf.wanted:
+        self.confirmation.note(leaf)
+        if result.final and not leaf.plan.must_be_ready:
             # Below `not`, a job that has ended can still be deleted.
             result = result.replace(final=False)
         return leaf, result
 
+    def _take_summary(self, leaf: Leaf) -> None:
+        summary = self._sessions[leaf].summary
+        if summary.credentials != leaf.pacing.last_attempt.credentials:
+            leaf.pacing.refusals = 0
+        leaf.pacing.last_attempt = summary
+
     def _explain_defect(self, leaf: Leaf, result: object) -> Verdict:
         """Return the verdict on an attempt that raised an exception or returned no verdict."""
-        scheme = leaf.target.scheme.name
+        scheme = leaf.plan.target.scheme.name
         if isinstance(result, BaseException):
             error = result
         else:
             found = type(result).__name__
             error = TypeError(f"the probe of {scheme}:// returned a {found} instead of a Verdict")
         if scheme in schemes.BUILT_IN:
-            seen, owner = f"a defect in service-precheck: {origin(error)}", "service-precheck"
+            owner = "service-precheck"
+            seen = f"a defect in {owner}: {origin(error)}"
         else:
             # The author of a scheme needs the line in the probe, even if our code raised the
             # exception.
-            probe = getattr(leaf.target.scheme.probe, "__code__", None)
+            probe = getattr(leaf.plan.target.scheme.probe, "__code__", None)
             owner = f"{scheme}://"
             seen = f"a defect in the scheme {owner}: {origin(error, probe)}"
         if self._on_defect is not None and seen not in self._defects:
             self._defects.add(seen)
-            with leaf.secrets:
+            with self._sessions[leaf].secrets:
                 self._on_defect(error)
         return Verdict(
             Cause.LOCAL, seen, f"report this defect to the authors of {owner}", inconclusive=True
@@ -322,97 +265,82 @@ class Prober:
         their last verdict. `longest` limits the delay, whatever its reason. But after MySQL's
         greeting, the delay is at least a second.
         """
-        if leaf.running and not leaf.watching and pause is None:
+        pacing = leaf.pacing
+        if pacing.activity is Activity.PROBING and pause is None:
             return
-        interval = leaf.interval or self._interval
         if verdict.cause == Cause.AUTH_REFUSED:
-            leaf.refusals += 1
-            wait = soonest = schedule.refused_wait(leaf.refusals, interval)
-        elif pause is not None:
-            leaf.refusals = 0
-            wait = pause * (1 - schedule.JITTER * self._draw)
-            soonest = pause * (1 - schedule.JITTER)
+            pacing.refusals += 1
         else:
-            leaf.refusals = 0
-            waited = leaf.checked - self._begun
-            floor = 0.0 if verdict.cause in NOT_REACHED else leaf.target.scheme.floor
-            wait = schedule.next_wait(waited, leaf.attempts, floor, self._draw, interval)
-            # With many targets, each is probed less often. See DELAY_PER_TARGET_SECONDS.
-            share = min(
-                interval or schedule.ceiling(waited),
-                DELAY_PER_TARGET_SECONDS * self._tree.unsettled,
-            )
-            wait = max(wait, share)
-            soonest = max(floor, schedule.MIN_DELAY_SECONDS, wait * (1 - schedule.JITTER))
-        if verdict.retry_after is not None and verdict.retry_after > soonest:
-            wait = soonest = max(wait, verdict.retry_after)
-        if leaf.greetings:
-            wait = soonest = max(wait, schedule.greeted_wait(leaf.greetings, interval))
-            longest = max(longest, schedule.MIN_GREETED_SECONDS)
-        wait, soonest = min(wait, longest), min(soonest, longest)
-        if leaf.refusals:
-            leaf.refused_until = leaf.checked + wait
+            pacing.refusals = 0
+        wait, soonest = self._delay(leaf, verdict, pause, longest)
+        if pacing.refusals:
+            pacing.refused_until = leaf.checked + wait
             wait = soonest = min(wait, CREDENTIAL_CHECK_SECONDS)
-        if leaf.watching and pause is None and not (verdict.ready and leaf.successes < leaf.needed):
+        must_repeat = pause is not None or leaf.needs_more_successes
+        if pacing.activity is Activity.WATCHING and not must_repeat:
             # Cancel an earlier plan, which would repeat the verdict.
-            leaf.due = FOREVER
+            pacing.due = FOREVER
             return
         if verdict.final or self._once:
             return
-        if self._knocks and self._can_knock(leaf, verdict):
-            self.plan(leaf, leaf.checked + min(wait, KNOCK_SECONDS))
-            leaf.knock_until = leaf.checked + wait
+        if _waits_for_port(leaf, verdict) and self._can_afford_knocks(leaf):
+            self.probe_at(leaf, leaf.checked + min(wait, KNOCK_SECONDS))
+            pacing.knock_until = leaf.checked + wait
         else:
-            self.plan(leaf, leaf.checked + wait, leaf.checked + soonest)
+            self.probe_at(leaf, leaf.checked + wait, leaf.checked + soonest)
 
-    def _can_knock(self, leaf: Leaf, verdict: Verdict) -> bool:
-        """Return True if a leaf only waits for a closed port, and knocks are affordable."""
-        return (
-            verdict.cause == Cause.REFUSED
-            and verdict.retry_after is None
-            and leaf.wanted
-            and leaf.target.scheme.watch is None
-            and 0 < len(leaf.knocker.closed) * self._tree.unsettled <= MAX_KNOCKS
-            and leaf.checked - self._begun < schedule.STEADY_SECONDS
-            and not self._workers.shortage
-        )
+    def _delay(
+        self, leaf: Leaf, verdict: Verdict, pause: float | None, longest: float
+    ) -> tuple[float, float]:
+        """Return the planned and the shortest delay before the next attempt, in seconds."""
+        interval = leaf.plan.interval or self._interval
+        if leaf.pacing.refusals:
+            wait = soonest = schedule.refused_wait(leaf.pacing.refusals, interval)
+        elif pause is not None:
+            wait = pause * (1 - schedule.JITTER * self._draw)
+            soonest = pause * (1 - schedule.JITTER)
+        else:
+            wait, soonest = self._scheduled_delay(leaf, verdict, interval)
+        if verdict.retry_after is not None and verdict.retry_after > soonest:
+            wait = soonest = max(wait, verdict.retry_after)
+        greetings = leaf.pacing.last_attempt.greetings
+        if greetings:
+            wait = soonest = max(wait, schedule.greeted_wait(greetings, interval))
+            longest = max(longest, schedule.MIN_GREETED_SECONDS)
+        return min(wait, longest), min(soonest, longest)
+
+    def _scheduled_delay(
+        self, leaf: Leaf, verdict: Verdict, interval: float | None
+    ) -> tuple[float, float]:
+        """Return the two delays of `_delay` according to the schedule alone."""
+        waited = leaf.checked - self._begun
+        floor = 0.0 if verdict.cause in NOT_REACHED else leaf.plan.target.scheme.floor
+        wait = schedule.next_wait(waited, leaf.attempts, floor, self._draw, interval)
+        # With many targets, each is probed less often.
+        ceiling = interval or schedule.ceiling(waited)
+        share = min(ceiling, DELAY_PER_TARGET_SECONDS * self._tree.unsettled)
+        wait = max(wait, share)
+        soonest = max(floor, schedule.MIN_DELAY_SECONDS, wait * (1 - schedule.JITTER))
+        return wait, soonest
+
+    def _can_afford_knocks(self, leaf: Leaf) -> bool:
+        if not self._knocks or self._workers.shortage:
+            return False
+        if leaf.checked - self._begun >= schedule.STEADY_SECONDS:
+            return False
+        # Assume that all other targets have as many closed ports as this one.
+        ports = leaf.pacing.last_attempt.closed_ports * self._tree.unsettled
+        return 0 < ports <= MAX_KNOCKS
 
     def confirm(self, now: float) -> bool:
         """Return True once everything is ready, and was so a moment ago.
 
-        If the last verdict on a leaf is too old, probe the leaf once more. If one of these attempts
-        is slow, probe the quick leaves again after it. Call this method until it returns True.
+        This plans the attempts of the `Confirmation`. Call it until it returns True.
         """
-        if self._tree.root.value is not True:
-            self.is_confirming = False
-            self.confirming.clear()
-            return False
-        if not self.is_confirming:
-            self.is_confirming = True
-            self._begin_round(self._tree.leaves, now)
-        elif self._met_slow and not self.confirming:
-            # Each such round has fewer leaves than the last, so the rounds end.
-            self._begin_round([leaf for leaf in self._tree.leaves if not leaf.is_slow], now)
-        return not self.confirming
-
-    def _begin_round(self, leaves: Sequence[Leaf], now: float) -> None:
-        self._met_slow = False
-        self.confirming = {leaf for leaf in leaves if self._is_stale(leaf, now)}
-        for leaf in leaves:
-            if leaf in self.confirming and not leaf.running:
-                self.plan(leaf, now)
-
-    def _is_stale(self, leaf: Leaf, now: float) -> bool:
-        """Return True if the last verdict on a leaf may no longer be true.
-
-        A watch reports each change itself, so its last verdict always counts.
-        """
-        if self._once or leaf.optional or leaf.watching or not leaf.settled:
-            return False
-        if leaf in self.trusted:
-            return False
-        interval = None if leaf.greetings else leaf.interval or self._interval
-        return now - leaf.checked > min(FRESH_SECONDS, interval or FRESH_SECONDS)
+        for leaf in self.confirmation.advance(now):
+            if not leaf.running:
+                self.probe_at(leaf, now)
+        return self.confirmation.is_complete
 
     @property
     def runs_inline(self) -> bool:
@@ -428,61 +356,20 @@ class Prober:
 
         An attempt that still runs closes its connection when it ends.
         """
-        self._closed = True
-        for leaf in self._tree.leaves:
-            leaf.drop()
+        for session in self._sessions.values():
+            session.close()
 
 
-def _run_probe(probe: Callable[[Attempt], Verdict], leaf: Leaf, attempt: Attempt) -> Verdict:
-    """Return the verdict of a probe. Expected errors become verdicts, too."""
-    try:
-        with leaf.secrets:
-            return _count_greeting(leaf, attempt, probe(attempt))
-    except NotReady as error:
-        verdict = _count_greeting(leaf, attempt, error.verdict)
-        if attempt.accepted and verdict.cause in NOBODY:
-            # One server of the target refused, but another one accepted. So it is not gone.
-            return verdict.replace(inconclusive=True)
-        return verdict
-    except ImportError as error:
-        scheme = leaf.target.scheme.name
-        if scheme in schemes.BUILT_IN:
-            raise
-        return Verdict(Cause.LOCAL, f"{scheme}:// needs a module that is not installed: {error}")
-    except MemoryError:
-        return Verdict(Cause.LOCAL, "there is not enough memory for an attempt", shortage=True)
-    except OSError as error:
-        if error.errno not in SHORTAGES:
-            raise
-        lacks_descriptor = error.errno in (EMFILE, ENFILE)
-        lacking = "no free file descriptor" if lacks_descriptor else "not enough memory"
-        return Verdict(Cause.LOCAL, f"there is {lacking} for an attempt", shortage=True)
-
-
-def _count_greeting(leaf: Leaf, attempt: Attempt, verdict: Verdict) -> Verdict:
-    """Count an attempt that left MySQL's greeting unanswered, and return its verdict with advice.
-
-    MySQL does not count connections to its Unix socket, and a scheme from another package may log
-    in.
-    """
-    target = leaf.target
-    scheme = target.scheme.name
-    if not attempt.mysql_servers or scheme in ("mysql", "unix") or scheme not in schemes.BUILT_IN:
-        leaf.greetings = 0
-        return verdict
-    leaf.greetings += 1
-    if verdict.ready and leaf.wanted and leaf.needed == 1 and leaf.greetings < 3:
-        # The gate needs one check of a port, and perhaps a second one before it opens.
-        return verdict
-    is_single = target.port and "," not in target.host
-    where = host_port(target.host, target.port or 0) if is_single else "HOST:PORT"
-    why = "MySQL and MariaDB block an address after 100 connections without a login"
-    return verdict.replace(hint=f"write mysql://{where}, because {why}")
+def _waits_for_port(leaf: Leaf, verdict: Verdict) -> bool:
+    """Return True if a leaf only waits for a closed port to open."""
+    if verdict.cause != Cause.REFUSED or verdict.retry_after is not None:
+        return False
+    return leaf.plan.must_be_ready and leaf.plan.target.scheme.watch is None
 
 
 def _late_verdict(leaf: Leaf) -> Verdict:
     """Return the verdict on a leaf whose attempt does not end."""
-    scheme = leaf.target.scheme.name
+    scheme = leaf.plan.target.scheme.name
     seen = "the attempt does not end, although its time limit has passed"
     if scheme in schemes.BUILT_IN:
         # Only a file system can hang here, so this is the same problem as a file that cannot be

@@ -91,7 +91,7 @@ class Watcher:
         self._abandoned = False
         known = {dependency.state.target: dependency for dependency in before.dependencies}
         self._dependencies: dict[Node, Dependency] = {
-            node: known.get(node.text) or _new_dependency(self._tree.state(node), member)
+            node: known.get(node.plan.text) or _new_dependency(self._tree.state(node), member)
             for node, member in zip(self._tree.members, root.members, strict=True)
         }
         self._rules = {
@@ -113,9 +113,9 @@ class Watcher:
         # A complete job stays complete, even if Kubernetes has deleted it in the meantime.
         final = dict(_final_verdicts(dependency.state for dependency in before.dependencies))
         for leaf in self._tree.leaves:
-            if leaf.text in final:
-                self._tree.note(leaf, final[leaf.text])
-                self._prober.trusted.add(leaf)
+            if leaf.plan.text in final:
+                self._tree.note(leaf, final[leaf.plan.text])
+                self._prober.confirmation.trusted.add(leaf)
 
     def health(self) -> Health:
         """Return everything that is known. Any thread may call this."""
@@ -147,7 +147,7 @@ class Watcher:
         """Probe the dependencies until somebody calls `close`."""
         for leaf in self._tree.leaves:
             if leaf.verdict is None:
-                self._prober.plan(leaf, clock.monotonic())
+                self._prober.probe_at(leaf, clock.monotonic())
         while not self._closed:
             now = clock.monotonic()
             self._expires = now + EXPIRY_INTERVALS * self._every
@@ -200,7 +200,8 @@ class Watcher:
         # Perhaps the system allows more threads now.
         self._workers.shortage = ""
         for leaf in self._prober.waiting():
-            if leaf.checked + EXPIRY_INTERVALS * (leaf.interval or self._every) < clock.monotonic():
+            interval = leaf.plan.interval or self._every
+            if leaf.checked + EXPIRY_INTERVALS * interval < clock.monotonic():
                 node = self._members[leaf]
                 self._dependencies[node] = self._dependencies[node].expired()
 
@@ -209,16 +210,19 @@ class Watcher:
         if not verdict.ready:
             # The application runs, so there is time for somebody to repair even this.
             verdict = verdict.replace(final=False)
-        if _is_busy(leaf.target, verdict):
+        if _is_busy(leaf.plan.target, verdict):
             # Without a listener, the kernel would have refused at once. So the application runs,
             # but its queue of new connections is full. In an outage, this happens to all replicas,
             # and they must not all leave.
-            address = leaf.target.host or leaf.target.path
+            address = leaf.plan.target.host or leaf.plan.target.path
             verdict = ready(f"{address} listens, but is too busy to accept a connection")
         was_settled = leaf.settled
         self._tree.note(leaf, verdict)
-        failed = not leaf.settled and not (leaf.wanted and verdict.ready)
-        self._failures[leaf] = 0 if leaf.settled else self._failures[leaf] + failed
+        has_succeeded = leaf.plan.must_be_ready and verdict.ready
+        if leaf.settled:
+            self._failures[leaf] = 0
+        elif not has_succeeded:
+            self._failures[leaf] += 1
         # If a watch or a late attempt repeats its verdict, no probe has started.
         self._last_starts[leaf] = self._starts.pop(leaf, clock.monotonic())
         took = clock.monotonic() - self._last_starts[leaf]
@@ -228,24 +232,25 @@ class Watcher:
 
     def _pause(self, leaf: Leaf, took: float, came_back: bool) -> float | None:
         """Return the time until the next probe, or None for the schedule of the gate."""
-        interval = leaf.interval or self._every
+        interval = leaf.plan.interval or self._every
         if leaf.settled:
             # Count from the start of the last probe. If a dependency was silent, many replicas
             # receive its reply at the same moment. Their next probes stay apart.
             return interval * self._share if came_back else interval - took % interval
-        is_coming_back = leaf.wanted and leaf.successes > 0 and self._was_ready
+        is_coming_back = leaf.plan.must_be_ready and leaf.successes > 0 and self._was_ready
         if self._failures[leaf] < FAILURES_UNTIL_DOWN or is_coming_back:
             return min(interval, DOUBTFUL_RETRY_SECONDS)
         return interval if self._was_ready or leaf.running else None
 
     def _longest_pause(self, leaf: Leaf, verdict: Verdict) -> float:
         """Return the limit for the pause after a verdict, so that the results stay fresh."""
-        is_futile = leaf.greetings and not (leaf.wanted and verdict.ready)
+        has_succeeded = leaf.plan.must_be_ready and verdict.ready
+        is_futile = leaf.pacing.last_attempt.greetings > 0 and not has_succeeded
         if self._failures[leaf] >= FAILURES_UNTIL_DOWN and (is_futile or _is_unfinished(verdict)):
             # A server may block this address after too many unfinished logins, also for the
             # application.
             return FOREVER
-        interval = leaf.interval or self._every
+        interval = leaf.plan.interval or self._every
         return max(interval, MIN_REFUSED_SECONDS if verdict.cause == Cause.AUTH_REFUSED else 0)
 
     def _update(self, node: Node, took: float) -> None:
@@ -263,7 +268,7 @@ class Watcher:
             seconds=before.seconds + took,
             latency=took,
         )
-        is_decided = node.value is True or not _is_undecided(node)
+        is_decided = node.ready or not _is_undecided(node)
         if is_decided:
             evidence = degradation.after_probe(before, probed, now - took, now)
             after = replace(after, evidence=evidence)
@@ -296,7 +301,7 @@ class Watcher:
 
     def _probed(self, node: Node, before: Dependency) -> Condition:
         """Return the condition of a dependency according to its probes alone."""
-        if node.value is True:
+        if node.ready:
             return Condition.UP
         if _is_undecided(node):
             return before.probed
@@ -323,13 +328,14 @@ def _new_dependency(state: State, member: Target | Group) -> Dependency:
 
 def _rules(node: Node, limits: CallLimits, every: float, is_shared: bool) -> degradation.Rules:
     leaves = list(_leaves(node))
-    interval = max(leaf.interval or every for leaf in leaves)
-    return degradation.Rules(limits, interval, all(leaf.target.hosts for leaf in leaves), is_shared)
+    interval = max(leaf.plan.interval or every for leaf in leaves)
+    has_hosts = all(leaf.plan.target.hosts for leaf in leaves)
+    return degradation.Rules(limits, interval, has_hosts, is_shared)
 
 
 def _is_undecided(node: Node) -> bool:
     """Return True if some leaves have no verdict yet, or need more successes."""
-    return any(leaf.verdict is None or 0 < leaf.successes < leaf.needed for leaf in _leaves(node))
+    return any(leaf.verdict is None or leaf.needs_more_successes for leaf in _leaves(node))
 
 
 def _has_new_cause(node: Node, dependency: Dependency) -> bool:
@@ -368,7 +374,7 @@ def _is_own_problem(leaf: Leaf) -> bool:
     machine is itself the dependency. If it is unusable, it is down, unless this process lacks
     descriptors, memory or processes.
     """
-    verdict, target = leaf.verdict, leaf.target
+    verdict, target = leaf.verdict, leaf.plan.target
     if verdict is None or verdict.cause != Cause.LOCAL:
         return False
     has_server = bool(target.host) or target.scheme.name == "kube"

@@ -1,0 +1,75 @@
+"""Decide which changes in the tree the gate reports."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Iterator
+
+from service_precheck.core.causes import Cause
+from service_precheck.system import clock
+
+from .state import State
+from .tree import Leaf, Node, Tree, upwards
+
+# Two causes may alternate from one attempt to the next. So a cause is not news if the dependency
+# already had it within this many seconds.
+RECENT_CAUSE_SECONDS = 30.0
+# A cause, and the hint of an urgent verdict. A change of either is news.
+Reason = tuple[Cause | None, str]
+
+
+class _NodeHistory:
+    """The past of one node. The text about a group is slow to build, so it is not compared."""
+
+    def __init__(self) -> None:
+        self.ready = False
+        self.failed = False
+        self.reason: Reason | None = None
+        # When the node last had each reason, since `ready` or `failed` last changed.
+        self.times: dict[Reason, float] = {}
+
+    def set_status(self, *, ready: bool, failed: bool) -> None:
+        if ready == self.ready and failed == self.failed:
+            return
+        self.ready = ready
+        self.failed = failed
+        self.reason = None
+        self.times.clear()
+
+
+class ChangeFilter:
+    """Remembers what the gate has reported about each node of a tree."""
+
+    def __init__(self, tree: Tree) -> None:
+        self._tree = tree
+        self._histories: defaultdict[Node, _NodeHistory] = defaultdict(_NodeHistory)
+
+    def news(self, changed: Node) -> Iterator[State]:
+        """Yield the states of a node and of the groups around it, if they have changed.
+
+        Nodes below `not` have no news of their own.
+        """
+        now = clock.monotonic()
+        for node in upwards(changed):
+            if node is self._tree.root or not node.plan.must_be_ready:
+                continue
+            history = self._histories[node]
+            history.set_status(ready=node.ready, failed=self._tree.has_failed(node))
+            reason = _reason(node)
+            last_time = history.times.get(reason, -math.inf)
+            history.times[reason] = now
+            if reason == history.reason:
+                return
+            history.reason = reason
+            if now - last_time < RECENT_CAUSE_SECONDS:
+                continue
+            state = self._tree.state(node)
+            if state.verdict is not None or state.failed:
+                yield state
+
+
+def _reason(node: Node) -> Reason:
+    if isinstance(node, Leaf) and node.verdict is not None:
+        return node.cause(), node.verdict.urgent_hint
+    return node.cause(), ""

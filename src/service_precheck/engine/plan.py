@@ -1,0 +1,87 @@
+"""The facts about a target or a group that never change. Any thread may read them."""
+
+from __future__ import annotations
+
+from enum import Enum, auto
+from typing import Final
+
+from service_precheck.targets.groups import Group
+from service_precheck.targets.target import Target
+
+
+class Value(Enum):
+    """The result of the verdicts on a target or a group. Both READY and GONE need proof."""
+
+    READY = auto()
+    GONE = auto()
+    UNPROVEN = auto()
+
+
+class NodePlan:
+    """The place of a target or a group in the tree."""
+
+    def __init__(self, node: Target | Group, goal: Value, *, optional: bool = False) -> None:
+        # Build these texts only once, because every report of a change uses them.
+        self.name: Final = node.name
+        self.text: Final = str(node)
+        # READY, or GONE below `not`.
+        self.goal: Final = goal
+        # True if nothing waits for this node, or for the group around it.
+        self.optional: Final = optional
+        timeout = node.option("timeout")
+        self.timeout: Final = timeout if isinstance(timeout, int | float) else None
+
+    @property
+    def must_be_ready(self) -> bool:
+        """False below `not`, where the node must be gone."""
+        return self.goal is Value.READY
+
+
+class LeafPlan(NodePlan):
+    """How to probe a target. Durations are in seconds. With `once`, it gets only one attempt."""
+
+    def __init__(
+        self, target: Target, goal: Value, *, optional: bool = False, once: bool = False
+    ) -> None:
+        super().__init__(target, goal, optional=optional)
+        self.target: Final = target
+        self.host: Final = target.where()
+        self.needed_successes: Final = 1 if once else int(target.number("successes") or 1)
+        self.interval: Final = target.number("interval")
+        self.attempt_timeout: Final = (
+            target.number("attempt-timeout") or target.scheme.attempt_timeout
+        )
+        # The time limit does not include the time in `settle`.
+        self.longest_attempt: Final = self.attempt_timeout + _settle_seconds(target)
+        # Under `not`, a target that refuses the login may still go.
+        self.refusal_is_final: Final = self.must_be_ready and _fails_at_refusal(target)
+        self.credential_files: Final = _credential_files(target)
+        self.gone_causes: Final = target.gone
+
+
+def _credential_files(target: Target) -> tuple[str, ...]:
+    paths = []
+    # In schemes with the option `cert-key`, that option names the certificate's key, and `key`
+    # means something else.
+    key = "key" if target.scheme.option("cert-key") is None else "cert-key"
+    for name, value in target.given:
+        if not isinstance(value, str):
+            continue
+        if name in ("header-file", "metadata-file"):
+            _header, _, path = value.partition("=")
+            paths.append(path)
+        elif name.endswith("-file") or name in ("cert", key):
+            paths.append(value)
+    return tuple(paths)
+
+
+def _settle_seconds(target: Target) -> float:
+    if target.scheme.option("settle") is None:
+        return 0.0
+    return target.number("settle") or 0.0
+
+
+def _fails_at_refusal(target: Target) -> bool:
+    if target.scheme.option("on-auth-refused") is None:
+        return False
+    return target.text("on-auth-refused") == "fail"
