@@ -49,7 +49,8 @@ def next_wait(
     if attempts == 1:
         return floor * (1 + draw)
     longest = ceiling(waited) if interval is None else interval
-    return max(floor, min(DELAY_RATIO * waited, longest) * (1 - JITTER * draw))
+    wait = min(DELAY_RATIO * waited, longest)
+    return max(floor, wait * (1 - JITTER * draw))
 
 
 def refused_wait(refusals: int, interval: float | None = None) -> float:
@@ -57,8 +58,11 @@ def refused_wait(refusals: int, interval: float | None = None) -> float:
 
     `interval` limits the delay, but not to less than a second.
     """
-    longest = min(MAX_REFUSED_SECONDS, max(MIN_REFUSED_SECONDS, interval or MAX_REFUSED_SECONDS))
-    return min(longest, MIN_REFUSED_SECONDS * 2.0 ** min(refusals - 1, 10))
+    doublings = min(refusals - 1, 10)
+    wait = min(MIN_REFUSED_SECONDS * 2.0**doublings, MAX_REFUSED_SECONDS)
+    if interval:
+        wait = min(wait, interval)
+    return max(MIN_REFUSED_SECONDS, wait)
 
 
 def greeted_wait(greetings: int, interval: float | None = None) -> float:
@@ -66,7 +70,7 @@ def greeted_wait(greetings: int, interval: float | None = None) -> float:
 
     `interval` limits the delay, but not to less than a second.
     """
-    return max(
-        MIN_GREETED_SECONDS,
-        min(MIN_GREETED_SECONDS * greetings, MAX_GREETED_SECONDS, interval or MAX_GREETED_SECONDS),
-    )
+    wait = min(MIN_GREETED_SECONDS * greetings, MAX_GREETED_SECONDS)
+    if interval:
+        wait = min(wait, interval)
+    return max(MIN_GREETED_SECONDS, wait)

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import NO_ANSWER, Verdict
-from service_precheck.targets.groups import Group
+from service_precheck.targets.groups import Group, GroupKind
 from service_precheck.targets.target import NOBODY
 
 # The sentence about a group names at most this many members, and counts the others.
@@ -74,7 +74,9 @@ class State:
     @property
     def cause(self) -> Cause | None:
         """The cause, or None if the dependency is ready or has no verdict yet."""
-        return self.verdict.cause if self.verdict is not None and not self.ready else None
+        if self.verdict is None or self.ready:
+            return None
+        return self.verdict.cause
 
     def __bool__(self) -> bool:
         return self.ready
@@ -113,23 +115,11 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
     If the group is ready, the text names its ready members. Otherwise, it names the other members
     and says why they are not ready.
     """
-    known = [member for member in members if member.verdict is not None]
-    if not known:
+    verdicts = [member.verdict for member in members if member.verdict is not None]
+    if not verdicts:
         return None
-    if group.kind == "not":
-        (verdict,) = (member.verdict for member in known)
-        assert verdict is not None
-        if ready:
-            return Verdict(None, f"{verdict.absence or verdict.seen}, so it is gone")
-        if verdict.ready:
-            return Verdict(Cause.NOT_READY, f"{verdict.seen}, so it is still there", verdict.hint)
-        # The operator may expect that these causes are enough. Their usual hints do not fit.
-        is_missing = verdict.cause in (*NOBODY, Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
-        hint = "this does not prove that it is gone; see not(...) in docs/reference/targets.md"
-        seen = f"{verdict.seen}, so it may still be there"
-        return verdict.replace(
-            seen=seen, hint=hint if is_missing and not verdict.inconclusive else verdict.hint
-        )
+    if group.kind == GroupKind.NOT:
+        return _negated(verdicts[0], is_gone=ready)
     good = [member.name for member in members if member.ready]
     count = f"{len(good)} of {len(members)} ready"
     if ready:
@@ -141,15 +131,28 @@ def group_verdict(group: Group, ready: bool, members: tuple[State, ...]) -> Verd
     )
 
 
+def _negated(verdict: Verdict, *, is_gone: bool) -> Verdict:
+    """Return the verdict on `not(...)`, from the verdict on its member."""
+    if is_gone:
+        evidence = verdict.absence or verdict.seen
+        return Verdict(None, f"{evidence}, so it is gone")
+    if verdict.ready:
+        return Verdict(Cause.NOT_READY, f"{verdict.seen}, so it is still there", verdict.hint)
+    hint = verdict.hint
+    is_missing = verdict.cause in (*NOBODY, Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
+    if is_missing and not verdict.inconclusive:
+        # The operator may expect that these causes are enough. Their usual hints do not fit.
+        hint = "this does not prove that it is gone; see not(...) in docs/reference/targets.md"
+    return verdict.replace(seen=f"{verdict.seen}, so it may still be there", hint=hint)
+
+
 def _explained(member: State) -> str:
     seen = NO_ANSWER if member.verdict is None else member.verdict.seen
     return seen if seen.startswith(f"{member.name} ") else f"{member.name}: {seen}"
 
 
 def _listed(texts: list[str], between: str) -> str:
-    more = (
-        f"{between}and {len(texts) - MAX_LISTED_MEMBERS} more"
-        if len(texts) > MAX_LISTED_MEMBERS
-        else ""
-    )
-    return between.join(texts[:MAX_LISTED_MEMBERS]) + more
+    shown = texts[:MAX_LISTED_MEMBERS]
+    if len(texts) > MAX_LISTED_MEMBERS:
+        shown.append(f"and {len(texts) - MAX_LISTED_MEMBERS} more")
+    return between.join(shown)

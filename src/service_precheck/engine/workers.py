@@ -96,9 +96,11 @@ class Workers:
 
         Returns None after `wake`, or if no result arrives within `timeout` seconds.
         """
-        if self.runs_inline and not self._jobs.empty() and (job := self._jobs.get()):
-            token, work = job
-            return token, _result_of(work)
+        if self.runs_inline and not self._jobs.empty():
+            job = self._jobs.get()
+            if job is not None:
+                token, work = job
+                return token, _result_of(work)
         try:
             return self._results.get(timeout)
         except TimeoutError:
@@ -114,7 +116,10 @@ class Workers:
         self._jobs.put(None)
 
     def _work(self) -> None:
-        while (job := self._jobs.get()) and not self.closed:
+        while True:
+            job = self._jobs.get()
+            if job is None or self.closed:
+                break
             token, work = job
             result = _result_of(work)
             self._idle.release()
