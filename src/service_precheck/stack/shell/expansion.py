@@ -43,12 +43,18 @@ class Scope:
         words = []
         for node in nodes:
             fields = self._expand(node, is_quoted=False).split(_SEPARATOR)
-            words += [word for word in fields if word or node.type.endswith("string")]
+            if node.type.endswith("string"):
+                words += fields
+            else:
+                # An empty word needs quotes.
+                words += filter(None, fields)
         return words[:MAX_WORDS]
 
     def text(self, node: Node | None) -> str:
         """Return the text of a node in a place where the shell does not split words."""
-        return self._expand(node, is_quoted=True).replace(_SEPARATOR, " ") if node else ""
+        if node is None:
+            return ""
+        return self._expand(node, is_quoted=True).replace(_SEPARATOR, " ")
 
     def split(self, value: str) -> list[str]:
         """Split a value at white space and at the characters in IFS."""
@@ -74,25 +80,41 @@ class Scope:
             case "expansion" | "simple_expansion":
                 value = self._parameter(node)
             case "command_substitution" | "process_substitution":
-                # Kubernetes leaves `$(NAME)` in place if it does not know the variable.
-                variable = re.fullmatch(r"\$\(([A-Z_][A-Z_\d]*)\)", text.strip())
-                value = f"${{{variable[1]}}}" if variable else self.output_of(node)
+                value = self._substitution(node)
             case "arithmetic_expansion" | "ansi_c_string":
                 return UNKNOWN
             case _:
                 return re.sub(r"\\(.)", r"\1", text)
         self.spend(len(value) // 20)
-        value = value if len(value) <= MAX_VALUE_LENGTH else UNKNOWN
-        return value if is_quoted else _SEPARATOR.join(self.split(value))
+        return self._inserted(value, is_quoted=is_quoted)
+
+    def _inserted(self, value: str, *, is_quoted: bool) -> str:
+        """Return the text that takes the place of an expansion with this value."""
+        if len(value) > MAX_VALUE_LENGTH:
+            value = UNKNOWN
+        if is_quoted:
+            return value
+        return _SEPARATOR.join(self.split(value))
+
+    def _substitution(self, node: Node) -> str:
+        """Return the value of `$(...)`."""
+        # Kubernetes leaves `$(NAME)` in place if it does not know the variable.
+        variable = re.fullmatch(r"\$\(([A-Z_][A-Z_\d]*)\)", source(node).strip())
+        if variable:
+            return _unexpanded(variable[1])
+        return self.output_of(node)
 
     def _interpolate(self, node: Node) -> str:
         """Return the text of a string or a here-document, with its expansions."""
-        text, pieces, position = source(node), [], 0
+        text = source(node)
+        pieces = []
+        position = 0
         for child in node.named_children:
             if not child.type.endswith("_content"):
                 # The node of an expansion may include the spaces before it.
                 end = child.end_byte - node.start_byte
-                pieces.append(_unescape(text[position : end - len(source(child).lstrip())]))
+                start = end - len(source(child).lstrip())
+                pieces.append(_unescape(text[position:start]))
                 pieces.append(self._expand(child, is_quoted=True))
                 position = end
         return "".join(pieces) + _unescape(text[position:])
@@ -109,7 +131,7 @@ class Scope:
             if operator.endswith("="):
                 self.variables[name] = value
         if value is None:
-            value = f"${{{name}}}"
+            value = _unexpanded(name)
         if operator.endswith(("-", "=", "?")) or not operand:
             return value
         if operand in ("[@]", "[*]"):
@@ -122,18 +144,28 @@ class Scope:
         if name in ("@", "*"):
             return _SEPARATOR.join(self.arguments[1:])
         if name.isdecimal():
-            return {str(index): word for index, word in enumerate(self.arguments)}.get(name)
-        if SECRET_NAME.search(name) or (name not in self.variables and self.may_be_set(name)):
-            return f"${{{name}}}"
+            numbered = {str(index): word for index, word in enumerate(self.arguments)}
+            return numbered.get(name)
+        if SECRET_NAME.search(name):
+            return _unexpanded(name)
+        if name not in self.variables and self.may_be_set(name):
+            return _unexpanded(name)
         return self.variables.get(name)
 
 
 def sequence(bounds: list[str]) -> list[str]:
     """Return the numbers of `seq [FIRST] LAST` or `{FIRST..LAST}`, unless they are many."""
-    if len(bounds) not in (1, 2) or not all(re.fullmatch(r"\d\d?", bound) for bound in bounds):
+    if len(bounds) not in (1, 2):
         return [UNKNOWN]
-    first, last = map(int, ["1", *bounds][-2:])
+    if not all(re.fullmatch(r"\d\d?", bound) for bound in bounds):
+        return [UNKNOWN]
+    first = int(bounds[0]) if len(bounds) == 2 else 1
+    last = int(bounds[-1])
     return [str(number) for number in range(first, last + 1)]
+
+
+def _unexpanded(name: str) -> str:
+    return "${" + name + "}"
 
 
 def _unescape(text: str) -> str:
@@ -145,13 +177,27 @@ def _edit(value: str, operator: str, pattern: str) -> str:
     if not operator or "$" in value + pattern:
         return UNKNOWN
     if operator.startswith("/"):
-        old, _, new = pattern.partition("/")
-        is_literal = re.fullmatch(r"[\w,:;. -]+", old)
-        return value.replace(old, new, 1 if operator == "/" else -1) if is_literal else UNKNOWN
-    cuts = range(len(value) + 1)
-    for cut in cuts if operator in ("#", "%%") else reversed(cuts):
-        start, end = value[:cut], value[cut:]
-        removed, kept = (start, end) if operator.startswith("#") else (end, start)
+        return _replaced(value, pattern, everywhere=operator == "//")
+    # `#` and `%` remove the shortest match. `##` and `%%` remove the longest one.
+    lengths = range(len(value) + 1)
+    if operator in ("##", "%%"):
+        lengths = lengths[::-1]
+    for length in lengths:
+        if operator.startswith("#"):
+            removed, kept = value[:length], value[length:]
+        else:
+            cut = len(value) - length
+            kept, removed = value[:cut], value[cut:]
         if fnmatchcase(removed, pattern):
             return kept
     return value
+
+
+def _replaced(value: str, pattern: str, *, everywhere: bool) -> str:
+    """Apply `OLD/NEW` to a value. The result is unknown unless OLD is plain text."""
+    old, _, new = pattern.partition("/")
+    if not re.fullmatch(r"[\w,:;. -]+", old):
+        return UNKNOWN
+    if everywhere:
+        return value.replace(old, new)
+    return value.replace(old, new, 1)

@@ -122,7 +122,8 @@ class _Walk:
 
     def run(self, words: list[str], context: Context) -> str:
         """Follow a command whose words are expanded."""
-        self._spend(1 + (sum(map(len, words)) + len(self._scope.variables)) // 20)
+        size = sum(map(len, words)) + len(self._scope.variables)
+        self._spend(1 + size // 20)
         if not words:
             return ""
         name, *arguments = words
@@ -130,39 +131,42 @@ class _Walk:
         if name in self._functions:
             return self._call(words, context)
         if _WRAPPER.fullmatch(program):
-            wrapped = list(dropwhile(_WRAPPER_OPTION.match, arguments))
-            assigned = (word.split("=", 1) for word in arguments[: -len(wrapped)] if "=" in word)
-            with self._assigning(dict(assigned)):
-                return self.run(wrapped, context)
+            return self._run_wrapped(arguments, context)
         if program in SHELLS:
             return self._run_shell(arguments, context)
         script = self._files.get(name, "")
-        if script and (name.endswith(".sh") or re.match(r"#!.*sh\b", script)):
+        if _is_shell_script(name, script):
             self._run_script(script, words, context)
         variables = {} if self._has_loaded_variables else dict(self._scope.variables)
-        end = arguments.index("--") if "--" in arguments and "wait" in program else len(arguments)
-        self.commands.append(Command(program, tuple(arguments[:end]), context, variables))
-        self.run(arguments[end + 1 :], context)
+        own_arguments, next_command = _split_waiter(program, arguments)
+        self.commands.append(Command(program, tuple(own_arguments), context, variables))
+        self.run(next_command, context)
         self._apply_effect(program, arguments, context)
         return self._output(program, arguments, context.stdin)
+
+    def _run_wrapped(self, arguments: list[str], context: Context) -> str:
+        """Follow the command after the options of a wrapper, such as `env A=1 COMMAND`."""
+        wrapped = list(dropwhile(_WRAPPER_OPTION.match, arguments))
+        options = arguments[: -len(wrapped)]
+        assigned = dict(word.split("=", 1) for word in options if "=" in word)
+        with self._assigning(assigned):
+            return self.run(wrapped, context)
 
     def _call(self, words: list[str], context: Context) -> str:
         """Follow a function. It is undefined meanwhile, which ends any recursion."""
         body = self._functions.pop(words[0])
-        outer, self._scope.arguments = self._scope.arguments, words
+        outer_arguments = self._scope.arguments
+        self._scope.arguments = words
         # A `local` variable gets its old value back, and any other does not.
         with self._branch(only_existing=True):
             output = self._visit(body, context)
-        self._functions[words[0]], self._scope.arguments = body, outer
+        self._functions[words[0]] = body
+        self._scope.arguments = outer_arguments
         return output
 
     def _run_shell(self, arguments: list[str], context: Context) -> str:
         """Follow `sh -c SCRIPT`, `sh FILE`, or a shell that reads standard input."""
-        letters = ""
-        while arguments and arguments[0].startswith(("-", "+")):
-            option = "" if arguments[0].startswith("--") else arguments[0]
-            letters += option
-            arguments = arguments[2 if "o" in option else 1 :]
+        letters, arguments = _split_shell_options(arguments)
         if not arguments or "s" in letters:
             return self._run_script(context.stdin, ["sh", *arguments], context)
         if "c" in letters:
@@ -198,10 +202,21 @@ class _Walk:
                 del self._scope.arguments[1 : 1 + len(sequence(count))]
             case ["set", "--", *words]:
                 self._scope.arguments = ["sh", *words]
-            case ["read", *words] if names := [word for word in words if word.isidentifier()]:
-                fields, last = self._scope.split(context.stdin.strip()), len(names) - 1
-                fields[last:] = [" ".join(fields[last:]) or UNKNOWN]
-                self._scope.variables.update(zip_longest(names, fields, fillvalue=UNKNOWN))
+            case ["read", *words]:
+                self._read(words, context.stdin)
+
+    def _read(self, words: list[str], stdin: str) -> None:
+        """Follow `read`. The last variable gets the rest of the line."""
+        names = [word for word in words if word.isidentifier()]
+        if not names:
+            return
+        fields = self._scope.split(stdin.strip())
+        last = len(names) - 1
+        values = fields[:last]
+        rest = " ".join(fields[last:])
+        if rest:
+            values.append(rest)
+        self._scope.variables.update(zip_longest(names, values, fillvalue=UNKNOWN))
 
     def _output(self, program: str, arguments: list[str], stdin: str) -> str:
         """Return the output of the few programs with which scripts compute addresses."""
@@ -216,9 +231,8 @@ class _Walk:
                 return self._files.get(path.removeprefix("/var"), UNKNOWN)
             case ["tr", "," | ":" | ";" as separator, " " | r"\n"]:
                 return stdin.replace(separator, " ")
-            case ["cut", *words] if cut := re.fullmatch(r"-d(.)-f([1-9])", "".join(words)):
-                fields, number = stdin.split(cut[1]), int(cut[2])
-                return fields[number - 1] if "$" not in stdin and number <= len(fields) else UNKNOWN
+            case ["cut", *words]:
+                return _cut(words, stdin)
         return UNKNOWN
 
     def _visit(self, node: Node, context: Context) -> str:
@@ -279,12 +293,10 @@ class _Walk:
     def _substitute(self, node: Node) -> str:
         """Follow `$(...)`. Outside a loop, a script that only stores a reply may do without it."""
         context = replace(self._contexts[-1], goal=None, is_inspected=True)
-        parent = node.parent
-        while parent and parent.type in ("concatenation", "string"):
-            parent = parent.parent
-        is_stored = parent is not None and parent.type == "variable_assignment"
+        if _is_stored(node) and not context.is_retried:
+            context = context.doubted()
         with self._subshell():
-            return self._block(node.children, context.doubted(is_stored and not context.is_retried))
+            return self._block(node.children, context)
 
     def _command(self, node: Node, context: Context) -> str:
         """Follow a simple command with its assignments and redirections."""
@@ -293,17 +305,23 @@ class _Walk:
         self._spend(len(text) // 20)
         context = context.doubted(self._has_loaded_variables and "$" in text)
         nodes = node.children_by_field_name("name") + node.children_by_field_name("argument")
-        words, output_path = self._scope.words(nodes), ""
+        words = self._scope.words(nodes)
+        output_path = ""
         for redirect in redirections:
             if redirect.type != "file_redirect":
                 context = replace(context, stdin=self._here_text(redirect))
-            elif paths := self._scope.words(redirect.children_by_field_name("destination")):
-                # The grammar takes the arguments after a redirection for further destinations.
-                words += paths[1:]
-                if paths[0].startswith(f"{DEV_TCP}/"):
-                    self.run([DEV_TCP, *paths[0].split("/")[3:]], context)
-                elif redirect.children[0].type == ">":
-                    output_path = paths[0]
+                continue
+            destinations = self._scope.words(redirect.children_by_field_name("destination"))
+            if not destinations:
+                continue
+            # The grammar takes the arguments after a redirection for further destinations.
+            path, *more_arguments = destinations
+            words += more_arguments
+            if path.startswith(f"{DEV_TCP}/"):
+                host_and_port = path.removeprefix(f"{DEV_TCP}/").split("/")
+                self.run([DEV_TCP, *host_and_port], context)
+            elif redirect.children[0].type == ">":
+                output_path = path
         assignments = (child for child in node.children if child.type == "variable_assignment")
         with self._assigning(dict(map(self._assignment, assignments))):
             output = self.run(words, context)
@@ -329,14 +347,18 @@ class _Walk:
         """Return the words of a test in brackets."""
         if node.type not in _EXPRESSIONS:
             return [self._scope.text(node)]
-        return [word for child in node.children for word in self._operands(child)]
+        words = []
+        for child in node.children:
+            words += self._operands(child)
+        return words
 
     def _assignment(self, node: Node) -> tuple[str, str]:
         """Return the name and the value in an assignment."""
         value = self._scope.text(node.child_by_field_name("value"))
         appends = any(child.type == "+=" for child in node.children)
-        is_known = not appends and len(value) <= MAX_VALUE_LENGTH
-        return source(node.child_by_field_name("name")), value if is_known else UNKNOWN
+        if appends or len(value) > MAX_VALUE_LENGTH:
+            value = UNKNOWN
+        return source(node.child_by_field_name("name")), value
 
     def _assign(self, node: Node, context: Context) -> None:
         name, value = self._assignment(node)
@@ -355,10 +377,12 @@ class _Walk:
                 self._has_loaded_variables = True
 
     def _pipeline(self, node: Node, context: Context) -> str:
-        stages, output = children(node), context.stdin
+        stages = children(node)
+        output = context.stdin
         if stages and stages[0].type == "negated_command":
             # The grammar attaches the `!` to the first command, but it negates the pipeline.
-            stages[:1], context = children(stages[0]), context.negated()
+            stages = children(stages[0]) + stages[1:]
+            context = context.negated()
         for stage in stages:
             is_inspected = context.is_inspected or stage != stages[-1]
             output = self._visit(stage, replace(context, stdin=output, is_inspected=is_inspected))
@@ -367,10 +391,14 @@ class _Walk:
     def _list(self, node: Node, context: Context) -> None:
         """Follow `A && B` or `A || B`. If one of the two is enough, neither is certain."""
         first, second = node.children[0], node.children[-1]
+        # One success is enough for `||` to succeed, and one failure for `&&` to fail.
         is_or = any(child.type == "||" for child in node.children)
-        is_choice = is_or != (context.goal is False)
+        must_fail = context.goal is False
+        is_choice = not is_or if must_fail else is_or
         jumps = self._jumps(second)
-        context = context.doubted(is_choice and not (jumps[_Jump.FAIL] or jumps[_Jump.RETRY]))
+        insists_on_first = _Jump.FAIL in jumps or _Jump.RETRY in jumps
+        if is_choice and not insists_on_first:
+            context = context.doubted()
         self._visit(first, context)
         if is_choice or first.type == "test_command":
             with self._branch():
@@ -391,31 +419,44 @@ class _Walk:
 
     def _while(self, node: Node, context: Context) -> None:
         """Follow `while` or `until`. If a loop has several ways out, none of them is certain."""
-        condition, body = node.children_by_field_name("condition"), node.children[-1]
-        is_endless = bool(condition and _ENDLESS.fullmatch(source(condition[0])))
+        condition = node.children_by_field_name("condition")
+        body = node.children[-1]
         ways_out = self._jumps(body)[_Jump.LEAVE]
-        # If the script fails after the loop, the condition only limits the number of attempts.
-        is_counter = ways_out and condition and condition[0].type == "test_command"
-        if not is_endless and not (is_counter and self._may_fail(node)):
+        if self._condition_is_way_out(node, has_other_way=ways_out > 0):
             ways_out += 1
         # A loop without a way out is the container's work, and not a wait.
         context = replace(context, is_retried=ways_out > 0).doubted(ways_out != 1)
         # Only the last statement decides, as in `while CHECK; [ $? != 0 ]`.
         statements = [child for child in children(node) if child in condition]
         self._block(statements[:-1], replace(context, goal=None).doubted())
-        self._block(statements[-1:], replace(context, goal=node.children[0].type == "until"))
+        must_succeed = node.children[0].type == "until"
+        self._block(statements[-1:], replace(context, goal=must_succeed))
         with self._branch():
             self._visit(body, replace(context, goal=None))
 
+    def _condition_is_way_out(self, loop: Node, *, has_other_way: bool) -> bool:
+        """Return True if the condition of a loop can end it, and the script then goes on."""
+        condition = loop.child_by_field_name("condition")
+        if condition is None:
+            return True
+        if _ENDLESS.fullmatch(source(condition)):
+            return False
+        if has_other_way and condition.type == "test_command":
+            # If the script fails after the loop, the condition only limits the number of attempts.
+            return not self._may_fail(loop)
+        return True
+
     def _for(self, node: Node, context: Context) -> None:
         """Follow the body once for each value. With a way out, the loop counts attempts."""
-        name, body = source(node.child_by_field_name("variable")), node.children[-1]
+        name = source(node.child_by_field_name("variable"))
+        body = node.children[-1]
         values = self._scope.words(node.children_by_field_name("value")) or [UNKNOWN]
         if self._jumps(body)[_Jump.LEAVE]:
             is_counter = all(value.isdecimal() or value == UNKNOWN for value in values)
             is_wait = is_counter and self._may_fail(node)
             context = replace(context, is_retried=True).doubted(not is_wait)
-            values = [UNKNOWN] if is_counter else values
+            if is_counter:
+                values = [UNKNOWN]
         for value in values:
             self._scope.variables[name] = value
             is_conditional = context.is_conditional or "$" in value
@@ -423,9 +464,14 @@ class _Walk:
 
     def _may_fail(self, node: Node) -> bool:
         """Return True if a statement, or one of the next two, can end the script with an error."""
-        second = node.next_named_sibling
-        statements = (node, second, second and second.next_named_sibling)
-        return any(self._jumps(statement)[_Jump.FAIL] for statement in statements if statement)
+        for _ in range(3):
+            if _Jump.FAIL in self._jumps(node):
+                return True
+            following = node.next_named_sibling
+            if following is None:
+                break
+            node = following
+        return False
 
     def _jumps(self, node: Node, *, is_nested: bool = False) -> Counter[_Jump]:
         """Count the jumps in a node. The `break` of a nested loop does not leave the node."""
@@ -482,3 +528,51 @@ class _Walk:
         self._steps += steps
         if self._steps > MAX_STEPS or len(self._contexts) > MAX_DEPTH:
             raise TooComplex
+
+
+def _is_shell_script(path: str, content: str) -> bool:
+    if not content:
+        return False
+    return path.endswith(".sh") or re.match(r"#!.*sh\b", content) is not None
+
+
+def _split_waiter(program: str, arguments: list[str]) -> tuple[list[str], list[str]]:
+    """Return a program's own arguments, and the command in `wait-for-it ... -- COMMAND`."""
+    if "wait" not in program or "--" not in arguments:
+        return arguments, []
+    end = arguments.index("--")
+    return arguments[:end], arguments[end + 1 :]
+
+
+def _split_shell_options(arguments: list[str]) -> tuple[str, list[str]]:
+    """Return the letters of a shell's short options, and the arguments after all options."""
+    letters = ""
+    while arguments and arguments[0].startswith(("-", "+")):
+        option, *arguments = arguments
+        if option.startswith("--"):
+            continue
+        letters += option
+        if "o" in option:
+            # Skip the value, as in `-o pipefail`.
+            arguments = arguments[1:]
+    return letters, arguments
+
+
+def _cut(arguments: list[str], stdin: str) -> str:
+    """Return the output of `cut -d DELIMITER -f NUMBER`."""
+    options = re.fullmatch(r"-d(?P<delimiter>.)-f(?P<number>[1-9])", "".join(arguments))
+    if options is None or "$" in stdin:
+        return UNKNOWN
+    fields = stdin.split(options["delimiter"])
+    number = int(options["number"])
+    if number > len(fields):
+        return UNKNOWN
+    return fields[number - 1]
+
+
+def _is_stored(node: Node) -> bool:
+    """Return True if a node is a part of the value in an assignment."""
+    parent = node.parent
+    while parent and parent.type in ("concatenation", "string"):
+        parent = parent.parent
+    return parent is not None and parent.type == "variable_assignment"

@@ -32,13 +32,6 @@ _VARIABLE = re.compile(r"\$\{([A-Za-z_]\w*)\}")
 _OWN_NAMESPACE = re.compile(r"\.\$\(cat [\w/.]+/serviceaccount/namespace\)(?:\.svc[\w.]*)?")
 # These names of tools are usual names of hosts, too.
 _ALSO_HOSTS = ("host", "mongo", "ping")
-# The statuses that an HTTP client accepts, by whether it fails for errors and follows redirects.
-_STATUSES = {
-    (False, False): "#status=200-599",
-    (True, False): "#status=200-399",
-    (False, True): "#status=2xx#status=400-599#redirects=any",
-    (True, True): "#redirects=any",
-}
 # The conditions that a target checks even without `#condition=`.
 _DEFAULT_CONDITIONS = {
     "customresourcedefinition": "established",
@@ -87,17 +80,30 @@ def _command_line(arguments: Sequence[str]) -> list[str]:
     if not words or re.match(r"[\w+.-]+(?:[:#]|\((?!\)))", words[0]):
         # This is a URL, an address or a group.
         return []
-    if WAIT_FOR_KIND.fullmatch(words[0].partition(" ")[0]) and ":" not in "".join(words):
-        return ["k8s-wait-for", *" ".join(words).split()]
-    if " " in words[0] or "=" in words[0] or words[0] in ("until", "while"):
-        return ["sh", "-c", "\n".join(words) if " " in words[0] else " ".join(words)]
-    if words[0] in _ALSO_HOSTS and not any(re.match(r"-\w|--host", word) for word in words):
+    return _with_program(words)
+
+
+def _with_program(words: list[str]) -> list[str]:
+    """Return a command that starts with its program, or [] if the words are hosts."""
+    first = words[0]
+    line = " ".join(words)
+    starts_with_kind = WAIT_FOR_KIND.fullmatch(first.partition(" ")[0])
+    if starts_with_kind and ":" not in line:
+        return ["k8s-wait-for", *line.split()]
+    if " " in first:
+        return ["sh", "-c", "\n".join(words)]
+    if "=" in first or first in ("until", "while"):
+        return ["sh", "-c", line]
+    has_options = any(re.match(r"-\w|--host", word) for word in words)
+    if first in _ALSO_HOSTS and not has_options:
         return []
-    if re.match(r"tcp \S+:|http https?:", " ".join(words)):
+    if re.match(r"tcp \S+:|http https?:", line):
         return ["wait4x", *words]
-    if words[0] in ("-wait", "-timeout"):
+    if first in ("-wait", "-timeout"):
         return ["dockerize", *words]
-    return ["sh", *words] if words[0] == "-c" else words
+    if first == "-c":
+        return ["sh", *words]
+    return words
 
 
 class _Advice:
@@ -120,45 +126,58 @@ class _Advice:
 
     def add_command(self, command: Command, *, has_loop: bool) -> None:
         """Add the targets for a command. `has_loop` is True if its script retries anything."""
-        waits = [
-            wait
-            for wait in waits_of(command)
-            if _has_clear_goal(wait, command.context, has_loop=has_loop)
-        ]
+        context = command.context
+        checks = waits_of(command)
+        waits = [wait for wait in checks if _has_clear_goal(wait, context, has_loop=has_loop)]
         waits += waits_in_variables(command.variables)
+        if not waits:
+            self._leave_out(command)
+            return
         for wait in waits:
-            self.add_wait(wait, is_inspected=command.context.is_inspected)
-        if waits and command.context.is_inspected:
+            self.add_wait(wait, is_inspected=context.is_inspected)
+        if context.is_inspected:
             self.left_out.append("the test of the output")
-        if waits and (command.context.is_conditional or not command.context.is_certain):
+        if context.is_conditional or not context.is_certain:
             self.left_out.append("the script's conditions and alternatives")
+        self._reads_output = context.is_inspected
+
+    def _leave_out(self, command: Command) -> None:
         is_filter = self._reads_output and command.program in ("grep", "test")
-        if not waits and not is_filter and command.program not in ("", *INERT):
+        if not is_filter and command.program not in ("", *INERT):
             self.left_out.append("other commands")
-        self._reads_output = bool(waits) and command.context.is_inspected
+        self._reads_output = False
 
     def add_wait(self, wait: Wait, *, is_inspected: bool = False) -> None:
         """Add the target for a wait, with those options that are valid for it."""
-        match wait.subject:
-            case File(path, operator):
-                target = FILE_TESTS[operator].format(quoted(path.rstrip("/")))
-            case Resource() as resource:
-                only_reads = wait.arguments.values[Role.OBJECT][:1] == ["get"] and not is_inspected
-                target = _kube_target(resource, wait.arguments) + ("#exists" if only_reads else "")
-            case Address() as address:
-                target = self._server_target(address, wait)
+        target = self._target(wait, is_inspected=is_inspected)
         options = list(self._options(wait.arguments, is_inspected=is_inspected))
-        target = self._with_options(target, options) if len(self.targets) < MAX_TARGETS else ""
-        if not target:
+        has_room = len(self.targets) < MAX_TARGETS
+        if has_room:
+            target = self._with_options(target, options)
+        if not has_room or not target:
             self.left_out.append("a wait")
             return
         self.left_out += wait.arguments.left_out
         target = _VARIABLE.sub(r"env(\1)", target)
         self.targets.append(f"not({target})" if wait.is_inverted else target)
 
+    def _target(self, wait: Wait, *, is_inspected: bool) -> str:
+        """Return the target for the subject of a wait. It may be empty or invalid."""
+        subject = wait.subject
+        if isinstance(subject, File):
+            path = quoted(subject.path.rstrip("/"))
+            return FILE_TESTS[subject.operator].format(path)
+        if isinstance(subject, Address):
+            return self._server_target(subject, wait)
+        target = _kube_target(subject, wait.arguments)
+        if wait.arguments.kubectl_verb == "get" and not is_inspected:
+            target += "#exists"
+        return target
+
     def _with_options(self, target: str, options: list[str]) -> str:
         """Return a target with the options that the gate accepts, or "" if it is invalid."""
-        if _is_valid(complete := target + "".join(options)):
+        complete = target + "".join(options)
+        if _is_valid(complete):
             return complete
         if not _is_valid(target):
             return ""
@@ -172,7 +191,26 @@ class _Advice:
     def _server_target(self, address: Address, wait: Wait) -> str:
         if address.is_shortened:
             self.left_out.append("the login or the query in the URL")
-        database, path = wait.arguments.last(Role.DATABASE), address.path
+        path = self._path(address, wait)
+        server = address.host
+        if address.port:
+            server += f":{address.port}"
+        if not address.scheme and re.fullmatch(r"\$\{\w*(URL|URI|DSN)\}", server):
+            return server + path
+        may_have_port = address.port or _VARIABLE.fullmatch(server)
+        if wait.scheme == "tcp" and not may_have_port:
+            return ""
+        if wait.arguments.tool.scheme == "etcd":
+            tls = "#tls" if address.scheme == "https" else ""
+            return f"etcd://{server}{tls}"
+        if wait.scheme in ("", "dns", "tcp"):
+            return server
+        return f"{wait.scheme}://{server}{path}"
+
+    def _path(self, address: Address, wait: Wait) -> str:
+        """Return the path of a server's target, which may name a database."""
+        path = address.path
+        database = wait.arguments.last(Role.DATABASE)
         if database != address.host and re.fullmatch(r"[\w${}-]+", database):
             path = f"/{database}"
         elif "=" in database:
@@ -181,15 +219,8 @@ class _Advice:
         rules = login_rules(wait.scheme.partition("+")[0])
         if path and not has_user and rules.database_needs_login:
             self.left_out.append("the database")
-            path = ""
-        server = f"{address.host}:{address.port}" if address.port else address.host
-        if not address.scheme and re.fullmatch(r"\$\{\w*(URL|URI|DSN)\}", server):
-            return server + path
-        if wait.scheme == "tcp" and not address.port and not _VARIABLE.fullmatch(server):
             return ""
-        if wait.arguments.tool.scheme == "etcd":
-            return f"etcd://{server}{'#tls' if address.scheme == 'https' else ''}"
-        return server if wait.scheme in ("", "dns", "tcp") else f"{wait.scheme}://{server}{path}"
+        return path
 
     def _options(self, arguments: Arguments, *, is_inspected: bool) -> Iterator[str]:
         """Yield the options of a target. A password is never among them."""
@@ -201,11 +232,27 @@ class _Advice:
             variable = re.fullmatch(r"\$\{([A-Z_]+)\}", arguments.last(Role.PASSWORD))
             yield f"#password-env={variable[1]}" if variable else "#password-file=PATH"
         if arguments.tool.scheme == "http" and not is_inspected:
-            yield _STATUSES[Role.FAILS in arguments, Role.FOLLOWS in arguments]
-        if (limit := arguments.last(Role.TIMEOUT)) not in ("", "0", "0s"):
-            yield f"#timeout={limit}s" if limit.isdecimal() else f"#timeout={quoted(limit)}"
-        if arguments.last(Role.QUERY).lower().rstrip("; ") not in ("", "select 1", r"\q"):
+            yield _status_options(arguments)
+        limit = arguments.last(Role.TIMEOUT)
+        if limit not in ("", "0", "0s"):
+            duration = f"{limit}s" if limit.isdecimal() else quoted(limit)
+            yield f"#timeout={duration}"
+        query = arguments.last(Role.QUERY).lower().rstrip("; ")
+        if query not in ("", "select 1", r"\q"):
             self.left_out.append("the query")
+
+
+def _status_options(arguments: Arguments) -> str:
+    """Return the options with which a target accepts the same statuses as an HTTP client."""
+    fails_for_errors = Role.FAILS in arguments
+    follows_redirects = Role.FOLLOWS in arguments
+    if fails_for_errors and follows_redirects:
+        return "#redirects=any"
+    if fails_for_errors:
+        return "#status=200-399"
+    if follows_redirects:
+        return "#status=2xx#status=400-599#redirects=any"
+    return "#status=200-599"
 
 
 def _has_clear_goal(wait: Wait, context: Context, *, has_loop: bool) -> bool:
@@ -224,10 +271,15 @@ def _kube_target(resource: Resource, arguments: Arguments) -> str:
     if not kind:
         return ""
     path = "/".join(filter(None, (resource.namespace, kind, resource.name)))
-    selector = f"#selector={quoted(resource.selector)}" if resource.selector else ""
+    target = f"kube://{path}"
+    if resource.selector:
+        target += f"#selector={quoted(resource.selector)}"
     flags = dict(arguments.options)
-    extent = next((flag for flag in ("#all-namespaces", "#all") if flag in flags), "")
-    return f"kube://{path}{selector}{extent}{_condition_option(resource)}"
+    if "#all-namespaces" in flags:
+        target += "#all-namespaces"
+    elif "#all" in flags:
+        target += "#all"
+    return target + _condition_option(resource)
 
 
 def _condition_option(resource: Resource) -> str:
@@ -239,10 +291,12 @@ def _condition_option(resource: Resource) -> str:
             return "#exists"
         case ["jsonpath", rule]:
             # A comparison with the data of a Secret contains this data.
-            is_secret = built_in(resource.kind) == built_in("secret")
-            return f"#jsonpath={UNKNOWN if is_secret else quoted(rule)}"
+            if built_in(resource.kind) == built_in("secret"):
+                return f"#jsonpath={UNKNOWN}"
+            return f"#jsonpath={quoted(rule)}"
         case [_, condition]:
-            kind, condition = built_in(resource.kind), re.sub("(?i)=true$", "", condition)
+            kind = built_in(resource.kind)
+            condition = re.sub("(?i)=true$", "", condition)
             if not kind or _DEFAULT_CONDITIONS.get(kind.name) != condition.lower():
                 return f"#condition={quoted(condition)}"
     return ""

@@ -29,12 +29,7 @@ class TooComplex(Exception):
 
 def parse(script: str) -> Node:
     """Return the syntax tree of a script. It has ERROR nodes where the syntax is invalid."""
-    if (
-        len(script) > MAX_SCRIPT_LENGTH
-        or script.replace("||", "").count("|") > MAX_PIPES
-        or script.replace("<<<", "").count("<<") > MAX_HEREDOCS
-    ):
-        raise TooComplex
+    _check_size(script)
     # The scanner passes code points to C functions that accept only bytes.
     script = re.sub(r"[^\t\n\r -~]+", UNKNOWN, script)
     # The grammar splits `$A-x.$B/c` into two words, and lacks the operator `<>`.
@@ -47,12 +42,23 @@ def parse(script: str) -> Node:
     return Parser(_BASH).parse(code).root_node
 
 
+def _check_size(script: str) -> None:
+    if len(script) > MAX_SCRIPT_LENGTH:
+        raise TooComplex
+    pipes = script.replace("||", "").count("|")
+    heredocs = script.replace("<<<", "").count("<<")
+    if pipes > MAX_PIPES or heredocs > MAX_HEREDOCS:
+        raise TooComplex
+
+
 def _check_parse_time(code: bytes) -> None:
     """Raise TooComplex if parsing is slow. The recovery from syntax errors takes quadratic time."""
     deadline = time.thread_time() + MAX_PARSE_SECONDS
 
     def read(offset: int, _point: object) -> bytes:
-        return code[offset : offset + _CHUNK_BYTES] if time.thread_time() < deadline else b""
+        if time.thread_time() >= deadline:
+            return b""
+        return code[offset : offset + _CHUNK_BYTES]
 
     Parser(_BASH).parse(read)
     if time.thread_time() >= deadline:
@@ -61,7 +67,9 @@ def _check_parse_time(code: bytes) -> None:
 
 def source(node: Node | None) -> str:
     """Return the text of a node, or "" if there is none."""
-    return node.text.decode() if node and node.text else ""
+    if node is None or node.text is None:
+        return ""
+    return node.text.decode()
 
 
 def children(node: Node) -> list[Node]:

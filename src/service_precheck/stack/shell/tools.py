@@ -253,11 +253,7 @@ INERT = frozenset(
 @lru_cache
 def tool_named(program: str) -> Tool | None:
     """Return the row for a program, or None."""
-    return next(
-        (
-            tool
-            for pattern, tool in TOOLS.items()
-            if re.fullmatch(rf"(?:{pattern})(?:\.sh)?", program)
-        ),
-        None,
-    )
+    for pattern, tool in TOOLS.items():
+        if re.fullmatch(rf"(?:{pattern})(?:\.sh)?", program):
+            return tool
+    return None

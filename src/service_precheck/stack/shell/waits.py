@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
-from .script import Command
+from .script import Command, Context
 from .tools import DEPENDENCY_KINDS, FILE_TESTS, UNKNOWN_TOOL, WAIT_FOR_KIND, Role, Tool, tool_named
 
 _VARIABLE = r"\$[{(][\w?]+[})]"
@@ -84,6 +84,12 @@ class Arguments:
         """Return the last value with a meaning, or ""."""
         return self.values[role][-1] if self.values[role] else ""
 
+    @property
+    def kubectl_verb(self) -> str:
+        """The first word of a request to Kubernetes, such as `get`, or ""."""
+        words = self.values[Role.OBJECT]
+        return words[0] if words else ""
+
     def _read_operand(self, word: str) -> None:
         role = self._operands[0] if self._operands else Role.LEFT_OUT
         if self._operands and not self.tool.repeats:
@@ -96,25 +102,42 @@ class Arguments:
 
     def _read_option(self, word: str) -> None:
         """Read `--name`, `--name=VALUE`, `-name`, or letters as in `-zw5`."""
-        name, has_value, value = word.partition("=")
-        if not name.startswith("--") and not _meaning(
-            name, {**self.tool.options, **self.tool.flags}
-        ):
-            while len(word) > 2 and (flag := _meaning(word[:2], self.tool.flags)):
-                self._add(flag, "", f"the option {word[:2]}")
-                word = f"-{word[2:MAX_ADDRESS_LENGTH]}"
-            name, has_value, value = word[:2], word[2:], word[2:].removeprefix("=")
-        # An unusual name may contain a secret.
-        is_usual = re.fullmatch(r"-[a-zA-Z46]|--(?!pass)[a-z-]{2,30}", name)
-        label = f"the option {name}" if is_usual else "an option"
-        if flag := _meaning(name, self.tool.flags):
-            self._add(flag if value in ("", "true") else Role.LEFT_OUT, "", label)
+        name, value = self._split_option(word)
+        label = _option_label(name)
+        flag = _meaning(name, self.tool.flags)
+        if flag:
+            is_on = value in (None, "", "true")
+            self._add(flag if is_on else Role.LEFT_OUT, "", label)
             return
         role = _meaning(name, self.tool.options)
-        # An unknown option may take a value, which must not pass for a host.
-        if not has_value and self._words and (role or not re.match(r"-|\w+://", self._words[0])):
-            value = self._words.popleft()
+        if value is None:
+            value = self._take_value(is_known=role is not None)
         self._add(role or Role.LEFT_OUT, value, label)
+
+    def _split_option(self, word: str) -> tuple[str, str | None]:
+        """Return the last option in a word, and its value or None. Add the flags before it."""
+        name, equals, value = word.partition("=")
+        is_known = _meaning(name, self.tool.options) or _meaning(name, self.tool.flags)
+        if is_known or name.startswith("--"):
+            return name, value if equals else None
+        while len(word) > 2:
+            letter = word[:2]
+            flag = _meaning(letter, self.tool.flags)
+            if flag is None:
+                return letter, word[2:].removeprefix("=")
+            self._add(flag, "", f"the option {letter}")
+            word = f"-{word[2:MAX_ADDRESS_LENGTH]}"
+        return word, None
+
+    def _take_value(self, *, is_known: bool) -> str:
+        """Take the next word as the value of an option, or return ""."""
+        if not self._words:
+            return ""
+        # An unknown option may take a value, which must not pass for a host.
+        is_option_or_url = re.match(r"-|\w+://", self._words[0])
+        if is_option_or_url and not is_known:
+            return ""
+        return self._words.popleft()
 
     def _add(self, role: Role | str, value: str, label: str) -> None:
         if isinstance(role, str):
@@ -146,19 +169,18 @@ class Wait:
         if not isinstance(self.subject, Address):
             return ""
         scheme = self.subject.scheme or self.arguments.tool.scheme
-        return "tcp" if scheme == "dns" and self.subject.port else scheme
+        if scheme == "dns" and self.subject.port:
+            return "tcp"
+        return scheme
 
 
 @lru_cache
 def waits_of(command: Command) -> list[Wait]:
     """Return what a command checks. The list is empty for an unknown program."""
-    context, program = command.context, command.program
-    is_inverted = context.goal is False
+    program = command.program
     match [program, *command.arguments]:
         case ["test" | "[", *negation, operator, path] if operator in FILE_TESTS:
-            is_inverted ^= negation == ["!"]
-            wait = Wait(File(path, operator), context.is_certain, is_inverted, context.is_retried)
-            return [wait] if negation in ([], ["!"]) else []
+            return _file_waits(File(path, operator), negation, command.context)
         case [_, kind, _, *_] if program.startswith("wait") and WAIT_FOR_KIND.fullmatch(kind):
             program = "k8s-wait-for"
         case ["getent" | "precheck", verb, *_] if not re.search("hosts|check|wait", verb):
@@ -166,28 +188,57 @@ def waits_of(command: Command) -> list[Wait]:
     tool = tool_named(program)
     if tool is None:
         return []
+    return _tool_waits(tool, command)
+
+
+def _file_waits(file: File, words_before: list[str], context: Context) -> list[Wait]:
+    """Return the wait of a `test`, unless it has further conditions."""
+    is_inverted = context.goal is False
+    if words_before == ["!"]:
+        is_inverted = not is_inverted
+    elif words_before:
+        return []
+    return [Wait(file, context.is_certain, is_inverted, context.is_retried)]
+
+
+def _tool_waits(tool: Tool, command: Command) -> list[Wait]:
     arguments = Arguments(tool, command.arguments)
-    # A proxy may know other hosts than the pod does.
-    has_proxy = tool.scheme == "http" and _PROXY_VARIABLES & set(map(str.lower, command.variables))
-    is_direct = not has_proxy and Role.DETOUR not in arguments
-    is_certain = context.is_certain and is_direct and not context.is_background
-    action = arguments.values[Role.OBJECT][:1]
-    if action == ["get"] and not context.is_retried:
-        is_certain = False
-    is_inverted ^= Role.INVERTS in arguments
-    retries = tool.retries or action in (["wait"], ["rollout"])
+    is_certain = _is_certain(command, arguments)
+    is_inverted = command.context.goal is False
+    if Role.INVERTS in arguments:
+        is_inverted = not is_inverted
+    retries_itself = tool.retries or arguments.kubectl_verb in ("wait", "rollout")
+    is_retried = command.context.is_retried or retries_itself
     subjects = _resources(arguments) if tool.scheme == "kube" else _addresses(arguments, command)
-    return [
-        Wait(subject, is_certain, is_inverted, context.is_retried or retries, arguments)
-        for subject in subjects
-    ]
+    return [Wait(subject, is_certain, is_inverted, is_retried, arguments) for subject in subjects]
+
+
+def _is_certain(command: Command, arguments: Arguments) -> bool:
+    context = command.context
+    if not context.is_certain or context.is_background:
+        return False
+    if arguments.kubectl_verb == "get" and not context.is_retried:
+        return False
+    # A proxy may know other hosts than the pod does.
+    return not _has_detour(command, arguments)
+
+
+def _has_detour(command: Command, arguments: Arguments) -> bool:
+    if Role.DETOUR in arguments:
+        return True
+    if arguments.tool.scheme != "http":
+        return False
+    return any(name.lower() in _PROXY_VARIABLES for name in command.variables)
 
 
 def is_waiting(command: Command) -> bool:
     """Return True for a waiter, and for any command that a loop repeats until it succeeds."""
+    if command.context.is_retried and command.context.goal is True:
+        return True
     tool = tool_named(command.program)
-    is_waiter = tool is not None and tool.retries and command.arguments[:1] != ("monitor",)
-    return is_waiter or (command.context.is_retried and command.context.goal is True)
+    if tool is None or not tool.retries:
+        return False
+    return command.arguments[:1] != ("monitor",)
 
 
 def waits_in_variables(variables: Mapping[str, str]) -> Iterator[Wait]:
@@ -210,7 +261,9 @@ def waits_in_variables(variables: Mapping[str, str]) -> Iterator[Wait]:
 
 def parse_address(text: str) -> Address | None:
     """Return the server in a URL, in `HOST:PORT` or in a name, or None for any other text."""
-    parts = _ADDRESS.fullmatch(text) if len(text) <= MAX_ADDRESS_LENGTH else None
+    if len(text) > MAX_ADDRESS_LENGTH:
+        return None
+    parts = _ADDRESS.fullmatch(text)
     if not parts or parts["host"].isdecimal():
         return None
     scheme, login, host, port, path, query = parts.groups("")
@@ -218,30 +271,63 @@ def parse_address(text: str) -> Address | None:
 
 
 def _meaning(name: str, rows: Mapping[str, Role | str]) -> Role | str | None:
-    return next((role for names, role in rows.items() if name in names.split()), None)
+    for names, role in rows.items():
+        if name in names.split():
+            return role
+    return None
+
+
+def _option_label(name: str) -> str:
+    """Return the words for an option in a message. An unusual name may contain a secret."""
+    if re.fullmatch(r"-[a-zA-Z46]|--(?!pass)[a-z-]{2,30}", name):
+        return f"the option {name}"
+    return "an option"
 
 
 def _addresses(arguments: Arguments, command: Command) -> Iterator[Address]:
     """Yield the servers that a client connects to."""
-    tool, database = arguments.tool, arguments.last(Role.DATABASE)
-    texts, port = arguments.values[Role.ADDRESS], arguments.last(Role.PORT)
-    if settings := dict(re.findall(r"(?:^| )(host|port)=(\S+)", database)):
-        texts = [settings["host"]] if "host" in settings else texts
-        port = settings.get("port", port)
-    elif "://" in database or (not texts and re.search("[:/$]", database)):
-        texts = [database]
+    tool = arguments.tool
+    texts, port = _given_servers(arguments)
     defaults = {role: command.variables.get(name, "") for role, name in tool.variables.items()}
-    port = port or defaults.get(Role.PORT, "")
+    if not port:
+        port = defaults.get(Role.PORT, "")
     if not texts and tool.is_local:
         texts = [defaults.get(Role.ADDRESS) or "localhost"]
+    for entry in _split_lists(texts):
+        address = parse_address(entry)
+        if address is None:
+            arguments.left_out.append("an address")
+        elif address.port:
+            yield address
+        else:
+            yield replace(address, port=port)
+
+
+def _given_servers(arguments: Arguments) -> tuple[list[str], str]:
+    """Return the addresses and the port in the arguments. A connection string comes first."""
+    texts = arguments.values[Role.ADDRESS]
+    port = arguments.last(Role.PORT)
+    database = arguments.last(Role.DATABASE)
+    settings = dict(re.findall(r"(?:^| )(host|port)=(\S+)", database))
+    if settings:
+        if "host" in settings:
+            texts = [settings["host"]]
+        return texts, settings.get("port", port)
+    if "://" in database:
+        return [database], port
+    may_be_address = re.search("[:/$]", database)
+    if may_be_address and not texts:
+        return [database], port
+    return texts, port
+
+
+def _split_lists(texts: list[str]) -> Iterator[str]:
     for text in texts:
-        # A comma in a login or after the hosts does not separate addresses.
-        is_list = not re.search(r"[@?#]|\w/", text)
-        for entry in text.split(",") if is_list else [text]:
-            if address := parse_address(entry):
-                yield replace(address, port=address.port or port)
-            else:
-                arguments.left_out.append("an address")
+        if re.search(r"[@?#]|\w/", text):
+            # A comma in a login or after the hosts does not separate addresses.
+            yield text
+        else:
+            yield from text.split(",")
 
 
 def _resources(arguments: Arguments) -> Iterator[Resource]:
@@ -254,8 +340,15 @@ def _resources(arguments: Arguments) -> Iterator[Resource]:
             first = first.partition("-")[0]
         case _:
             return
-    paths = [first, *names] if "/" in first else [f"{first}/{name}" for name in names or [""]]
-    for path in paths:
+    namespace = arguments.last(Role.NAMESPACE)
+    selector = arguments.last(Role.SELECTOR)
+    for path in _object_paths(first, names):
         kind, _, name = path.partition("/")
-        namespace, selector = arguments.last(Role.NAMESPACE), arguments.last(Role.SELECTOR)
         yield Resource(kind, name, namespace, selector, condition)
+
+
+def _object_paths(first: str, others: list[str]) -> list[str]:
+    """Return `KIND[/NAME]` for each object in `KIND [NAME...]` or in `KIND/NAME...`."""
+    if "/" in first or not others:
+        return [first, *others]
+    return [f"{first}/{name}" for name in others]
