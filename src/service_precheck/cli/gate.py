@@ -128,7 +128,8 @@ def wait(
 def report_mistakes(error: OperatorError, options: Mapping[str, Any]) -> ExitStatus:
     """Print the mistakes in the input, also to the termination log. Return the exit status."""
     count = len(error.mistakes)
-    text = f"{GATE}: {count} mistake{'s' * (count > 1)} in the input\n"
+    noun = "mistakes" if count > 1 else "mistake"
+    text = f"{GATE}: {count} {noun} in the input\n"
     text += "".join(f"  {mistake}\n" for mistake in error.mistakes)
     output.write(output.STDERR, _wrapped(text) if os.isatty(output.STDERR) else text)
     TerminationLog(options["termination-log"]).write(text)

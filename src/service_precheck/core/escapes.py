@@ -62,10 +62,21 @@ def _read_backslash(found: re.Match[str]) -> tuple[int, str]:
 
 def _read_percent(found: re.Match[str]) -> tuple[int, str]:
     raw = bytes.fromhex(found[0].replace("%", ""))
-    count = 1 + (raw[0] >= 0xC0) + (raw[0] >= 0xE0) + (raw[0] >= 0xF0)
+    count = _utf8_length(raw[0])
     with suppress(UnicodeDecodeError):
         return 3 * count, raw[:count].decode()
     return 3, chr(raw[0])
+
+
+def _utf8_length(first_byte: int) -> int:
+    """Return the number of bytes in a character (RFC 3629 section 3)."""
+    if first_byte >= 0xF0:
+        return 4
+    if first_byte >= 0xE0:
+        return 3
+    if first_byte >= 0xC0:
+        return 2
+    return 1
 
 
 def _read_reference(found: re.Match[str]) -> tuple[int, str]:

@@ -86,7 +86,7 @@ class Client:
         accept = _accept(query, "PartialObjectMetadataList")
         next_page, count = "", 0
         while True:
-            rest = next_page and f"&continue={quote(next_page, safe='')}"
+            rest = f"&continue={quote(next_page, safe='')}" if next_page else ""
             response = self._request(path + rest, accept)
             page = ListReader(self._peer, _body(response, query))
             for resource in page.items():
@@ -211,7 +211,8 @@ class Client:
     ) -> NotReady:
         """Return the error for a Status object, from a watch or from the response for a path."""
         message = printable(text(status, "message"), 300)
-        seen, detail = f"{self._peer} returned {response or code}", message and f": {message}"
+        seen = f"{self._peer} returned {response or code}"
+        detail = f": {message}" if message else ""
         if response and code == 404:
             full_path = printable(f"{self.access.path}{path}".partition("?")[0], 300)
             return blocked(Cause.MISSING_OBJECT, f"{seen} for {full_path}{detail}")

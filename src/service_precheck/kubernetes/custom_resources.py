@@ -305,7 +305,7 @@ def _condition_fact(condition: Condition) -> str:
     if not condition.status:
         return f'{name} is malformed, because its status is not a string such as "True"'
     older = " for an older version of the object" if condition.is_outdated else ""
-    explanation = condition.explanation and f" ({condition.explanation})"
+    explanation = f" ({condition.explanation})" if condition.explanation else ""
     return f"{name} is {printable(condition.status, 40)}{older}{explanation}"
 
 

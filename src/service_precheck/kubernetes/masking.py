@@ -143,7 +143,8 @@ def _following(found: re.Match[str]) -> str:
     value = found["value"]
     # Most keys in messages are those of tables and settings, so only a value with a digit counts.
     is_name = found["name"].lower().startswith("key") and not re.search(r"\d|[A-Za-z]{20}", value)
-    is_name |= bool(_MISSING_SECRET.match(found.string, found.start()))
+    if _MISSING_SECRET.match(found.string, found.start()):
+        is_name = True
     # The gate and the monitor end a line with its cause: `refused the credentials [auth-refused]`.
     is_cause = found.end() == len(found.string) and value in (f"[{cause}]" for cause in Cause)
     if is_name or is_cause or _PROSE.match(value):

@@ -196,7 +196,8 @@ class Plugin:
             how = (
                 f"exited with status {status}" if status > 0 else f"was killed by signal {-status}"
             )
-            raise self._error(f"{how}{complaint and f': {complaint}'}")
+            detail = f": {complaint}" if complaint else ""
+            raise self._error(f"{how}{detail}")
         try:
             login = part(json.parse(run.output), "status")
         except ValueError as error:
@@ -274,7 +275,7 @@ def _login_error(token: str, certificate: str, key: str) -> str:
         if fault := certificate_error(certificate_path):
             return f"clientCertificateData {fault}"
         fault = key_error(certificate_path, key_path)
-        return fault and f"clientKeyData {fault}"
+        return f"clientKeyData {fault}" if fault else ""
 
 
 def _timestamp(text: str) -> float:

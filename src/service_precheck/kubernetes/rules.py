@@ -119,7 +119,8 @@ def _pod(pod: Json) -> Verdict:
         return ready("has succeeded")
     if phase == "Failed":
         why = text(pod, "status", "message") or text(pod, "status", "reason")
-        return _not_ready(f"has failed{why and f': {printable(why, MAX_REASON_LENGTH)}'}")
+        detail = f": {printable(why, MAX_REASON_LENGTH)}" if why else ""
+        return _not_ready(f"has failed{detail}")
     status, reason = condition(pod, "Ready")
     if status == "True":
         return ready("is ready")

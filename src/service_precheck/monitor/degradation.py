@@ -120,7 +120,8 @@ def _with_trouble(
 
 def _still_fail(tally: Tally, now: float) -> bool:
     """Return True if several calls have only just failed."""
-    return sum(call.ended > now - SHARING_SECONDS for call in failures(tally.recent)) > 1
+    latest = [call for call in failures(tally.recent) if call.ended > now - SHARING_SECONDS]
+    return len(latest) > 1
 
 
 def _rejects_writes(evidence: Evidence, tally: Tally, limits: CallLimits, now: float) -> bool:
@@ -178,7 +179,8 @@ def _degradation(before: Dependency, evidence: Evidence, rules: Rules, now: floa
     if evidence.probed == Condition.DOWN:
         if any(change.condition == Condition.DEGRADED for change in before.outage()):
             # Occasional calls must not switch between down and degraded again and again.
-            is_confirmed &= now >= evidence.disputed_since + rules.limits.window_seconds
+            has_lasted = now >= evidence.disputed_since + rules.limits.window_seconds
+            is_confirmed = is_confirmed and has_lasted
         if before.condition == Condition.DOWN and not is_confirmed:
             return ""
         if evidence.trouble:

@@ -51,18 +51,18 @@ class HealthCollector(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Return all metrics."""
-        metrics = {
-            name: Metric(f"precheck_{name}", text, kind, "seconds" * name.endswith("_seconds"))
-            for (name, kind), text in HELP.items()
-        }
+        metrics = {}
+        for (name, kind), text in HELP.items():
+            unit = "seconds" if name.endswith("_seconds") else ""
+            metrics[name] = Metric(f"precheck_{name}", text, kind, unit)
 
         def add(name: str, suffix: str, labels: dict[str, str], value: float) -> None:
             metrics[name].add_sample(f"precheck_{name}{suffix}", labels, value)
 
         health = self._health
-        add("ready", "", {}, int(health.status != Status.FAIL))
+        add("ready", "", {}, _gauge(health.status != Status.FAIL))
         for severity in Severity:
-            add("severity", "", {"severity": severity}, int(severity == health.severity))
+            add("severity", "", {"severity": severity}, _gauge(severity == health.severity))
         # A name from the command line may contain bytes that are not UTF-8.
         named = {name.encode(errors="replace").decode(): d for name, d in health.by_name().items()}
         for label, dependency in named.items():
@@ -71,14 +71,18 @@ class HealthCollector(Collector):
         return iter(metrics.values())
 
 
+def _gauge(is_true: bool) -> int:
+    return 1 if is_true else 0
+
+
 def _samples(dependency: Dependency) -> Iterator[tuple[str, str, dict[str, str], float]]:
     """Yield the metric, the suffix, the labels and the value of each sample."""
-    yield "up", "", {}, int(dependency.usable is True)
+    yield "up", "", {}, _gauge(dependency.usable is True)
     for condition in Condition:
-        yield "state", "", {"state": condition}, int(condition == dependency.condition)
+        yield "state", "", {"state": condition}, _gauge(condition == dependency.condition)
     yield "probes", "_total", {"result": "ready"}, dependency.successes
     for cause, count in dependency.failures:
-        yield "cause", "", {"cause": cause}, int(cause == dependency.cause)
+        yield "cause", "", {"cause": cause}, _gauge(cause == dependency.cause)
         yield "probes", "_total", {"result": cause}, count
     yield "probe_seconds", "_count", {}, dependency.probes
     yield "probe_seconds", "_sum", {}, round(dependency.seconds, 6)

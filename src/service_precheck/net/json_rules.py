@@ -155,8 +155,10 @@ def shown(value: object) -> str:
     """Return a value as users write it: a string has no quotes, and None is `null`."""
     if isinstance(value, str):
         return value
-    if isinstance(value, bool) or value is None:
-        return {True: "true", False: "false", None: "null"}[value]
+    if value is None:
+        return "null"
+    if isinstance(value, bool):
+        return "true" if value else "false"
     if isinstance(value, int | float):
         return repr(value)
     return "an object" if isinstance(value, dict) else "a list"

@@ -58,5 +58,7 @@ def _note_message(
     _data: bytes,
 ) -> None:
     if direction == "read" and record_type == _HANDSHAKE:
-        connection.certificate_requested |= message_type == _CERTIFICATE_REQUEST
-        connection.ticket_received |= message_type == _NEW_SESSION_TICKET
+        if message_type == _CERTIFICATE_REQUEST:
+            connection.certificate_requested = True
+        if message_type == _NEW_SESSION_TICKET:
+            connection.ticket_received = True

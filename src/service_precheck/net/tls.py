@@ -124,7 +124,8 @@ class TlsClient:
             return False
         except OSError as error:
             raise self._explain(error) from error
-        self._confirmed |= self._ssl_object.version() != "TLSv1.3"
+        if self._ssl_object.version() != "TLSv1.3":
+            self._confirmed = True
         return True
 
     def session(self) -> Session:
@@ -157,7 +158,8 @@ class TlsClient:
             raise self._explain(error) from error
         if not data and (refusal := self.silent_refusal()):
             raise refusal
-        self._confirmed |= bool(data)
+        if data:
+            self._confirmed = True
         return data
 
     def silent_refusal(self) -> NotReady | None:

@@ -42,7 +42,7 @@ def _keep_secrets(variables: dict[str, str]) -> None:
 
 def _is_like_connection_string(text: str) -> bool:
     """Return True if a text may contain a secret besides `SCHEME://USER:PASSWORD@HOST`."""
-    logins = sum("@" in url.partition("/")[0] for url in text.split("://")[1:])
+    logins = sum(1 for url in text.split("://")[1:] if "@" in url.partition("/")[0])
     has_login = text.count("@") > logins and ":" in text.rpartition("@")[0] and text[0].isalnum()
     has_secret = any(f"{word}=" in text.upper() for word in SECRET_WORDS)
     return has_login or has_secret or password_start(text) > 0

@@ -149,7 +149,7 @@ def _blocking(states: tuple[State, ...], waited: float) -> dict[str, object]:
     return {
         "waited": round(waited, 3),
         "dependencies": len(states),
-        "ready_count": sum(state.ready for state in states),
+        "ready_count": sum(1 for state in states if state.ready),
         "blocking": tuple(blocking(states)),
         "unready_optional": tuple(unready_optional(states)),
     }

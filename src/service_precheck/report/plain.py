@@ -91,7 +91,7 @@ class Plain:
             self._lines(f"everything is ready {after}, and is checked once more")
             return
         named = blocked[:MAX_NAMED]
-        required = sum(not state.optional for state in states)
+        required = sum(1 for state in states if not state.optional)
         count = f", {len(blocked)} of {required} not ready" if required > 1 else ""
         lines = [f"still waiting {after}{count}:"]
         lines += [f"  {log_line(state)}" for state in named]

@@ -27,7 +27,7 @@ def table(outcome: Outcome) -> Iterator[str]:
             yield f"{'':{len(mark) + width + 1}}  {words.brief_reason(state)}"
         if state.cause is not None and state.verdict is not None and state.verdict.hint:
             yield f"{'':{len(mark) + width + 1}}  hint: {state.verdict.hint}"
-    ready = sum(state.ready for state in outcome.states)
+    ready = sum(1 for state in outcome.states if state.ready)
     rest = "; the rest is optional" if outcome.ready and ready < len(outcome.states) else ""
     yield f"{ready} of {len(outcome.states)} ready{rest}"
 

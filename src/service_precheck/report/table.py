@@ -74,7 +74,7 @@ class Table:
         self._ready_after = ready_after
         self._columns = columns
         self._style = style
-        self._ready_count = sum(state.ready for state in states)
+        self._ready_count = sum(1 for state in states if state.ready)
         has_optional = any(state.optional for state in states)
         self._state_width = len("- optional " if has_optional else "• waiting ")
 
@@ -98,7 +98,8 @@ class Table:
         rows = [row for row in rows if row.indent or not row.state.ready]
         counts = []
         if ready := self._ready_count:
-            counts.append(self._state_cell("ready") + f"{ready} other{'s' * (ready > 1)}")
+            noun = "others" if ready > 1 else "other"
+            counts.append(self._state_cell("ready") + f"{ready} {noun}")
         if len(rows) + len(counts) > limit:
             # Members of groups yield to the other dependencies.
             blocking = [row for row in rows if not row.state.ready]

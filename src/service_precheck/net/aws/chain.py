@@ -28,7 +28,8 @@ def run() -> dict[str, object]:
             return _find_keys()
         except ClientError as error:
             refused = error.response["ResponseMetadata"]["HTTPStatusCode"] in (400, 401, 403)
-            refused &= error.response["Error"].get("Code") not in _TEMPORARY_ERRORS
+            if error.response["Error"].get("Code") in _TEMPORARY_ERRORS:
+                refused = False
             return {"refused": refused, "error": printable(str(error))}
         except (BotoCoreError, OSError, ValueError) as error:
             return {"error": printable(str(error))}

@@ -268,8 +268,10 @@ class _Poll:
                 # server stays silent.
                 if error.verdict.cause == Cause.RESOLVER_TIMEOUT:
                     break
-                if error.verdict.cause == Cause.RESOLVER_FAILURE and candidate.suffix:
-                    cluster_failed |= candidate.trusted and candidate.when is Frequency.EACH
+                has_failed = error.verdict.cause == Cause.RESOLVER_FAILURE
+                is_in_cluster = candidate.trusted and candidate.when is Frequency.EACH
+                if has_failed and candidate.suffix and is_in_cluster:
+                    cluster_failed = True
             else:
                 self.memory.answered = candidate.name
                 return found

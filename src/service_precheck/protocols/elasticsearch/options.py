@@ -51,7 +51,8 @@ def check(target: Target) -> tuple[str, ...]:
     if ":" in target.login_user:
         errors.append(security.COLON_IN_USER)
     logins = (target.login_user, target.text("token-file"), target.text("api-key-file"))
-    if sum(map(bool, logins)) > 1:
+    given_logins = [login for login in logins if login]
+    if len(given_logins) > 1:
         advice = "keep only the user, #api-key-file= or #token-file="
         errors.append(f"the target has more than one login; {advice}")
     if "/_" in target.path:

@@ -56,7 +56,8 @@ def _check(target: Target, client: Client) -> str:
         written = health.write_indexes(target, client, name, state)
         notes.append(health.check_writes(target, state, name, written, client.peer))
     names = ",".join(map(quoted, indexes))
-    path = f"/_cluster/health{names and f'/{names}'}?timeout=1s"
+    index_path = f"/{names}" if names else ""
+    path = f"/_cluster/health{index_path}?timeout=1s"
     reply = client.get(path)
     seen = health.check_health(target, reply, client.peer)
     if reply["status"] == "yellow" and indexes:

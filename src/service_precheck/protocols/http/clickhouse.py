@@ -49,7 +49,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         peer, row = _query(target, attempt, target.text("query") or "SELECT 1")
     sql.check_row(peer, tuple(None if value is None else str(value) for value in row) or None)
     database = printable(percent_decoded(target.path[1:]))
-    return ready(f"{peer} answers queries{database and f' in the database {database}'}")
+    in_database = f" in the database {database}" if database else ""
+    return ready(f"{peer} answers queries{in_database}")
 
 
 def _query(target: Target, attempt: Attempt, query: str) -> tuple[str, list[object]]:

@@ -34,7 +34,8 @@ def explain_status(
     stream.deadline = min(stream.deadline, clock.monotonic() + READ_TIMEOUT_SECONDS)
     start = response.read_start(MAX_ERROR_BYTES)
     line = http1.first_line(start)
-    seen = f"{request} returned {response}{line and f' ({line})'}"
+    detail = f" ({line})" if line else ""
+    seen = f"{request} returned {response}{detail}"
     if response.status == 400 and any(mark in start.lower() for mark in _PLAIN_TO_TLS):
         return blocked(Cause.PROTOCOL, f"{stream.peer} requires TLS: {seen}", spec.tls_hint)
     cause = http1.cause_of(response.status, logged_in=logged_in)

@@ -55,7 +55,8 @@ def compare_fields(
             hint = f"if it never gets this condition, write {options_for(resource)}"
             return Verdict(Cause.NOT_READY, seen, hint, urgent=bool(part(resource, "status")))
         if status.lower() != value.lower():
-            actual = f"{status}{reason and f' ({reason})'}"
+            detail = f" ({reason})" if reason else ""
+            actual = f"{status}{detail}"
             return Verdict(Cause.NOT_READY, f"exists, but {name} is {actual}, not {value}")
         found.append(f"{name} is {status}")
     for expected in paths:
@@ -85,9 +86,8 @@ def compare_keys(resource: Json, keys: tuple[str, ...]) -> Verdict:
     missing = [key for key in keys if key not in known]
     if missing:
         return Verdict(Cause.MISSING_OBJECT, f"exists, but has no key {printable(missing[0], 100)}")
-    return ready(
-        f"has the key{'s' * (len(keys) > 1)} {printable(', '.join(keys), MAX_REASON_LENGTH)}"
-    )
+    noun = "keys" if len(keys) > 1 else "key"
+    return ready(f"has the {noun} {printable(', '.join(keys), MAX_REASON_LENGTH)}")
 
 
 def _split(text: str) -> tuple[str, str, str]:

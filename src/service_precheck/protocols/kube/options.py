@@ -196,7 +196,8 @@ def check(target: Target) -> tuple[str, ...]:
     known = built_in(spec.kind)
     kind = known.name if known is not None else spec.kind
     given = {option for option, value in target.given if value is not False}
-    where = f"kube://{spec.namespace and f'{spec.namespace}/'}{spec.kind}"
+    prefix = f"{spec.namespace}/" if spec.namespace else ""
+    where = f"kube://{prefix}{spec.kind}"
     mistakes = []
     if {"exists", "absent"} <= given:
         mistakes.append("#exists and #absent contradict each other; remove one")

@@ -32,7 +32,8 @@ def read_names(target: Target) -> tuple[str, str, str]:
         characters = "lower-case letters and digits, with - and . between them"
         raise Wrong(f"{name!r} is not a valid name for a {kind.name}; use {characters}")
     if kind is not None and namespace and not kind.namespaced:
-        raise Wrong(f"a {kind.name} has no namespace; write kube://{word}{name and f'/{name}'}")
+        ending = f"/{name}" if name else ""
+        raise Wrong(f"a {kind.name} has no namespace; write kube://{word}{ending}")
     return namespace, word.lower(), name
 
 

@@ -74,7 +74,8 @@ class View:
         spec = self._spec
         if self._criterion is Criterion.KEYS:
             keys = printable(", ".join(spec.keys), 200)
-            return f"have the key{'s' * (len(spec.keys) > 1)} {keys}"
+            noun = "keys" if len(spec.keys) > 1 else "key"
+            return f"have the {noun} {keys}"
         if self._criterion is not Criterion.FIELDS:
             return "exist" if spec.exists else "are ready"
         if self._kind.plural == "secrets":
@@ -230,7 +231,8 @@ class View:
             )
             return Verdict(Cause.MISSING_OBJECT, f"{self.what} has no endpoints", hint)
         count = len(frozenset().union(*self._slices.values()))
-        seen = f"{self.what} has {count} ready endpoint{'s' * (count != 1)}"
+        noun = "endpoint" if count == 1 else "endpoints"
+        seen = f"{self.what} has {count} ready {noun}"
         min_ready = self._spec.min_ready or 1
         if count >= min_ready:
             return ready(seen)

@@ -32,7 +32,8 @@ if TYPE_CHECKING:
 # an elliptic-curve key.
 _RSA = b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01"
 # TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256 and TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256.
-_CIPHERS = {True: b"\xc0\x2f", False: b"\xc0\x2b"}
+_RSA_CIPHER = b"\xc0\x2f"
+_ECDSA_CIPHER = b"\xc0\x2b"
 _SERVER_HELLO, _CERTIFICATE = 2, 11
 # OpenSSL requires an empty renegotiation_info (RFC 5746).
 _EXTENSIONS = b"\x00\x05\xff\x01\x00\x01\x00"
@@ -69,7 +70,9 @@ def _ending_with_login(server: Client) -> Iterator[None]:
 def _verify(verifier: "TlsClient", chain: tuple[bytes, ...]) -> None:
     """Let `verifier` check certificates in DER format, the server's own first. Raises NotReady."""
     verifier.shake_hands()
-    cipher = _CIPHERS[_RSA in chain[0]] if chain else _CIPHERS[True]
+    cipher = _RSA_CIPHER
+    if chain and _RSA not in chain[0]:
+        cipher = _ECDSA_CIPHER
     hello = b"\x03\x03" + bytes(33) + cipher + b"\x00" + _EXTENSIONS
     certificates = b"".join(_with_length(certificate) for certificate in chain)
     verifier.feed(

@@ -29,7 +29,9 @@ def check_stream(client: Client, name: str) -> None:
     stream = f"the stream {name}"
     match _request(client, f"$JS.API.STREAM.INFO.{name}", stream):
         case {"cluster": {"leader": str(leader), "replicas": list(followers)}} if leader:
-            current, total = 1 + sum(map(_is_current, followers)), 1 + len(followers)
+            current_followers = [follower for follower in followers if _is_current(follower)]
+            current = 1 + len(current_followers)
+            total = 1 + len(followers)
             if current <= total // 2:
                 seen = f"{client.peer}: {stream} has {current} current replicas of {total}"
                 raise blocked(Cause.NO_QUORUM, seen, _MAJORITY)

@@ -107,7 +107,8 @@ class Client:
         while self._messages_left > 0:
             head = self._stream.read_exactly(5, "a complete reply")
             kind = head[:1]
-            self._messages_left -= kind != b"N"
+            if kind != b"N":
+                self._messages_left -= 1
             if kind == b"E":
                 raise self._read_error(head[1:])
             length = int.from_bytes(head[1:], "big") - 4
@@ -143,7 +144,8 @@ class Client:
                 first_error = first_error or error
                 continue
             # ParseComplete.
-            parsed |= kind == b"1"
+            if kind == b"1":
+                parsed = True
             if kind == b"D" and len(rows) < 2:
                 rows.append(self._columns(body))
             elif kind == b"Z":

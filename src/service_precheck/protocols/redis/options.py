@@ -80,7 +80,7 @@ def check(target: Target) -> tuple[str, ...]:
         mistakes += [f"{name} does not work with #sentinel=; remove one of them" for name in others]
     elif sentinel_login(target):
         mistakes.append("a login for the sentinel needs the primary's name; add #sentinel=NAME")
-    if sum(name.startswith("sentinel-password") for name, _ in target.given) > 1:
+    if sum(1 for name, _ in target.given if name.startswith("sentinel-password")) > 1:
         mistakes.append("the sentinel has more than one password; keep one of them")
     if target.scheme.plain:
         mistakes += security.check_data_key(target)
