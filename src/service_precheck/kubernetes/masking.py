@@ -146,7 +146,9 @@ def _following(found: re.Match[str]) -> str:
     if _MISSING_SECRET.match(found.string, found.start()):
         is_name = True
     # The gate and the monitor end a line with its cause: `refused the credentials [auth-refused]`.
-    is_cause = found.end() == len(found.string) and value in (f"[{cause}]" for cause in Cause)
+    # Only fields in braces may follow.
+    is_last = found.end() == len(found.string) or found.string.startswith(" {", found.end())
+    is_cause = is_last and value in (f"[{cause}]" for cause in Cause)
     if is_name or is_cause or _PROSE.match(value):
         return found[0]
     return _without_value(found)

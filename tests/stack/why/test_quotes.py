@@ -93,6 +93,7 @@ def test_secrets_are_masked(line: str) -> None:
         "GET http://api:8080/health failed for admin@example.com",
         "the token has expired",
         "the server refused the credentials [auth-refused]",
+        "the server refused the credentials [auth-refused] {host=db:5432}",
         'failed to fetch token: serviceaccounts "default" is forbidden',
         "open /etc/tls/tls.key: permission denied",
         'panic: load signing key: Get "http://vault:8200/v1/jwt": context deadline exceeded',
