@@ -9,6 +9,7 @@ of the GitRepository.
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Iterator
 
@@ -304,7 +305,7 @@ def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
     shop.push(3, {"base/widget.yaml": yaml.safe_dump(new("Widget", "one", "a.test/v1"))})
     wait_for("teller", "there is no service cache", 'no matches for kind "Widget"')
     viewer = User.viewer(home, everywhere=False)
-    assert "You may not read kustomizations" in viewer.why().stdout
+    assert re.search("You may not read .*kustomizations", viewer.why().stdout)
 
     cache = workload("Deployment", "cache", server(image="absent", imagePullPolicy="Never"))
     shop.push(4, {"base/cache.yaml": yaml.safe_dump(cache)})

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable
 
 import pytest
@@ -78,7 +79,7 @@ def test_the_class_of_an_ingress(namespace: Namespace) -> None:
     namespace.wait_ready()
     assert f'there is no ingress class "{namespace.name}"' in why(namespace)
     viewer = User.viewer(namespace, everywhere=False)
-    assert "You may not read ingressclasses" in viewer.why("ingress/front").stdout
+    assert re.search("You may not read .*ingressclasses", viewer.why("ingress/front").stdout)
     namespace.apply(new("IngressClass", namespace.name, version, spec={"controller": "a.test/b"}))
     assert "1 ingress" in why(namespace, status=0)
     namespace.kubectl("delete", "ingressclass", namespace.name)

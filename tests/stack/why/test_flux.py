@@ -5,6 +5,8 @@ In snapshot 48, everything in the namespace shop is up.
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from service_precheck.core.errors import OperatorError
@@ -86,7 +88,7 @@ def test_the_first_failure(question: str) -> None:
     assert causes(snapshot, question) == ["flux kustomization/base"]
     assert REJECTED in snapshot.text(question)
     assert snapshot.text("orders") in (ROOT / "docs/guides/why.md").read_text()
-    assert not any("secret" in request for request in snapshot.requests)
+    assert not any("get secret" in request for request in snapshot.requests)
 
 
 @pytest.mark.parametrize("target", ["shop", ""])
@@ -289,10 +291,10 @@ def test_permissions() -> None:
     chain(snapshot)
     snapshot.forbidden = {"--all-namespaces", "gitrepositories.source.toolkit.fluxcd.io"}
     assert causes(snapshot) == ["flux kustomization/base"]
-    assert "You may not read gitrepositories" in snapshot.text()
+    assert re.search("You may not read .*gitrepositories", snapshot.text())
     snapshot.forbidden.add("--namespace=flux-system")
     assert f"{FLUX_KINDS[0]} in other namespaces" in snapshot.text()
-    with pytest.raises(OperatorError, match="You may not read kustomizations"):
+    with pytest.raises(OperatorError, match=r"You may not read .*kustomizations"):
         snapshot.answer("ks/apps")
 
 

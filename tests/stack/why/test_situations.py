@@ -89,7 +89,7 @@ def test_causes_that_only_the_gate_sees(line: str, answer: str) -> None:
     snapshot = waiting_for_api(line)
     assert first_line(snapshot, "web") == answer
     assert line.partition(": ")[2] in snapshot.text("web")
-    assert not any("secret" in request for request in snapshot.requests)
+    assert not any("get secret" in request for request in snapshot.requests)
 
 
 @pytest.mark.parametrize(("app", "blamed"), [("api", True), ("other", False)])

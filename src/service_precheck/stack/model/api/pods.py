@@ -6,7 +6,7 @@ import msgspec
 
 from .containers import Container, ContainerStatus
 from .conversion import Fields, Timestamp
-from .meta import Labels, ObjectMeta
+from .meta import Labels, ObjectMeta, ObjectReference
 from .sources import Volume
 
 
@@ -47,6 +47,7 @@ class PodSpec(Fields, frozen=True):
     init_containers: tuple[Container, ...] = ()
     containers: tuple[Container, ...] = ()
     volumes: tuple[Volume, ...] = ()
+    image_pull_secrets: tuple[ObjectReference, ...] = ()
     restart_policy: str = "Always"
     readiness_gates: tuple[ReadinessGate, ...] = ()
 

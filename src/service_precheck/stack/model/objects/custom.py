@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from service_precheck.kubernetes.objects import Json, part
-from service_precheck.stack.model.api.meta import ObjectMeta
+from service_precheck.stack.model.api.meta import ObjectMeta, Reference
 
 from .base import Object
 
@@ -15,6 +15,26 @@ _NAME_FIELDS = ("chart", "fullnameOverride", "nameOverride", "releaseName", "sec
 
 class CustomResource(Object):
     """An object of a kind that Kubernetes itself does not have."""
+
+    @classmethod
+    def may_produce(cls, _product: Reference, /) -> bool:
+        """Return True if an object may be among the `products` of some object of this kind."""
+        return False
+
+    @property
+    def has_status(self) -> bool:
+        """True if its operator has reported anything."""
+        return bool(self._document.manifest.get("status"))
+
+    @property
+    def has_clear_status(self) -> bool:
+        """True if the status shows whether it is ready. Otherwise, a gate asks for an option."""
+        return self.has_status and not self.verdict.urgent
+
+    @property
+    def phase(self) -> str:
+        """The field `status.phase`, or ""."""
+        return self._try_to_read(str, "status", "phase")
 
     @property
     def target_namespace(self) -> str:

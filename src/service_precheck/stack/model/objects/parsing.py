@@ -8,11 +8,13 @@ from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
 from service_precheck.stack.model.api.meta import Reference
 
+from .applications import Application
 from .autoscalers import Autoscaler, ScaledObject
 from .base import Object
 from .claims import Claim
 from .configs import ConfigMap, Secret
 from .custom import CustomResource
+from .databases import CnpgCluster
 from .events import Event
 from .networking import NetworkPolicy, Service
 from .pods import Pod
@@ -46,6 +48,7 @@ _CLASSES: dict[str, type[Object]] = {
     "horizontalpodautoscaler.autoscaling": Autoscaler,
     "scaledobject.keda.sh": ScaledObject,
     # Releases
+    "application.argoproj.io": Application,
     "helmrelease.helm.toolkit.fluxcd.io": Release,
     "kustomization.kustomize.toolkit.fluxcd.io": Release,
     # Their sources
@@ -57,6 +60,7 @@ _CLASSES: dict[str, type[Object]] = {
     "ocirepository.source.toolkit.fluxcd.io": FluxSource,
     # Producers of Secrets
     "certificate.cert-manager.io": Certificate,
+    "cluster.postgresql.cnpg.io": CnpgCluster,
     "externalsecret.external-secrets.io": ExternalSecret,
     "sealedsecret.bitnami.com": SealedSecret,
 }

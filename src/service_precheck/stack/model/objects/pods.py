@@ -54,6 +54,12 @@ class Pod(Workload):
         return bool(self.state.reason)
 
     @property
+    def pull_secrets(self) -> tuple[Reference, ...]:
+        """The Secrets with logins to registries, including those of its service account."""
+        secrets = self.pod.image_pull_secrets
+        return tuple(Reference("", "secret", self.namespace, secret.name) for secret in secrets)
+
+    @property
     def node(self) -> str:
         """The name of the pod's node, or "" if it has none yet."""
         return self.pod.node_name

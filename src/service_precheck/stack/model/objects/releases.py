@@ -61,6 +61,8 @@ class FluxSource(FluxObject):
 class Release(FluxObject):
     """A Kustomization or a HelmRelease."""
 
+    tool = "Flux"
+
     def __init__(self, document: Document) -> None:
         super().__init__(document)
         self.spec = self._read(ReleaseSpec, "spec")

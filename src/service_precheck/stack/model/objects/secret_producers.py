@@ -15,6 +15,16 @@ class SecretProducer(CustomResource):
     secret_name: str
     keys: list[str] | None = None
 
+    @classmethod
+    def may_produce(cls, product: Reference) -> bool:
+        """Return True for any Secret."""
+        return product.kind == "secret"
+
+    @property
+    def has_clear_status(self) -> bool:
+        """True if a condition shows whether it is ready."""
+        return bool(self.conditions) and super().has_clear_status
+
     @property
     def products(self) -> list[Reference]:
         """The Secret."""
@@ -47,6 +57,14 @@ class ExternalSecret(SecretProducer):
         spec = self._read(ExternalSecretSpec, "spec")
         self.secret_name = spec.target.name or self.name
         self.keys = _external_keys(spec)
+        self._policy = spec.target.creation_policy
+
+    @property
+    def products(self) -> list[Reference]:
+        """The Secret, unless somebody else must create it before this object can add its keys."""
+        if self._policy == "None" or self.condition("Ready").reason == "SecretMissing":
+            return []
+        return super().products
 
 
 def _external_keys(spec: ExternalSecretSpec) -> list[str] | None:

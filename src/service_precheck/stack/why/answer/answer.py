@@ -61,7 +61,7 @@ class Answer:
     explanations: the causes, the one with the most workloads first.
     notes: sentences about what the search could not see, and about other causes that may matter.
     checked: what the search has examined, such as "the selectors of 2 services".
-    exists: False if the question is about an object that Flux may have failed to create.
+    exists: False if the question is about an object that Flux or Argo CD may have failed to create.
     blind_spots: without explanations, the unreadable objects that may hide one.
     """
 

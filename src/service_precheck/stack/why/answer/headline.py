@@ -2,6 +2,7 @@
 
 import re
 
+from service_precheck.stack.model.objects.applications import Application
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.releases import Release
 from service_precheck.stack.model.objects.routers import Router
@@ -118,7 +119,7 @@ def _is_certain_deadlock(explanation: Explanation) -> bool:
 def _absent_state(answer: Answer) -> str:
     if all(cause.kind is Trouble.MISSING for cause in answer.causes):
         return "does not exist"
-    return "does not exist, and Flux is blocked"
+    return f"does not exist, and {listed(_tools(answer))} is blocked"
 
 
 def _ready_state(answer: Answer) -> str:
@@ -129,7 +130,13 @@ def _ready_state(answer: Answer) -> str:
     targets = dict.fromkeys(step.target for step in own if step.target)
     if targets:
         return f"is ready, but cannot reach {first_few(list(targets))}"
-    return "still runs, but Flux cannot update it"
+    return f"still runs, but {listed(_tools(answer))} cannot update it"
+
+
+def _tools(answer: Answer) -> list[str]:
+    """Return the names of the affected tools that apply manifests, such as Flux."""
+    tools = {item.tool for item in answer.affected if isinstance(item, Release | Application)}
+    return sorted(tools)
 
 
 def _side_steps(answer: Answer) -> list[Step]:
@@ -147,9 +154,11 @@ def _namespace_state(answer: Answer) -> str:
         return _not_up(answer, down)
     if routes:
         return f"Traffic cannot pass {_route_names(routes)}"
-    if any(isinstance(resource, Release) for resource in answer.affected):
-        return f"Flux cannot bring {answer.namespace} up to date"
+    if _tools(answer):
+        return f"{listed(_tools(answer))} cannot bring {answer.namespace} up to date"
     targets = {step.target for step in _side_steps(answer)}
+    if not targets:
+        return f"Not everything in {answer.namespace} is ready"
     return f"Traffic cannot reach {first_few(sorted(targets))}"
 
 

@@ -106,6 +106,7 @@ class Diagnosis:
         each of them.
     quotes: the events or the status of an object that has no step of its own, without secrets.
     missing_in: the namespace that lacks an object, if creating one would help. Otherwise "".
+    products: the objects that are missing, empty or off. The search goes on to their producers.
     """
 
     kind: Trouble
@@ -116,6 +117,7 @@ class Diagnosis:
     evidence: tuple[str, ...] = field(default=(), compare=False)
     quotes: tuple[str, ...] = field(default=(), compare=False)
     missing_in: str = field(default="", compare=False)
+    products: tuple[Reference, ...] = field(default=(), compare=False)
 
 
 # What is in the way of a target: other subjects, or causes.

@@ -6,6 +6,8 @@ from textwrap import wrap
 
 from service_precheck.core.text import escaped
 from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.applications import Application
+from service_precheck.stack.model.objects.custom import CustomResource
 from service_precheck.stack.model.objects.parsing import class_for
 from service_precheck.stack.model.objects.releases import Release
 
@@ -65,8 +67,10 @@ def _others(explanation: Explanation, steps: Sequence[Step]) -> list[Named]:
 def _fix_is_enough(explanation: Explanation) -> bool:
     if explanation.cause.kind is Trouble.CYCLE:
         return False
-    # Nobody knows whether the revision that Flux has yet to apply is enough for the waiters.
-    return not any(isinstance(resource, Release) for resource in explanation.resources)
+    # Nobody knows whether the revision that is yet to be applied is enough for the waiters.
+    return not any(
+        isinstance(resource, Release | Application) for resource in explanation.resources
+    )
 
 
 def _rows(answer: Answer, steps: Sequence[Step]) -> Iterator[str]:
@@ -87,8 +91,10 @@ def _row(answer: Answer, step: Step) -> StepRow:
 
 
 def _needs_kind(reference: Reference) -> bool:
-    # A route or a release often has the name of the workload in the next row.
-    return issubclass(class_for(reference), ROUTES | Release) or reference.kind == "namespace"
+    if reference.kind == "namespace":
+        return True
+    # A route or a producer often has the name of the workload in the next row.
+    return issubclass(class_for(reference), ROUTES | CustomResource)
 
 
 def _lines(row: StepRow, margin: str) -> Iterator[str]:

@@ -29,6 +29,7 @@ class Trouble(StrEnum):
     BACK_OFF = "back-off"
     DEPENDENCY = "dependency"
     FLUX = "flux"
+    ARGO_CD = "argo-cd"
     OUTSIDE = "outside"
     UNKNOWN = "unknown"
     STARTING = "starting"
@@ -56,7 +57,10 @@ TROUBLES = {
         "A Job or one of its attempts has failed, or it keeps running after one of its containers "
         "has finished"
     ),
-    Trouble.OFF: "A workload is scaled to zero, suspended or paused, or a release is suspended",
+    Trouble.OFF: (
+        "A workload is scaled to zero, suspended or paused, a release is suspended, "
+        "or a database is hibernated"
+    ),
     Trouble.SELECTOR: "A selector matches no pod",
     Trouble.PORT: "The Service does not have the port, or nothing listens behind it",
     Trouble.ROUTE: "A gateway is not ready, or has not accepted an HTTPRoute or a GRPCRoute",
@@ -78,6 +82,7 @@ TROUBLES = {
         "login fails; or an operator's object is not ready"
     ),
     Trouble.FLUX: "Flux cannot fetch a source, or cannot build, apply or install a release",
+    Trouble.ARGO_CD: "Argo CD cannot read a source, cannot sync, or has not created an object",
     Trouble.OUTSIDE: "The host is outside the cluster, or in a namespace that you may not read",
     Trouble.UNKNOWN: "A pod is stuck, and neither its log nor the cluster shows why",
     Trouble.STARTING: "Nothing is broken, it only takes time",

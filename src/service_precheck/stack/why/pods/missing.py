@@ -1,6 +1,7 @@
 """Recognize missing objects in the messages of Kubernetes, so that nobody has to read Secrets."""
 
 import re
+from dataclasses import replace
 
 from service_precheck.kubernetes.kinds import built_in, split_kind
 from service_precheck.stack.model.api.meta import Reference
@@ -35,7 +36,8 @@ def missing(cluster: Cluster, resource: Reference, user: Workload) -> Diagnosis:
     advice = Edit("then create it, or correct its name", user)
     sentence = f"there is no {_WORDS.get(kind, kind)} {cluster.called(resource)}"
     namespace = resource.namespace or user.namespace
-    return Diagnosis(Trouble.MISSING, sentence, (resource,), command, advice, missing_in=namespace)
+    cause = Diagnosis(Trouble.MISSING, sentence, (resource,), command, advice)
+    return replace(cause, missing_in=namespace, products=(resource,))
 
 
 def missing_in_message(cluster: Cluster, message: str, user: Workload) -> Diagnosis | None:
@@ -54,4 +56,5 @@ def _missing_key(cluster: Cluster, resource: Reference, key: str, user: Workload
     sentence = f"the {resource.kind} {cluster.called(resource)} has no key {key}"
     command = cluster.command(namespace, f"describe {resource.kind}s {resource.name}")
     advice = Edit("then add the key, or correct it", user)
-    return Diagnosis(Trouble.MISSING, sentence, (resource,), command, advice, missing_in=namespace)
+    cause = Diagnosis(Trouble.MISSING, sentence, (resource,), command, advice)
+    return replace(cause, missing_in=namespace, products=(resource,))

@@ -1,6 +1,7 @@
 """Find out why a pod with a node cannot start or does not count, from the kubelet's messages."""
 
 import re
+from dataclasses import replace
 
 from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, editable
@@ -19,6 +20,8 @@ _PASSING = re.compile(r"failed to sync \w+ cache|no relationship found|not regis
 _MOUNT_ROUND = 150
 # A first attempt to mount a volume often fails, and the kubelet retries within this many seconds.
 _FIRST_MOUNT = 15
+# A registry requires a login, or rejects one.
+_DENIED = re.compile(r"authoriz|authenticat|credentials|denied|forbidden", re.IGNORECASE)
 
 
 class PendingPod(Explainer):
@@ -52,6 +55,8 @@ class PendingPod(Explainer):
             action = "then check the node's access to the registry, or correct the image"
         sentence = f"the image {container.image} cannot be pulled"
         cause = self._cause(Trouble.IMAGE, sentence, self._edit(action))
+        if _DENIED.search(message):
+            cause = replace(cause, products=self._pod.pull_secrets)
         # Each layer of the container runtime repeats the image before it adds its own words.
         reason = message.rpartition('": ')[2]
         return self._step(f"cannot start{container.which}", cause, reason)

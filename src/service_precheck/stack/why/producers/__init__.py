@@ -1,1 +1,1 @@
-"""Why Flux or an operator has not brought its objects up."""
+"""Why Flux, Argo CD or an operator has not brought its objects up."""

@@ -4,39 +4,103 @@ The role `view` covers only some custom kinds. For the others, the `ownerReferen
 workloads still show the way.
 """
 
-from collections.abc import Iterator
+from collections import defaultdict
+from dataclasses import replace
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.applications import Application
 from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.custom import CustomResource
+from service_precheck.stack.model.objects.parsing import class_for
 from service_precheck.stack.model.objects.releases import Release
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.producers.kinds import PRODUCER_KINDS
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
+from service_precheck.stack.why.reading.producers import Applier
+from service_precheck.stack.why.reading.requests import only
 
-# For example, a Kafka owns a node pool, which owns a pod set, which owns a pod.
-MAX_OWNER_DEPTH = 4
+from . import argo_cd
+from .operator_status import diagnose
+from .reports import quote_message
+
+
+def is_operated(reference: Reference) -> bool:
+    """Return True for an operator's object, unlike a workload, a release or an Application."""
+    kind = class_for(reference)
+    return issubclass(kind, CustomResource) and not issubclass(kind, Applier)
 
 
 def owned_by(cluster: Cluster, owner: Reference) -> list[Workload]:
     """Return the workloads and single pods that an object owns, also through other objects."""
-    owned = [
-        workload
-        for workload in cluster.stack.workloads
-        if any(map(owner.means, _ancestors(cluster, workload)))
-    ]
+    owned = []
+    for workload in cluster.stack.workloads:
+        if any(map(owner.means, cluster.producers.ancestors(workload))):
+            owned.append(workload)
     # An old backup that has failed does not explain a server.
-    return [workload for workload in owned if should_be_up(workload)] or owned
+    return list(filter(should_be_up, owned)) or owned
+
+
+def owners_in(cluster: Cluster, namespace: str) -> list[Reference]:
+    """Return the operators' objects that own a namespace's servers and Services.
+
+    The owners of mere tasks, or of workloads that are switched off, need not be ready.
+    """
+    owned = defaultdict(list)
+    for resource in (*cluster.stack.workloads, *cluster.stack.services.values()):
+        if resource.namespace == namespace:
+            for owner in filter(is_operated, cluster.producers.ancestors(resource)):
+                owned[owner].append(resource)
+    found = []
+    for owner, resources in owned.items():
+        workloads = only(Workload, resources)
+        if not workloads or any(map(_is_server, workloads)):
+            found.append(owner)
+    return found
+
+
+def _is_server(workload: Workload) -> bool:
+    return should_be_up(workload) and workload.pod.restart_policy == "Always"
+
+
+def at_home(cluster: Cluster) -> list[CustomResource]:
+    """Return the readable operators' objects that a question about the namespace includes."""
+    found = list(map(cluster.producers.get, owners_in(cluster, cluster.home)))
+    for kind in PRODUCER_KINDS:
+        found += cluster.requests.readable(kind, cluster.home)
+    return only(CustomResource, dict.fromkeys(found))
+
+
+def namespace_steps(cluster: Cluster) -> list[Step]:
+    """Return the faults that these objects clearly report, and that no workload explains."""
+    found = []
+    for resource in at_home(cluster):
+        if resource.has_clear_status and not resource.metadata.deletion_timestamp:
+            found += steps(cluster, resource)
+    return [step for step in found if isinstance(step.to, Diagnosis)]
 
 
 def steps(cluster: Cluster, resource: Object) -> list[Step]:
     """Return why an operator's object is not ready. The list is empty if it is ready."""
-    subject, seen = Subject(resource), verdict_on(resource).seen
-    return [Step(subject, seen, blocker) for blocker in blockers(cluster, resource)]
+    subject = Subject(resource)
+    found = []
+    for blocker in blockers(cluster, resource):
+        if isinstance(blocker, Diagnosis):
+            state, *details = blocker.quotes
+            found.append(Step(subject, state.removeprefix("it "), blocker, tuple(details)))
+        else:
+            found.append(Step(subject, quote_message(verdict_on(resource).seen), blocker))
+    return found
+
+
+def own_cause(cluster: Cluster, resource: Object) -> Diagnosis:
+    """Return the cause that an operator's object is not ready, whatever its workloads do."""
+    return diagnose(cluster, resource, verdict_on(resource))
 
 
 def verdict_on(resource: Object, spec: Spec | None = None) -> Verdict:
@@ -50,28 +114,22 @@ def verdict_on(resource: Object, spec: Spec | None = None) -> Verdict:
 
 def blockers(cluster: Cluster, resource: Object, spec: Spec | None = None) -> Blockers:
     """Return what keeps an operator's object from being ready, for a target if there is one."""
-    if (verdict := verdict_on(resource, spec)).ready:
+    verdict = verdict_on(resource, spec)
+    if verdict.ready:
         return []
     workload = cluster.stack.get(resource.reference)
     if isinstance(workload, Workload) and not cluster.is_up(workload):
         return cluster.down_among([workload])
     if isinstance(resource, Release) and not resource.is_ready:
         return [Subject(resource)]
-    sentence = f"the {resource.kind} {cluster.called(resource)} does not report that it is ready"
-    words = f"describe {resource.reference.full_kind} {resource.name}"
-    command = cluster.command(resource.namespace, words)
-    advice = verdict.hint or "then read the log of its operator"
-    quotes = (f"it {verdict.seen}",)
-    cause = Diagnosis(
-        Trouble.DEPENDENCY, sentence, (resource.reference,), command, advice, quotes=quotes
-    )
-    return cluster.down_among(owned_by(cluster, resource.reference)) or [cause]
-
-
-def _ancestors(
-    cluster: Cluster, resource: Object, depth: int = MAX_OWNER_DEPTH
-) -> Iterator[Reference]:
-    for owner in resource.owners if depth else ():
-        yield owner
-        for parent in cluster.resources(owner.full_kind, owner.namespace, owner.name):
-            yield from _ancestors(cluster, parent, depth - 1)
+    if isinstance(resource, Application) and argo_cd.blockage(cluster, resource):
+        return [Subject(resource)]
+    down = cluster.down_among(owned_by(cluster, resource.reference))
+    cause = diagnose(cluster, resource, verdict)
+    if cause.kind == Trouble.OFF:
+        return [cause]
+    if down:
+        return down
+    if spec and verdict.hint:
+        cause = replace(cause, advice=verdict.hint)
+    return [cause]

@@ -3,12 +3,16 @@
 import re
 
 from service_precheck.kubernetes.masking import masked_message
+from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.applications import Application
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import MAX_QUOTE_LENGTH
 from service_precheck.stack.why.reading.cluster import Cluster
 
+# For this many seconds, a controller that reports work in progress counts as merely slow.
+PATIENCE = 600
 # Errors may repeat a whole object, or a value that the API server has rejected.
 _DUMP = re.compile(r'(?:map\[|&?\w+\.\w+\{|\{\\*")(?:.*[\]}]|.*)')
 _SECRET_VALUE = re.compile(r"(\bSecret\b.*?(?:Invalid value:|, got) ).*")
@@ -19,11 +23,18 @@ def report(
 ) -> Step:
     """Return the step from an object to its own `state`, such as "cannot be built"."""
     sentence = f"the {resource.kind} {cluster.called(resource)} {state}"
-    command = cluster.command(resource.namespace, f"describe {resource}")
+    command = cluster.describe_command(resource)
+    if isinstance(resource, Application):
+        command = describe_with_group(cluster, resource.reference)
     objects = () if kind == Trouble.STARTING else (resource.reference,)
     cause = Diagnosis(kind, sentence, objects, command, advice)
     distinct = dict.fromkeys(filter(None, messages))
     return Step(Subject(resource), state, cause, tuple(map(quote_message, distinct)))
+
+
+def describe_with_group(cluster: Cluster, resource: Reference) -> str:
+    """Return the command that shows an object. Several API groups may have a kind with its name."""
+    return cluster.command(resource.namespace, f"describe {resource.full_kind} {resource.name}")
 
 
 def quote_message(message: str) -> str:

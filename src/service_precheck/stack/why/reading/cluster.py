@@ -24,6 +24,7 @@ from service_precheck.stack.why.answer.words import duration
 
 from .containers import LiveContainer, containers_of
 from .destinations import Unreadable, namespace_in, ready_pods_in
+from .producers import Producers
 from .releases import Releases
 from .requests import ROUTER_KINDS, Requests, only
 
@@ -47,6 +48,7 @@ class Cluster:
     def _index(self) -> None:
         self.releases = Releases(self.requests)
         self.stack = Stack(self.requests.objects())
+        self.producers = Producers(self.requests, self.releases, self.stack)
         self._configured: dict[str, Stack] = {}
         self._resources: dict[tuple[str, str], dict[str, list[Object]]] = {}
 

@@ -4,12 +4,11 @@ For the fields, see https://fluxcd.io/flux/components/.
 """
 
 import re
-from collections.abc import Iterator
 from functools import cache
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.graphs import reachable
-from service_precheck.stack.model.objects.base import RELEASES, Object
+from service_precheck.stack.model.objects.base import RELEASES
 from service_precheck.stack.model.objects.releases import (
     FluxObject,
     FluxSource,
@@ -65,17 +64,6 @@ class Releases:
         if self.find(reference):
             return False
         return self._requests.find(plural(reference), reference.namespace) is not None
-
-    def appliers(self, resource: Object) -> Iterator[Release]:
-        """Yield the release of an object. For a HelmRelease, also yield the one with its values."""
-        release = self.get(resource.applied_by)
-        if release is None:
-            return
-        yield release
-        if release.kind == "HelmRelease":
-            parent = self.get(release.applied_by)
-            if parent:
-                yield parent
 
     def upstream(self, release: Release) -> set[Release]:
         """Return a release, and all that it depends on directly or indirectly."""

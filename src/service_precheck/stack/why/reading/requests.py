@@ -21,6 +21,7 @@ from service_precheck.stack.model.objects.workload_kinds import (
     Lifetime,
     WorkloadKind,
 )
+from service_precheck.stack.why.answer.words import listed
 
 from .containers import LiveContainer
 from .replies import API_VERSIONS, LATER, Replies, Request, listing
@@ -43,6 +44,8 @@ CUSTOM_KINDS = tuple(kind.resource for kind in LISTED_WORKLOADS if kind.is_custo
 FLUX_KINDS = tuple(f"{kind.lower()}s.{group}" for kind, group in RELEASES.items())
 # The argument of `kubectl get` for each kind.
 ROUTER_KINDS = {"ingress": "ingresses"} | {kind: f"{kind}s.{GATEWAY_GROUP}" for kind in ROUTE_KINDS}
+APPLICATIONS = "applications.argoproj.io"
+APPLIER_KINDS = (*FLUX_KINDS, APPLICATIONS)
 _FIRST = (*KINDS, "ingresses")
 # A log can name any number of namespaces.
 MAX_NAMESPACES = 20
@@ -70,7 +73,7 @@ class Requests:
         self.include(self.home)
         for kind in ROUTER_KINDS.values():
             self.get(kind, self.home)
-        for kind in FLUX_KINDS:
+        for kind in APPLIER_KINDS:
             self.everywhere(kind, ())
         self.fetch()
 
@@ -117,7 +120,7 @@ class Requests:
         return not any(reply.error for reply in replies)
 
     def include(self, namespace: str) -> None:
-        """Request the objects of a namespace that Flux names, even beyond MAX_NAMESPACES."""
+        """Request the objects of a namespace that an applier names, even beyond MAX_NAMESPACES."""
         if is_namespace(namespace):
             self._namespaces.setdefault(namespace, _basics(namespace))
             self.can_read(namespace)
@@ -230,17 +233,20 @@ class Requests:
         yield from self.notes_about(self._noted)
 
     def notes_about(self, words: Iterable[str]) -> Iterator[str]:
-        """Yield a sentence for each of these kinds that kubectl has failed to get."""
+        """Yield sentences about those of some kinds that kubectl has failed to get."""
+        forbidden = []
         for word in words:
-            if word not in self._noted:
-                continue
             failures = list(self._failures(word))
-            if any(reply.is_forbidden for reply in failures):
-                at_home = self._replies.known.get(listing(word, self.home), LATER)
-                what = word if at_home.error else f"{word} in other namespaces"
-                yield f"You may not read {what}, so this answer may be incomplete."
-            elif failures:
+            if word not in self._noted or not failures:
+                continue
+            if not any(reply.is_forbidden for reply in failures):
                 yield f"kubectl could not get all {word}, so this answer may be incomplete."
+            elif self._replies.known.get(listing(word, self.home), LATER).error:
+                forbidden.append(word)
+            else:
+                forbidden.append(f"{word} in other namespaces")
+        if forbidden:
+            yield f"You may not read {listed(forbidden, 'or')}, so this answer may be incomplete."
 
     def _failures(self, word: str) -> Iterator[Reply]:
         for request, reply in self._replies.known.items():

@@ -1,6 +1,7 @@
 """Find the objects that the answer "up" needs, but that kubectl could not list.
 
 Without a sign that Flux applies the objects in question, the user need not read Flux's objects.
+The role `view` does not cover Argo CD and most operators, so their objects get only a note.
 """
 
 from collections.abc import Iterable, Iterator
@@ -34,7 +35,7 @@ def blind_spots(cluster: Cluster, topic: Topic, examined: list[Object]) -> list[
         workloads = [item for item in cluster.stack.workloads if item.applied_by in references]
         examined = [*tree, *workloads]
         if topic.kind == "HelmRelease":
-            examined += cluster.releases.appliers(topic)
+            examined += cluster.producers.appliers(topic)
         for release in tree:
             needed += _below(cluster, release)
     elif isinstance(topic, list | Service):
@@ -60,7 +61,7 @@ def _needed_for(cluster: Cluster, resource: Object) -> Iterator[_Listing]:
     """Yield the kinds and namespaces of the objects that can show a fault of this one."""
     if isinstance(resource, Release):
         yield from _not_found(cluster, cluster.releases.sources(resource))
-    # As in `Releases.appliers`, the parent of a Kustomization does not count.
+    # As in `Producers.appliers`, the parent of a Kustomization does not count.
     if resource.applied_by and resource.kind != "Kustomization":
         yield from _not_found(cluster, [resource.applied_by])
     if isinstance(resource, Workload) and resource.uses_config_maps:

@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Iterator
 
+from service_precheck.stack.model.objects.applications import Application
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.pods import Pod
@@ -11,6 +12,7 @@ from service_precheck.stack.model.objects.routers import GatewayRoute, Ingress, 
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.words import times
+from service_precheck.stack.why.producers import operators
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import STABLE_SECONDS, containers_of
 from service_precheck.stack.why.reading.requests import only
@@ -28,6 +30,7 @@ _CHECKS = {
     Ingress: ("ingress", "ingresses", "backends"),
     GatewayRoute: ("route", "routes", "status, backends"),
     Release: ("Flux release", "Flux releases", "status, source"),
+    Application: ("Argo CD application", "Argo CD applications", "sync"),
     Object: ("custom resource", "custom resources", "status"),
 }
 
@@ -53,6 +56,7 @@ def doubts(cluster: Cluster, examined: list[Object]) -> list[str]:
         *_recent_restarts(cluster, workloads),
         *routers.notes(cluster, only(Router, examined)),
         *_suspended(cluster, only(Release, examined)),
+        *_unsettled(only(Application, examined)),
         *_unread_callees(cluster, workloads),
     ]
 
@@ -79,6 +83,20 @@ def _suspended(cluster: Cluster, releases: list[Release]) -> list[str]:
         objects.update(filter(None, sources))
     names = [str(resource) for resource in objects if resource.is_suspended]
     return _note("Flux applies no changes while these are suspended", sorted(names))
+
+
+def _unsettled(applications: list[Application]) -> list[str]:
+    sentences = {f"{item} {item.verdict.seen}" for item in applications if not item.verdict.ready}
+    return _note("According to Argo CD", sorted(sentences))
+
+
+def unclear_statuses(cluster: Cluster, shown: list[Explanation]) -> list[str]:
+    """Return a sentence about the operators' objects that the search cannot judge, if any."""
+    unclear = {item for item in operators.at_home(cluster) if not item.has_clear_status}
+    for explanation in shown:
+        unclear.difference_update(explanation.resources)
+    title = "Not judged, because their status shows neither success nor failure"
+    return _note(title, sorted(map(str, unclear)))
 
 
 def _unread_callees(cluster: Cluster, workloads: list[Workload]) -> list[str]:

@@ -5,20 +5,26 @@ from dataclasses import dataclass
 from service_precheck.core.errors import Mistake, OperatorError, closest
 from service_precheck.kubernetes.kinds import built_in, split_kind
 from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.applications import Application
 from service_precheck.stack.model.objects.base import RELEASES, Object
 from service_precheck.stack.model.objects.releases import Release
 from service_precheck.stack.model.objects.workload_kinds import workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import is_job
 from service_precheck.stack.why.producers import operators
-from service_precheck.stack.why.producers.flux.overview import Flux
+from service_precheck.stack.why.producers.argo_cd import applications_for
+from service_precheck.stack.why.producers.supply import Supply
 from service_precheck.stack.why.reading import releases
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
-from service_precheck.stack.why.reading.requests import FLUX_KINDS, LISTED_WORKLOADS, ROUTER_KINDS
+from service_precheck.stack.why.reading.requests import (
+    APPLIER_KINDS,
+    LISTED_WORKLOADS,
+    ROUTER_KINDS,
+)
 
 # Several workloads or pods; or one Service, Ingress, release or object of an operator.
-# A mere reference is an object that Flux may have failed to create.
+# A mere reference is an object that an applier may have failed to create.
 Topic = list[Workload] | Object | Reference
 _KINDS = (*ROUTER_KINDS, "service", *(kind.name.lower() for kind in LISTED_WORKLOADS))
 # The spellings of kubectl and of Flux's own command.
@@ -74,7 +80,8 @@ def asked(cluster: Cluster, text: str) -> Topic:
     question = _Question(word, name)
     if question.kind in RELEASE_KINDS:
         return _release_of_kind(cluster, RELEASE_KINDS[question.kind], name)
-    for find in (_custom, _workloads, _owned_pods, _owned_workloads, _entrance, _release):
+    finders = (_custom, _workloads, _borrowers, _owned_pods, _owned_workloads, _entrance)
+    for find in (*finders, _release, _application):
         topic = find(cluster, question)
         if topic:
             return topic
@@ -117,6 +124,11 @@ def _workloads(cluster: Cluster, question: _Question) -> list[Workload]:
     return [workload for workload in candidates if question.means(workload.reference)]
 
 
+def _borrowers(cluster: Cluster, question: _Question) -> list[Workload]:
+    """A Deployment that only provides its template stands for its Rollout."""
+    return [item for item in _at_home(cluster) if question.means(item.template_owner.reference)]
+
+
 def _owned_pods(cluster: Cluster, question: _Question) -> list[Workload]:
     """An operator's object or a ReplicaSet stands for its pods."""
     running: list[Workload] = []
@@ -156,6 +168,16 @@ def _release(cluster: Cluster, question: _Question) -> Release | None:
     if question.word:
         return None
     return _nearest(cluster, _releases_named(cluster, question.name))
+
+
+def _application(cluster: Cluster, question: _Question) -> Application | None:
+    """An Application is rarely in the namespace of its objects."""
+    if question.kind not in ("", "app", "apps", "application", "applications"):
+        return None
+    for application in cluster.settled(lambda: applications_for(cluster, cluster.home)):
+        if application.name == question.name:
+            return application
+    return None
 
 
 def _release_of_kind(cluster: Cluster, kind: str, name: str) -> Topic:
@@ -204,11 +226,11 @@ def _not_found(cluster: Cluster, question: _Question) -> Reference:
 
 
 def _absent(cluster: Cluster, kind: str, name: str, problem: str, remedy: str) -> Reference:
-    """Return an object that Flux may have failed to create. Otherwise, raise OperatorError."""
+    """Return an object that an applier may have failed to create, or raise OperatorError."""
     absent = Reference(RELEASES.get(kind, ""), kind.lower(), cluster.home, name)
-    if cluster.settled(lambda: Flux(cluster).absent_steps(absent)):
+    if cluster.settled(lambda: Supply(cluster).steps(absent)):
         return absent
-    for note in cluster.requests.notes_about(FLUX_KINDS):
+    for note in cluster.requests.notes_about(APPLIER_KINDS):
         remedy += f". {note.removesuffix('.')}"
     raise _error(cluster, problem, remedy)
 

@@ -7,7 +7,7 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Answer, Explanation
 from service_precheck.stack.why.answer.steps import Named, is_job
-from service_precheck.stack.why.producers.flux.overview import Flux
+from service_precheck.stack.why.producers.supply import Supply
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
 
@@ -34,8 +34,9 @@ def _about_namespace(cluster: Cluster) -> Answer:
     explanations = _most_urgent(explanations)
     lacks = list(cluster.requests.notes())
     examined: list[Object] = [*workloads, *cluster.home_services, *cluster.routers]
-    examined += Flux(cluster).of_namespace(cluster.home)
+    examined += Supply(cluster).of_namespace()
     others = notes.unplaced_causes(cluster, explanations)
+    others += notes.unclear_statuses(cluster, explanations)
     down = _down(cluster, workloads, explanations)
     answer = _answer(cluster, workloads, down, explanations, examined)
     return replace(answer, notes=(*answer.notes, *others, *lacks))
@@ -88,7 +89,7 @@ def _examined_for(cluster: Cluster, topic: Topic) -> list[Object]:
     own = only(Object, _resources(topic))
     examined = [*own, *services_for(cluster, only(Workload, own))]
     for resource in own:
-        examined += cluster.releases.appliers(resource)
+        examined += cluster.producers.appliers(resource)
     return examined
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from dataclasses import replace
 
-from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.objects.applications import Application
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.releases import Release
 from service_precheck.stack.model.objects.routers import Router
@@ -11,9 +11,9 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
-from service_precheck.stack.why.producers import operators
+from service_precheck.stack.why.producers import argo_cd, operators
 from service_precheck.stack.why.producers.flux.members import applied_workloads
-from service_precheck.stack.why.producers.flux.overview import Flux
+from service_precheck.stack.why.producers.supply import Supply
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.traffic import entrances, routers
 from service_precheck.stack.why.waits import calls
@@ -28,7 +28,7 @@ class Walk:
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
-        self._flux = Flux(cluster)
+        self._supply = Supply(cluster)
 
     def follow(self, first: list[Step]) -> list[Step]:
         """Return some steps, and those of all subjects that they lead to."""
@@ -36,7 +36,7 @@ class Walk:
         queue = list(first)
         seen = {step.subject for step in first if step.waits}
         for queued in queue:
-            for step in self._flux.redirected(queued):
+            for step in self._supply.redirected(queued):
                 found.append(step)
                 if isinstance(step.to, Subject) and step.to not in seen:
                     seen.add(step.to)
@@ -46,7 +46,7 @@ class Walk:
     def from_namespace(self) -> list[Step]:
         """Return the first steps of all workloads and producers, and of routes with mistakes."""
         steps = self.from_topic(active(self._cluster))
-        steps += self._flux.namespace_steps()
+        steps += self._supply.namespace_steps()
         causes = {step.to for step in steps}
         for step in entrances.faults(self._cluster):
             # A Service needs no step of its own if one of its clients leads to the same cause.
@@ -59,20 +59,22 @@ class Walk:
     def from_unplaced_releases(self) -> list[Step]:
         """Return the first steps of the blocked releases whose namespace is unknown."""
         steps = []
-        for release in self._flux.blocked_anywhere:
-            steps += self._flux.steps(release)
+        for release in self._supply.flux.blocked_anywhere:
+            steps += self._supply.steps(release)
         return steps
 
     def from_topic(self, topic: Topic, name: str = "") -> list[Step]:
         """Return the first steps of the objects that the `name` in a question means."""
         if isinstance(topic, Release):
             return self._from_release(topic)
+        if isinstance(topic, Application):
+            return self._from_application(topic)
         if not isinstance(topic, list):
             return self._next_steps(Subject(topic))
         steps = []
         for workload in topic:
             if self._cluster.is_up(workload, name):
-                steps += self._flux.update_steps(Subject(workload))
+                steps += self._supply.update_steps(Subject(workload))
                 steps += self._call_steps(workload, is_asked=bool(name))
                 continue
             for subject in self._subjects(workload):
@@ -90,12 +92,24 @@ class Walk:
         """Return what is wrong with a release, or with anything below it."""
         steps = []
         for release in self._cluster.releases.tree(root):
-            steps += self._flux.deep_steps(release)
+            steps += self._supply.flux.deep_steps(release)
             for workload in filter(self._cluster.is_up, applied_workloads(self._cluster, release)):
                 steps += self._call_steps(workload, is_asked=False)
         if root.kind == "HelmRelease":
-            steps += self._flux.update_steps(Subject(root))
+            steps += self._supply.update_steps(Subject(root))
         return steps
+
+    def _from_application(self, application: Application) -> list[Step]:
+        """Return what is wrong with an Application, or with its workloads in any namespace."""
+        cluster = self._cluster
+        steps = argo_cd.blockage(cluster, application)
+        for down in cluster.down_among(argo_cd.listed_workloads(cluster, application)):
+            steps.append(Step(Subject(application), f"waits for {down}", down, waits=False))
+        for namespace in sorted(application.namespaces):
+            steps += argo_cd.steps(cluster, application, namespace)
+        if steps:
+            return steps
+        return operators.steps(cluster, application)
 
     def _call_steps(self, workload: Workload, *, is_asked: bool) -> list[Step]:
         if not self._cluster.current_pods(workload):
@@ -111,19 +125,15 @@ class Walk:
                 return entrances.service_steps(self._cluster, resource)
             case Router():
                 return routers.steps(self._cluster, resource)
-            case Reference():
-                return self._flux.absent_steps(resource)
-            case Release():
-                return self._flux.steps(resource)
             case _:
-                return operators.steps(self._cluster, resource)
+                return self._supply.steps(resource)
 
     def _workload_steps(self, workload: Workload, subject: Subject) -> list[Step]:
         steps = workload_steps(self._cluster, workload, subject.pod)
         if all(is_symptom(step.to) for step in steps):
             steps = calls.steps(self._cluster, workload, is_asked=False) + steps
         steps = [replace(step, subject=subject) for step in steps]
-        return steps + self._flux.update_steps(subject)
+        return steps + self._supply.update_steps(subject)
 
 
 def find_causes(cluster: Cluster, start: Callable[[Walk], list[Step]]) -> list[Explanation]:

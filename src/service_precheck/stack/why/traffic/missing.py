@@ -38,6 +38,7 @@ def no_object(cluster: Cluster, wanted: Reference, waiter: Object) -> Diagnosis:
         cluster.command(wanted.namespace, f"get {wanted.kind}s"),
         edit_name(cluster, waiter, wanted.name, action),
         missing_in=wanted.namespace,
+        products=(wanted,),
     )
     if is_job(wanted) and not near:
         return _for_expired_job(cluster, wanted, waiter, cause)

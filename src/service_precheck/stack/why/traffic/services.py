@@ -116,7 +116,13 @@ def _no_pods(cluster: Cluster, service: Service) -> Diagnosis:
     command = cluster.command(service.namespace, "get pods --show-labels")
     missing_in = "" if near else service.namespace
     return Diagnosis(
-        Trouble.SELECTOR, sentence, (service.reference,), command, advice, missing_in=missing_in
+        Trouble.SELECTOR,
+        sentence,
+        (service.reference,),
+        command,
+        advice,
+        missing_in=missing_in,
+        products=(service.reference,),
     )
 
 

@@ -193,6 +193,7 @@ class KubeTarget:
             sentence = f"{self._name} is missing, or has no key {listed(spec.keys, 'or')}"
             objects = (self._blamed,)
             cause = Diagnosis(Trouble.MISSING, sentence, objects, self._describe, "then add it")
+            cause = replace(cause, products=objects)
         elif cluster.requests.lacks_kind(spec.kind, self._namespace):
             sentence = f"the cluster does not have the kind {spec.kind}"
             command = cluster.command("", "get crd")

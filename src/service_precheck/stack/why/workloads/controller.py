@@ -47,7 +47,8 @@ def switched_off(cluster: Cluster, workload: Workload, state: Inactivity) -> Dia
     start = cluster.command(workload.namespace, _way_to_start(workload, state))
     advice = f"unless somebody has stopped it on purpose, run {start}"
     command = cluster.describe_command(workload)
-    return Diagnosis(Trouble.OFF, sentence, (workload.reference,), command, advice)
+    objects = (workload.reference,)
+    return Diagnosis(Trouble.OFF, sentence, objects, command, advice, products=objects)
 
 
 def _way_to_start(workload: Workload, state: Inactivity) -> str:

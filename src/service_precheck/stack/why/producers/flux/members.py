@@ -6,11 +6,11 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import RELEASES
 from service_precheck.stack.model.objects.releases import Release
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
-from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few
+from service_precheck.stack.why.producers.absence import is_gone
 from service_precheck.stack.why.producers.reports import report
 from service_precheck.stack.why.reading import releases
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -69,7 +69,7 @@ def deletion_steps(
     gone = []
     for member in release.inventory:
         is_meant = member.namespace == namespace and name in (None, member.name)
-        if is_meant and _is_gone(cluster, member):
+        if is_meant and is_gone(cluster, member):
             gone.append(str(member))
     if not gone:
         return []
@@ -85,13 +85,3 @@ def _restore_command(release: Release) -> str:
     if release.kind == "HelmRelease":
         return f"flux reconcile {which} --force"
     return f"flux reconcile {which}"
-
-
-def _is_gone(cluster: Cluster, member: Reference) -> bool:
-    """Return True for a workload that should run for ever, but certainly does not exist."""
-    kind = workload_kind(member)
-    if kind is None or kind.group != member.group or kind.lifetime is not Lifetime.ENDLESS:
-        return False
-    if cluster.stack.get(member):
-        return False
-    return cluster.requests.has_listed(kind, member.namespace)

@@ -6,11 +6,11 @@ from functools import cache, cached_property, partial
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.releases import Release
-from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.steps import Step, Subject
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.reading import releases
 from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.reading.requests import only
 
 from . import status
 from .blockage import blockage
@@ -29,9 +29,7 @@ class Flux:
     def of_namespace(self, namespace: str) -> list[Release]:
         """Return the releases that apply objects to a namespace."""
         found = [item for item in self._releases.all if releases.is_for(item, namespace)]
-        for resource in self._cluster.stack.objects:
-            if resource.namespace == namespace:
-                found += self._releases.appliers(resource)
+        found += only(Release, self._cluster.producers.appliers_in(namespace))
         return list(dict.fromkeys(found))
 
     def _find_blocked_in(self, namespace: str) -> list[Release]:
@@ -88,16 +86,6 @@ class Flux:
             steps += deletion_steps(self._cluster, release, namespace)
         return steps
 
-    def update_steps(self, subject: Subject) -> list[Step]:
-        """Return a step to each blocked release that should keep a subject up to date."""
-        if not isinstance(subject.resource, Object):
-            return []
-        return [
-            Step(subject, f"gets no updates from {release}", Subject(release), waits=False)
-            for release in self._releases.appliers(subject.resource)
-            if self.blockage(release)
-        ]
-
     def absent_steps(self, absent: Reference) -> list[Step]:
         """Return a step to each blocked release that may contain an object."""
         for release in self.of_namespace(absent.namespace):
@@ -115,24 +103,11 @@ class Flux:
             words = "has no workloads, but they may come from Flux"
         return [Step(Subject(absent), words, Subject(release)) for release in suspects]
 
-    def redirected(self, step: Step) -> list[Step]:
-        """Return the step, or better ones if it ends at an object that Flux should create."""
-        cause = step.to
-        if not isinstance(cause, Diagnosis) or not cause.missing_in:
-            return [step]
-        waiter = step.subject.resource
-        applier = waiter.applied_by if isinstance(waiter, Object) else None
-        suspects = self._suspects(cause.missing_in, applier)
-        if suspects:
-            quotes = (*step.quotes, f"({cause.sentence}; it may come from Flux)")
-            return [replace(step, to=Subject(release), quotes=quotes) for release in suspects]
-        return [replace(step, to=replace(cause, advice=self._advice(cause, applier)))]
-
-    def _suspects(self, namespace: str, applier: Reference | None) -> list[Release]:
+    def suspects(self, namespace: str, applier: Reference | None) -> list[Release]:
         """Return the blocked releases that may contain what a workload of the applier lacks."""
         blocked = self._blocked_in(namespace)
-        own = self._releases.get(applier)
-        if own is None or not self._is_checking(own):
+        own = self._cluster.producers.get(applier)
+        if not isinstance(own, Release) or not self._is_checking(own):
             return blocked
         # Releases that wait for a health check may be victims of this very cause.
         return [release for release in blocked if not self._waits_for_check(release)]
@@ -140,11 +115,11 @@ class Flux:
     def _waits_for_check(self, release: Release) -> bool:
         return any(map(self._is_checking, self._releases.upstream(release)))
 
-    def _advice(self, cause: Diagnosis, applier: Reference | None) -> Advice:
-        """Return where to add a missing object, if no release is to blame."""
-        own = self._releases.get(applier)
+    def advice(self, namespace: str, applier: Reference | None) -> str | None:
+        """Return where to add an object that blocked releases may have, or None without any."""
+        own = self._cluster.producers.get(applier)
         unplaced = self.blocked_anywhere
-        later = self._blocked_in(cause.missing_in)
+        later = self._blocked_in(namespace)
         if not later and all(self._depends_on(release, own) for release in unplaced):
             later = unplaced
         if later:
@@ -152,11 +127,9 @@ class Flux:
         if unplaced:
             names = _names(unplaced)
             return f"it may be in {names}, which Flux cannot apply yet; if not, add it to Git"
-        if applier and cause.kind == Trouble.MISSING:
-            return f"then add it, or correct the name, in the source of {applier}"
-        return cause.advice
+        return None
 
-    def _depends_on(self, release: Release, other: Release | None) -> bool:
+    def _depends_on(self, release: Release, other: Object | None) -> bool:
         return other != release and other in self._releases.upstream(release)
 
 

@@ -1,0 +1,74 @@
+"""The objects with which Argo CD applies others. See "Resource Tracking" in its user guide."""
+
+from __future__ import annotations
+
+from functools import cached_property
+
+from service_precheck.stack.model.api.argo_cd import (
+    ApplicationStatus,
+    ManagedResource,
+    SyncDestination,
+)
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.meta import Condition, Reference
+
+from .base import Object
+from .custom import CustomResource
+
+ARGO_CD_NAMESPACE = "argocd"
+
+
+class Application(CustomResource):
+    """An Application of Argo CD."""
+
+    tool = "Argo CD"
+
+    def __init__(self, document: Document) -> None:
+        super().__init__(document)
+        self.destination = self._read(SyncDestination, "spec", "destination")
+        self.status = self._try_to_read(ApplicationStatus, "status")
+
+    @property
+    def is_local(self) -> bool:
+        """True if it applies objects to its own cluster."""
+        if self.destination.name == "in-cluster":
+            return True
+        return self.destination.server.startswith("https://kubernetes.default")
+
+    @cached_property
+    def namespaces(self) -> set[str]:
+        """The namespaces to which it applies objects."""
+        found = {resource.namespace for resource in self.status.resources}
+        found.add(self.destination.namespace)
+        return found - {""}
+
+    @property
+    def members(self) -> list[ManagedResource]:
+        """The objects that should exist in this cluster after a sync."""
+        if not self.is_local:
+            return []
+        return [item for item in self.status.resources if not (item.hook or item.requires_pruning)]
+
+    @property
+    def products(self) -> list[Reference]:
+        """The members."""
+        return [member.reference for member in self.members]
+
+    @property
+    def source_errors(self) -> list[Condition]:
+        """The reasons why Argo CD does not know what to apply. These conditions have no status."""
+        types = ("ComparisonError", "InvalidSpecError", "UnknownError")
+        return [condition for condition in self.conditions if condition.type in types]
+
+
+def tracked_by(resource: Object) -> Reference | None:
+    """Return the Application in an object's annotation. Its namespace may be a mere default."""
+    tracking_id = resource.annotations.get("argocd.argoproj.io/tracking-id", "")
+    application, _, tracked = tracking_id.partition(":")
+    # Operators copy annotations to their products. Like Argo CD, ignore such copies.
+    if not tracked.endswith(f"/{resource.kind}:{resource.namespace}/{resource.name}"):
+        return None
+    namespace, _, name = application.rpartition("_")
+    if not namespace:
+        namespace = ARGO_CD_NAMESPACE
+    return Reference("argoproj.io", "application", namespace, name)

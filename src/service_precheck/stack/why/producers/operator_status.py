@@ -1,0 +1,74 @@
+"""Put the status of an operator's object into words. The gate's rules decide if it is ready."""
+
+import re
+from dataclasses import replace
+
+from service_precheck.core.verdict import Verdict
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.custom import CustomResource
+from service_precheck.stack.model.objects.databases import CnpgCluster
+from service_precheck.stack.model.objects.secret_producers import ExternalSecret
+from service_precheck.stack.why.answer.steps import Diagnosis
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.pods.explainer import STUCK
+from service_precheck.stack.why.reading.cluster import Cluster
+
+from .reports import PATIENCE, describe_with_group, quote_message
+
+# Operators have no common way to tell work from failure. These words occur in reasons and phases.
+_WORK = re.compile(
+    r"bootstrap|creating|initializing|issuing|pending|progress|provisioning|reconciling|setting up"
+    r"|starting|updating|upgrading|waiting",
+    re.IGNORECASE,
+)
+_FAILURE = re.compile(r"denied|error|fail|invalid|stalled", re.IGNORECASE)
+
+
+def diagnose(cluster: Cluster, resource: Object, verdict: Verdict) -> Diagnosis:
+    """Return the cause that an object is not ready, with what it reports as the quotes."""
+    name = f"the {resource.kind} {cluster.called(resource)}"
+    command = describe_with_group(cluster, resource.reference)
+    objects = (resource.reference,)
+    if isinstance(resource, CnpgCluster) and resource.is_hibernated:
+        advice = "unless somebody has stopped it on purpose, set cnpg.io/hibernation to off"
+        quote = "it has the annotation cnpg.io/hibernation=on"
+        return Diagnosis(
+            Trouble.OFF, f"{name} is hibernated", objects, command, advice, quotes=(quote,)
+        )
+    advice = "then read the log of its operator"
+    if isinstance(resource, CustomResource) and not resource.has_status:
+        advice = "then check that its operator runs"
+    sentence = f"{name} does not report that it is ready"
+    quotes = tuple(map(quote_message, _messages(cluster, resource, verdict)))
+    cause = Diagnosis(Trouble.DEPENDENCY, sentence, objects, command, advice, quotes=quotes)
+    if isinstance(resource, CustomResource) and _needs_time(cluster, resource):
+        sentence = f"{name} is not ready yet"
+        return replace(cause, kind=Trouble.STARTING, sentence=sentence, objects=(), advice="")
+    return cause
+
+
+def _messages(cluster: Cluster, resource: Object, verdict: Verdict) -> list[str]:
+    messages = [f"it {verdict.seen}"]
+    # A Certificate has the reason for a failure only here, and an ExternalSecret only in events.
+    issuing = resource.condition("Issuing")
+    if issuing.is_false:
+        messages.append(issuing.message)
+    if isinstance(resource, ExternalSecret):
+        messages += [event.message for event in cluster.events(resource)[:1]]
+    return messages
+
+
+def _needs_time(cluster: Cluster, resource: CustomResource) -> bool:
+    """Return True if an operator has recently begun to work on an object, and has not failed."""
+    if not resource.has_status:
+        return cluster.now - resource.created < STUCK
+    words = [resource.phase]
+    times = [resource.created]
+    for condition in resource.conditions:
+        words.append(condition.reason)
+        times.append(condition.last_transition_time)
+        if condition.is_true:
+            words.append(condition.type)
+    if any(map(_FAILURE.search, words)):
+        return False
+    return any(map(_WORK.search, words)) and cluster.now - max(times) < PATIENCE

@@ -1,0 +1,216 @@
+"""`why` follows objects to their producers. These tests change the statuses in real snapshots."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from tests.stack.snapshot import HOME, Json, Snapshot
+from tests.stack.twins import operators
+from tests.stack.twins.cases import CASES, CREATE_BY_HAND
+from tests.stack.twins.operators import condition
+from tests.stack.why.test_situations import ago
+
+APPLICATIONS = "applications.argoproj.io"
+EXTERNAL_SECRETS = "externalsecrets.external-secrets.io"
+CLUSTERS = "clusters.postgresql.cnpg.io"
+FROM_VAULT = ["dependency externalsecret/from-vault"]
+DIARY = ["argo-cd application/diary-live"]
+
+
+def twin(name: str) -> Snapshot:
+    """Return the snapshot of a case."""
+    (case,) = (case for case in CASES if str(case) == name)
+    return Snapshot.read(case.snapshot)
+
+
+def causes(snapshot: Snapshot, question: str = "") -> list[str]:
+    """Return the kind and the objects of each cause. None may advise a controller's work."""
+    found = []
+    for cause in snapshot.answer(question).causes:
+        assert not re.search(f"{CREATE_BY_HAND}|selector|scale", str(cause.advice))
+        found.append(" ".join((cause.kind, *map(str, cause.objects))))
+    assert not any(request.startswith("get secret") for request in snapshot.requests)
+    return found
+
+
+def add(snapshot: Snapshot, resource: Json) -> None:
+    """Add an object to the namespace of the question."""
+    resource["metadata"]["namespace"] = HOME
+    snapshot.objects.append(resource)
+
+
+def inbox_waits(reason: str, message: str) -> Snapshot:
+    """Return the stack with a failed ExternalSecret, with another message of the kubelet."""
+    snapshot = twin("external-secret")
+    (container,) = snapshot.manifest("Pod", "inbox")["status"]["containerStatuses"]
+    container["state"]["waiting"] = {"reason": reason, "message": message}
+    return snapshot
+
+
+def test_a_missing_key() -> None:
+    """The producer is the object to correct, also if it claims to be ready."""
+    message = "couldn't find key login in Secret shop/inbox-login"
+    snapshot = inbox_waits("CreateContainerConfigError", message)
+    assert causes(snapshot) == FROM_VAULT
+    snapshot.manifest("ExternalSecret", "")["status"] = {"conditions": [condition("Ready", "True")]}
+    assert causes(snapshot) == ["missing externalsecret/from-vault"]
+
+
+@pytest.mark.parametrize(
+    ("message", "expected"),
+    [("401 Unauthorized", FROM_VAULT), ("not found", ["image deployment/inbox"])],
+)
+def test_an_image_pull_secret(message: str, expected: list[str]) -> None:
+    """Its producer counts only if the registry wants a login."""
+    snapshot = inbox_waits("ErrImagePull", message)
+    snapshot.manifest("Pod", "inbox")["spec"]["imagePullSecrets"] = [{"name": "inbox-login"}]
+    assert causes(snapshot, "inbox") == expected
+
+
+@pytest.mark.parametrize("options", ["", "#key=login"])
+def test_a_gate_that_waits_for_a_secret(options: str) -> None:
+    """Only the gate's log shows that the Secret is missing."""
+    snapshot = twin("sleeping-database")
+    add(snapshot, operators.external_secret("from-vault", "login", broken=True))
+    (gate,) = snapshot.manifest("Pod", "library")["spec"]["initContainers"]
+    gate["args"] = [f"kube://secret/login{options}"]
+    line = "2026-12-31T09:01:21Z waiting: kube://secret/login: it does not exist [missing-object]"
+    snapshot.logs = dict.fromkeys(snapshot.logs, line)
+    assert causes(snapshot, "library") == FROM_VAULT
+
+
+def test_the_secret_of_a_database() -> None:
+    """CloudNativePG names it after the Cluster."""
+    snapshot = inbox_waits("CreateContainerConfigError", 'secret "mail-app" not found')
+    failed = {"conditions": [condition("Ready", "False")]}
+    add(snapshot, operators.custom("Cluster", "mail", {}, failed))
+    assert causes(snapshot, "inbox") == ["dependency cluster/mail"]
+
+
+def test_an_unreadable_producer_of_a_secret() -> None:
+    """The advice names the kind that may have it."""
+    snapshot = twin("external-secret")
+    snapshot.forbidden = {EXTERNAL_SECRETS}
+    assert causes(snapshot) == ["missing secret/inbox-login"]
+    assert EXTERNAL_SECRETS in snapshot.document()["causes"][0]["advice"]
+
+
+@pytest.mark.parametrize(
+    "status", [{}, {"conditions": [condition("Ready", "False"), condition("Issuing", "True")]}]
+)
+def test_a_slow_producer(status: Json) -> None:
+    """It is at fault only after a while."""
+    snapshot = twin("certificate")
+    certificate = snapshot.manifest("Certificate", "")
+    certificate["status"] = status
+    certificate["metadata"]["creationTimestamp"] = ago(snapshot, 30)
+    assert causes(snapshot) == ["starting"]
+    snapshot.now += 3600
+    assert causes(snapshot) == ["dependency certificate/www"]
+
+
+def test_a_renewal() -> None:
+    """The old certificate is still valid."""
+    snapshot = twin("healthy")
+    snapshot.manifest("Certificate", "")["status"]["conditions"] += [condition("Issuing", "True")]
+    assert causes(snapshot) == []
+
+
+def test_a_failed_refresh() -> None:
+    """Pods keep the old Secret, so only the namespace is broken. The quote hides the password."""
+    snapshot = twin("strange-status")
+    failed = condition("Ready", "False", "SecretSyncedError", "GET https://me:hunter2@vault/")
+    snapshot.manifest("ExternalSecret", "")["status"] = {"conditions": [failed]}
+    assert causes(snapshot) == ["dependency externalsecret/riddle"]
+    assert causes(snapshot, "quiz") == []
+    assert "hunter2" not in snapshot.text()
+
+
+def test_an_unreadable_owner() -> None:
+    """The Service still names it."""
+    snapshot = twin("sleeping-database")
+    snapshot.forbidden = {CLUSTERS}
+    assert causes(snapshot, "library") == causes(snapshot) == ["selector cluster/loans"]
+
+
+def test_an_owner_that_has_scaled_its_workload_down() -> None:
+    """It would undo `kubectl scale`. Nor is the way through it a deadlock."""
+    snapshot = twin("unknown-operator")
+    museum = operators.owned(snapshot.manifest("Spooler", ""), snapshot.manifest("Deployment", ""))
+    museum["spec"]["replicas"] = 0
+    assert causes(snapshot, "museum") == ["dependency spooler/prints"]
+
+
+def test_the_role_view() -> None:
+    """Unreadable producers get notes, and a healthy stack stays up."""
+    snapshot = twin("healthy")
+    snapshot.forbidden = {APPLICATIONS, CLUSTERS, "sealedsecrets.bitnami.com"}
+    answer = snapshot.answer()
+    assert answer.verdict == "up"
+    assert all(kind in str(answer.notes) for kind in snapshot.forbidden)
+
+
+def test_a_cluster_without_operators() -> None:
+    """Their kinds cost no request and no note."""
+    snapshot = Snapshot.of("45")
+    snapshot.discovery = {"api-versions": "v1 apps/v1"}
+    assert snapshot.answer().notes == ()
+    assert not re.search(r"get \w+\.", " ".join(snapshot.requests))
+
+
+def test_the_template_of_a_rollout() -> None:
+    """A question about the Deployment is one about its Rollout."""
+    (rollout,) = twin("healthy").answer("deployment/gallery-template").resources
+    assert str(rollout) == "rollout/gallery"
+
+
+@pytest.mark.parametrize("stack", ["sync-by-annotation", "sync-by-label"])
+@pytest.mark.parametrize(
+    ("change", "is_blocked"),
+    [
+        ({"operationState": {"phase": "Running", "retryCount": 2}}, True),
+        (
+            {"operationState": {}, "resources": [], "conditions": [{"type": "ComparisonError"}]},
+            True,
+        ),
+        ({"operationState": {"phase": "Running"}}, False),
+        ({"operationState": {"phase": "Succeeded"}}, False),
+        ({"sync": {"status": "Synced"}}, False),
+    ],
+    ids=["retrying", "unreadable source", "syncing", "manual sync", "reverted"],
+)
+def test_the_states_of_an_application(stack: str, change: Json, is_blocked: bool) -> None:
+    """Only a present failure counts. Anything else that is not ready gets a note."""
+    snapshot = twin(stack)
+    snapshot.manifest("Application", "")["status"] |= change
+    name = snapshot.manifest("Deployment", "")["metadata"]["name"]
+    expected = [f"argo-cd application/{name}-live"] if is_blocked else []
+    assert causes(snapshot) == causes(snapshot, name) == expected
+    assert f"{name}-live" in snapshot.text(name)
+
+
+@pytest.mark.parametrize("question", ["", "diary", "diary-live", "application/diary-live"])
+@pytest.mark.parametrize(
+    ("phase", "expected"), [("Failed", DIARY), ("", DIARY), ("Running", ["starting"])]
+)
+def test_an_empty_namespace(question: str, phase: str, expected: list[str]) -> None:
+    """The Application lists a workload that it has not created."""
+    snapshot = twin("sync-by-annotation")
+    application = snapshot.manifest("Application", "")
+    application["status"]["operationState"] = {"phase": phase, "startedAt": ago(snapshot, 30)}
+    snapshot.objects = [application]
+    add(snapshot, {"kind": "ServiceAccount", "metadata": {"name": "default"}})
+    assert causes(snapshot, question) == expected
+
+
+def test_a_config_map_that_an_application_lists() -> None:
+    """It counts only if the Application is for this cluster."""
+    snapshot = inbox_waits("CreateContainerConfigError", 'configmap "settings" not found')
+    application = operators.application("diary-live", "settings", broken=True)
+    application["status"]["resources"][0] |= {"group": "", "kind": "ConfigMap"}
+    snapshot.objects.append(application)
+    assert causes(snapshot, "inbox") == DIARY
+    application["spec"]["destination"]["server"] = "https://staging.example"
+    assert "diary-live" not in snapshot.text()
