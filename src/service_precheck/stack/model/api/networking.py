@@ -26,6 +26,7 @@ class ServiceSpec(Fields, frozen=True):
     ports: tuple[ServicePort, ...] = ()
     cluster_ip: str = msgspec.field(name="clusterIP", default="")
     cluster_ips: tuple[str, ...] = msgspec.field(name="clusterIPs", default=())
+    external_ips: tuple[str, ...] = msgspec.field(name="externalIPs", default=())
     external_name: str = ""
     publish_not_ready_addresses: bool = False
     internal_traffic_policy: str = "Cluster"

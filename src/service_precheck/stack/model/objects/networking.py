@@ -6,6 +6,7 @@ from functools import cached_property
 
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.networking import (
+    LoadBalancerStatus,
     PolicySpec,
     ServiceSpec,
 )
@@ -19,6 +20,13 @@ class Service(Object):
     def __init__(self, document: Document) -> None:
         super().__init__(document)
         self.spec = self._read(ServiceSpec, "spec")
+
+    @property
+    def lacks_external_address(self) -> bool:
+        """True for a LoadBalancer that has no address, neither in its status nor in its spec."""
+        if self.spec.type != "LoadBalancer" or self.spec.external_ips:
+            return False
+        return not self._try_to_read(LoadBalancerStatus, "status", "loadBalancer").ingress
 
     @property
     def is_headless(self) -> bool:

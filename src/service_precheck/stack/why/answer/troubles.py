@@ -20,6 +20,7 @@ class Trouble(StrEnum):
     OFF = "off"
     SELECTOR = "selector"
     PORT = "port"
+    ADDRESS = "address"
     ROUTE = "route"
     LOOKUP = "lookup"
     POLICY = "policy"
@@ -63,6 +64,7 @@ TROUBLES = {
     ),
     Trouble.SELECTOR: "A selector matches no pod",
     Trouble.PORT: "The Service does not have the port, or nothing listens behind it",
+    Trouble.ADDRESS: "A LoadBalancer has no external address",
     Trouble.ROUTE: "A gateway is not ready, or has not accepted an HTTPRoute or a GRPCRoute",
     Trouble.LOOKUP: (
         "The pod does not resolve the name of a Service to its address, for example because of "

@@ -10,6 +10,7 @@ from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import UNLISTED_KINDS, only
 
 from . import routers, services
+from .load_balancers import address_steps
 
 
 def faults(cluster: Cluster) -> list[Step]:
@@ -22,7 +23,10 @@ def faults(cluster: Cluster) -> list[Step]:
             continue
         # A broken port may be unused. It counts only if no other port works.
         if all(_blockers_by_port(cluster, service)):
-            steps += service_steps(cluster, service)
+            steps += _port_steps(cluster, service)
+    for service in cluster.stack.services.values():
+        if service.namespace == cluster.home:
+            steps += address_steps(cluster, service)
     return [step for step in steps if _is_news(cluster, step.to)]
 
 
@@ -34,7 +38,11 @@ def _is_news(cluster: Cluster, blocker: Blocker) -> bool:
 
 
 def service_steps(cluster: Cluster, service: Service) -> list[Step]:
-    """Return what is in the way of any port of a Service."""
+    """Return what is in the way of any port of a Service, or of its external address."""
+    return _port_steps(cluster, service) + address_steps(cluster, service)
+
+
+def _port_steps(cluster: Cluster, service: Service) -> list[Step]:
     blockers = dict.fromkeys(chain.from_iterable(_blockers_by_port(cluster, service)))
     subject = Subject(service)
     return [Step(subject, "leads to no ready pod", blocker, choice="pods") for blocker in blockers]
