@@ -1,11 +1,13 @@
 """`why` names the faults of Services whose pods are ready, and of those that are missing."""
 
+import copy
+
 import pytest
 
 from tests.stack.snapshot import Snapshot
-from tests.stack.twins import stacks
+from tests.stack.twins import operators, stacks
 from tests.stack.twins.cases import Case
-from tests.stack.why.test_gateway_routes import causes
+from tests.stack.why.test_gateway_routes import causes, is_up_with_note
 
 
 def recorded(build: stacks.Builder) -> Snapshot:
@@ -31,3 +33,31 @@ def test_a_load_balancer_with_a_warning() -> None:
     snapshot.objects.append({**event, "metadata": metadata, "involvedObject": metadata})
     assert causes(snapshot) == [("address", "service/opera")]
     assert "no available IPs" in snapshot.text()
+
+
+@pytest.mark.parametrize("question", ["", "hotel", "httproute/lobby"])
+def test_a_dead_end(question: str) -> None:
+    """Its workload and its route lead to the same cause."""
+    snapshot = recorded(stacks.target_port)
+    route = operators.route("lobby", "hotel", 80)
+    route["metadata"]["namespace"] = "shop"
+    snapshot.objects.append(route)
+    assert causes(snapshot, question) == [("port", "service/hotel")]
+
+
+@pytest.mark.parametrize(("port", "may_work"), [(8080, True), (80, False)])
+def test_a_dead_end_besides_a_working_service(port: int, *, may_work: bool) -> None:
+    """It may be for a further port, unless both Services have the same port."""
+    snapshot = recorded(stacks.target_port)
+    working = copy.deepcopy(snapshot.manifest("Service", "hotel"))
+    working["metadata"]["name"] = "reception"
+    working["spec"]["ports"] = [{"port": port, "targetPort": 8080}]
+    snapshot.objects.append(working)
+    assert is_up_with_note(snapshot, "hotel", "8000", "8080") is may_work
+
+
+def test_pods_that_declare_only_a_port_for_probes() -> None:
+    """They must serve on another one, so the Service gets only a note."""
+    snapshot = recorded(stacks.target_port)
+    snapshot.manifest("Pod", "hotel")["spec"]["containers"][0]["ports"][0]["name"] = "healthz"
+    assert is_up_with_note(snapshot, "hotel", "8000", "8080")

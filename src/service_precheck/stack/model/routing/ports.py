@@ -14,7 +14,9 @@ from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 
 from .faults import UndeclaredPort, UnknownPortName
-from .selectors import pods_behind, servers
+from .selectors import pods_behind, servers, services_of
+
+_SIDE_PORT = re.compile("admin|health|management|metrics|probe")
 
 
 @dataclass(frozen=True)
@@ -137,6 +139,27 @@ def dead_end(service: Service, stack: Stack) -> UndeclaredPort | None:
         if suspicion is None or suspicion.is_plausible:
             return None
     return next(iter(suspicions), None)
+
+
+def may_be_further_port(suspicion: UndeclaredPort, stack: Stack) -> bool:
+    """Return True if the pods' own ports have other purposes, so that a dead end may work.
+
+    They are only for health checks and metrics, or another Service offers the probed one.
+    """
+    if all(_SIDE_PORT.search(name) for name in suspicion.declared.values()):
+        return True
+    for server in servers(suspicion.service, stack):
+        for other in services_of(server, stack):
+            if suspicion.port not in other.ports and _offers_probed_port(other, server):
+                return True
+    return False
+
+
+def _offers_probed_port(service: Service, server: Workload) -> bool:
+    if not service.has_cluster_ip:
+        return False
+    reached = {backend_at(server, target_port(service, port)).port for port in service.ports}
+    return not reached.isdisjoint(_probed_ports(server))
 
 
 def _may_listen(workload: Workload, port: int, stack: Stack) -> bool:

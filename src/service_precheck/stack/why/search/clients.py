@@ -25,7 +25,7 @@ def problems_of_clients(cluster: Cluster, topic: Topic) -> list[Explanation]:
     servers = list(filter(cluster.is_up, servers))
     if not servers:
         return []
-    one_works = not all(entrances.service_steps(cluster, service) for service in services)
+    one_works = any(entrances.seems_to_work(cluster, service) for service in services)
     names = {server.name for server in servers}
     found = []
     for explanation in find_causes(cluster, Walk.from_namespace):

@@ -16,7 +16,7 @@ from service_precheck.stack.why.producers import operators
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import STABLE_SECONDS, containers_of
 from service_precheck.stack.why.reading.requests import only
-from service_precheck.stack.why.traffic import routers
+from service_precheck.stack.why.traffic import routers, services
 from service_precheck.stack.why.waits import calls
 
 from .walk import Walk, find_causes, is_symptom, only_broken
@@ -54,6 +54,7 @@ def doubts(cluster: Cluster, examined: list[Object]) -> list[str]:
     workloads = only(Workload, examined)
     return [
         *_recent_restarts(cluster, workloads),
+        *services.notes(cluster, only(Service, examined)),
         *routers.notes(cluster, only(Router, examined)),
         *_suspended(cluster, only(Release, examined)),
         *_unsettled(only(Application, examined)),

@@ -11,6 +11,7 @@ from service_precheck.stack.why.reading.requests import UNLISTED_KINDS, only
 
 from . import routers, services
 from .load_balancers import address_steps
+from .ports import dead_end_cause
 
 
 def faults(cluster: Cluster) -> list[Step]:
@@ -24,6 +25,8 @@ def faults(cluster: Cluster) -> list[Step]:
         # A broken port may be unused. It counts only if no other port works.
         if all(_blockers_by_port(cluster, service)):
             steps += _port_steps(cluster, service)
+        elif cause := dead_end_cause(cluster, service):
+            steps.append(Step(Subject(service), "leads to an undeclared port", cause))
     for service in cluster.stack.services.values():
         if service.namespace == cluster.home:
             steps += address_steps(cluster, service)
@@ -35,6 +38,11 @@ def _is_news(cluster: Cluster, blocker: Blocker) -> bool:
     if isinstance(blocker, Diagnosis):
         return True
     return blocker.resource.namespace != cluster.home and not blocker.is_inactive
+
+
+def seems_to_work(cluster: Cluster, service: Service) -> bool:
+    """Return True if a Service has neither a certain fault nor a likely one."""
+    return not service_steps(cluster, service) and dead_end_cause(cluster, service) is None
 
 
 def service_steps(cluster: Cluster, service: Service) -> list[Step]:

@@ -1,12 +1,13 @@
 """Explain that a connection arrives at the wrong port. `waiter` is the object that names it."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.routing.faults import UndeclaredPort, UnknownPortName
-from service_precheck.stack.model.routing.ports import declared_ports
+from service_precheck.stack.model.routing.ports import dead_end, declared_ports, may_be_further_port
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import listed
@@ -41,6 +42,15 @@ def wrong_port(
     sentence = f"the service {name} has the targetPort {target}, but its pods have {ports}"
     advice = "then correct targetPort"
     return Diagnosis(Trouble.PORT, sentence, (service.reference,), command, advice)
+
+
+def dead_end_cause(cluster: Cluster, service: Service) -> Diagnosis | None:
+    """Return a diagnosis if all ports of a Service most likely lead nowhere."""
+    suspicion = dead_end(service, cluster.stack)
+    if suspicion is None or may_be_further_port(suspicion, cluster.stack):
+        return None
+    advice = f"then correct targetPort; if the pods do listen on {suspicion.target}, declare it"
+    return replace(wrong_port(cluster, suspicion, service), advice=advice)
 
 
 def _listed_ports(ports: Mapping[int, str]) -> str:

@@ -74,7 +74,7 @@ def _blockers(cluster: Cluster, router: Router, backend: Forwarding) -> Blockers
             cause = no_port(cluster, service, port, router)
             return [cause, *services.blockers(cluster, router, host)]
         case _:
-            return services.blockers(cluster, router, host, backend.port)
+            return services.likely_blockers(cluster, router, host, backend.port)
 
 
 def _missing_class(cluster: Cluster, ingress: Ingress) -> list[Step]:

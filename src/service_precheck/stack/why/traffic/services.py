@@ -3,6 +3,8 @@
 `waiter` is always the object to correct: the workload or Ingress that needs the Service.
 """
 
+from collections.abc import Iterator
+
 from service_precheck.stack.model.names.hosts import Place
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
@@ -19,6 +21,7 @@ from service_precheck.stack.model.routing.faults import (
     OtherServiceName,
     UnknownPortName,
 )
+from service_precheck.stack.model.routing.ports import dead_end
 from service_precheck.stack.model.routing.route import Outside, Route
 from service_precheck.stack.model.routing.selectors import as_selector, labels_for
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Subject
@@ -28,7 +31,7 @@ from service_precheck.stack.why.reading.containers import main_containers
 from service_precheck.stack.why.reading.destinations import Unreadable, service_in
 
 from .missing import broken_alias, no_service
-from .ports import no_port, wrong_port
+from .ports import dead_end_cause, no_port, wrong_port
 
 
 def host_of(service: Service) -> str:
@@ -52,6 +55,28 @@ def blockers(
             if unready := blockers(cluster, client, host):
                 return unready
     return [_diagnose(cluster, destination, client)]
+
+
+def likely_blockers(
+    cluster: Cluster, client: Object, host: str, port: int | str | None
+) -> Blockers:
+    """Like `blockers`, but also suspect the target port. Use this if no log can show the truth."""
+    if found := blockers(cluster, client, host, port):
+        return found
+    destination = cluster.route(client, host, port)
+    if not isinstance(destination, Route):
+        return []
+    cause = dead_end_cause(cluster, destination.service)
+    return [cause] if cause else []
+
+
+def notes(cluster: Cluster, examined: list[Service]) -> Iterator[str]:
+    """Yield a sentence for each dead end that is too doubtful to be a cause."""
+    for service in examined:
+        suspicion = dead_end(service, cluster.stack)
+        if suspicion:
+            sentence = wrong_port(cluster, suspicion, service).sentence
+            yield f"Check that something listens on port {suspicion.target}: {sentence}."
 
 
 def name_blockers(cluster: Cluster, client: Object, host: str) -> Blockers:

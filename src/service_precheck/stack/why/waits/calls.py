@@ -34,7 +34,7 @@ def steps(cluster: Cluster, workload: Workload, *, is_asked: bool) -> list[Step]
         if isinstance(destination, NoService) and not (is_asked and edge.is_sure):
             needs_log = True
             continue
-        for blocker in services.blockers(cluster, workload, edge.address, edge.port):
+        for blocker in services.likely_blockers(cluster, workload, edge.address, edge.port):
             needs_log = True
             if _is_switched_off(blocker) and not is_asked:
                 continue
