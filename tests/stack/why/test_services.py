@@ -61,3 +61,13 @@ def test_pods_that_declare_only_a_port_for_probes() -> None:
     snapshot = recorded(stacks.target_port)
     snapshot.manifest("Pod", "hotel")["spec"]["containers"][0]["ports"][0]["name"] = "healthz"
     assert is_up_with_note(snapshot, "hotel", "8000", "8080")
+
+
+def test_a_namesake_in_another_namespace() -> None:
+    """The advice names it only if the waiter's namespace already uses it."""
+    snapshot = Snapshot.of("66")
+    assert "elsewhere" not in snapshot.text("cart")
+    (container,) = snapshot.manifest("Deployment", "cart")["spec"]["template"]["spec"]["containers"]
+    container["env"] = [{"name": "REDIS_URL", "value": "redis://redis.elsewhere:6379"}]
+    (explanation,) = snapshot.answer("cart").explanations
+    assert "redis.elsewhere.svc" in str(explanation.cause.advice)

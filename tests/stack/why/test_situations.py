@@ -1268,7 +1268,7 @@ def test_a_host_from_a_configmap(value: str, where: str) -> None:
     snapshot = Snapshot.of("66")
     gate = snapshot.manifest("Deployment", "cart")["spec"]["template"]["spec"]["initContainers"][0]
     gate |= {"args": [value], "envFrom": [{"configMapRef": {"name": "settings"}}]}
-    assert f".svc {where}\n" in snapshot.text("cart")
+    assert f" name {where}\n" in snapshot.text("cart")
 
 
 def test_a_wrong_name_with_a_dot() -> None:
