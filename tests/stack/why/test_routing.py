@@ -80,3 +80,21 @@ def test_without_the_list_of_rollouts(error: str, monkeypatch: pytest.MonkeyPatc
         snapshot, "run", lambda words: Reply(error=error) if ROLLOUTS in words else run(words)
     )
     assert snapshot.text() == expected
+
+
+@pytest.mark.parametrize("rest", ["/{}", "/{}s", "#selector=app={}"])
+def test_a_target_for_a_rollout(rest: str) -> None:
+    """A broken, a misspelt and a selected Rollout have the same causes as a Deployment."""
+
+    def cause(snapshot: Snapshot, kind: str) -> tuple[str, list[str]]:
+        snapshot.manifest(kind.partition(".")[0].title(), "api")["metadata"]["labels"] = {
+            "app": "api"
+        }
+        gate = snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]
+        gate["args"] = [f"kube://{kind}{rest.format('api')}"]
+        (explanation,) = snapshot.answer("web", logs=False).explanations
+        return explanation.cause.kind, [resource.name for resource in explanation.resources]
+
+    expected = cause(Snapshot.of("04"), "deployment")
+    assert expected[0] != Trouble.UNKNOWN
+    assert cause(with_rollouts("04"), "rollout.argoproj.io") == expected

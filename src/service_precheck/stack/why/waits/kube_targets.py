@@ -11,6 +11,7 @@ from service_precheck.stack.model.names.hosts import Place, service_of
 from service_precheck.stack.model.needs.roles import rbac_command
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.claims import Claim
+from service_precheck.stack.model.objects.workload_kinds import workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit
 from service_precheck.stack.why.answer.troubles import Trouble
@@ -27,8 +28,8 @@ from service_precheck.targets.target import Target
 
 # With these causes, a gate has read the objects of its target.
 OF_OBJECTS = (Cause.FAILED, Cause.MISSING_OBJECT, Cause.NOT_READY, Cause.TOO_FEW, Cause.LOST)
-# The search reads these built-in kinds. For the others, it has only the gate's log.
-_READ = (*(kind.singular for kind in LISTED_WORKLOADS), "persistentvolumeclaim", "service")
+# The search reads these kinds. For other built-in kinds, it has only the gate's log.
+_READ = (*(kind.name.lower() for kind in LISTED_WORKLOADS), "persistentvolumeclaim", "service")
 
 
 class KubeTarget:
@@ -41,7 +42,16 @@ class KubeTarget:
         self._name = described(target)
         self._spec = Spec.from_target(target)
         self._namespace = self._spec.namespace or waiter.pod.namespace
-        self._kind = built_in(self._spec.kind)
+        self._kind = self._known_kind()
+
+    def _known_kind(self) -> Kind | None:
+        """Return a built-in kind, or a custom kind of workloads that the stack contains."""
+        traits = workload_kind_named(self._spec.kind)
+        if traits is None or not traits.is_custom:
+            return built_in(self._spec.kind)
+        if not self._cluster.requests.has_listed(traits, self._namespace):
+            return None
+        return Kind(traits.name.lower(), traits.plural, traits.group, "")
 
     @property
     def is_service(self) -> bool:
@@ -134,7 +144,8 @@ class KubeTarget:
             references = [Reference(kind.group, kind.name, self._namespace, self._spec.name)]
         else:
             selector = f"--selector={self._spec.selector}"
-            selected = self._cluster.requests.get(kind.plural, self._namespace, selector)
+            plural = f"{kind.plural}.{kind.group}".removesuffix(".")
+            selected = self._cluster.requests.get(plural, self._namespace, selector)
             references = [resource.reference for resource in selected]
         return list(filter(None, map(self._cluster.stack.get, references)))
 
