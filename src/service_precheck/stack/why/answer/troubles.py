@@ -10,6 +10,7 @@ class Trouble(StrEnum):
     STORAGE = "storage"
     SCHEDULING = "scheduling"
     REJECTED = "rejected"
+    WEBHOOK = "webhook"
     IMAGE = "image"
     CONTAINER = "container"
     CRASH = "crash"
@@ -45,6 +46,7 @@ TROUBLES = {
     Trouble.STORAGE: "A claim is not bound, or a volume cannot be mounted",
     Trouble.SCHEDULING: "No node fits the pod",
     Trouble.REJECTED: "Kubernetes refuses to create the pod, for example because of a quota",
+    Trouble.WEBHOOK: "An admission webhook fails, for example because of its certificate",
     Trouble.IMAGE: "The image cannot be pulled",
     Trouble.CONTAINER: (
         "The kubelet cannot create the container, its command or hook cannot run, "
@@ -77,7 +79,7 @@ TROUBLES = {
     Trouble.TARGET: "The gate rejects its arguments",
     Trouble.CYCLE: "Workloads or releases wait for each other, or one waits for itself",
     Trouble.BACK_OFF: (
-        "The dependency is ready now, but the kubelet has not restarted the container yet"
+        "The dependency is ready now, but the kubelet or a controller has not tried again yet"
     ),
     Trouble.DEPENDENCY: (
         "The pods are ready, but the gate or the monitor cannot use them, for example because a "

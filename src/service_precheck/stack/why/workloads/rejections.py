@@ -9,7 +9,10 @@ from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step, Subje
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.pods.missing import missing_in_message, reference_to
+from service_precheck.stack.why.producers.reports import quote_message
 from service_precheck.stack.why.reading.cluster import Cluster
+
+from .webhooks import FailedCall, FailingWebhook, failed_call
 
 _QUOTA = re.compile(r"(?:exceeded|failed) quota: ([\w.-]+)")
 
@@ -27,29 +30,51 @@ def rejection_steps(cluster: Cluster, workload: Workload) -> list[Step]:
     rejection = _last_rejection(cluster, workload)
     if rejection is None:
         return []
-    # Leave out the name of the pod that does not exist.
-    message = rejection.message.rpartition("is forbidden: ")[2]
     words = "cannot create a pod"
     if rejection.time:
         words += f" (last reported {cluster.since(rejection.time)} ago)"
-    cause = _diagnose(cluster, workload, message)
-    if restart := cluster.restart_command(workload):
-        # The pauses between attempts grow to 16 min, and the old refusal stays until the next one.
-        cause = replace(cause, advice=cause.advice + f"; after a fix, {restart} retries at once")
+    if call := failed_call(rejection.message, rejection.time):
+        return _webhook_steps(cluster, workload, call, words)
+    # Leave out the name of the pod that does not exist.
+    message = rejection.message.rpartition("is forbidden: ")[2]
+    cause = _with_way_to_retry(cluster, workload, _diagnose(cluster, workload, message))
     return [Step(Subject(workload), words, cause, (message,))]
 
 
+def _webhook_steps(
+    cluster: Cluster, workload: Workload, call: FailedCall, words: str
+) -> list[Step]:
+    words += f", because the webhook {call.webhook} fails"
+    quotes = (quote_message(call.error),)
+    blockers = FailingWebhook(cluster, workload, call).blockers()
+    return [Step(Subject(workload), words, end, quotes, target=call.webhook) for end in blockers]
+
+
+def _with_way_to_retry(cluster: Cluster, workload: Workload, cause: Diagnosis) -> Diagnosis:
+    """The pauses between attempts grow to 16 min, and the old refusal stays until the next one."""
+    restart = cluster.restart_command(workload)
+    # The restart of a custom kind may only delete its pods, without a new revision.
+    if not restart or workload.traits.is_custom:
+        return cause
+    return replace(cause, advice=cause.advice + f"; after a fix, {restart} retries at once")
+
+
 def _last_rejection(cluster: Cluster, workload: Workload) -> Rejection | None:
+    condition = workload.condition("ReplicaFailure")
     events = [event for event in cluster.events(workload) if event.reason == "FailedCreate"]
-    failure = workload.condition("ReplicaFailure")
-    if failure.is_present:
-        # The condition shows only the first refusal.
-        repeated = events[0].time if events else 0.0
-        return Rejection(failure.message, max(failure.last_update_time, repeated))
-    # A Deployment without this condition is no longer refused, whatever its events show.
-    if events and not workload.traits.has_replica_sets:
+    if not condition.is_present:
+        # A Deployment without this condition is no longer refused, whatever its events show.
+        if workload.traits.has_replica_sets or not events:
+            return None
         return Rejection(events[0].message, events[0].time)
-    return None
+    # The condition shows only the first refusal, but an event may be about an old template.
+    first = Rejection(condition.message, condition.last_update_time)
+    if not events or events[0].time < first.time:
+        return first
+    if failed_call(first.message, first.time):
+        # The error changes while the webhook's server recovers.
+        return Rejection(events[0].message, events[0].time)
+    return Rejection(first.message, events[0].time)
 
 
 def _diagnose(cluster: Cluster, workload: Workload, message: str) -> Diagnosis:
