@@ -5,6 +5,8 @@ See "Workload Resources" in Kubernetes's API reference, and Argo's "Rollout Spec
 
 from __future__ import annotations
 
+import msgspec
+
 from .conversion import Fields
 from .meta import ObjectMeta, ObjectReference
 
@@ -40,6 +42,26 @@ class WorkloadRef(ObjectReference, frozen=True):
     scale_down: str = "never"
 
 
+class GradualStrategy(Fields, frozen=True):
+    """The Service for a Rollout's new version. Each strategy has its own field for it."""
+
+    canary_service: str = ""
+    preview_service: str = ""
+
+
+class RolloutStrategy(Fields, frozen=True):
+    """How a Rollout moves traffic to a new version."""
+
+    canary: GradualStrategy = GradualStrategy()
+    blue_green: GradualStrategy = GradualStrategy()
+
+
+class PauseCondition(Fields, frozen=True):
+    """Why a controller has paused an update, such as `CanaryPauseStep`."""
+
+    reason: str = ""
+
+
 class WorkloadSpec(Fields, frozen=True):
     """The spec of a workload."""
 
@@ -49,6 +71,7 @@ class WorkloadSpec(Fields, frozen=True):
     service_name: str = ""
     pod_management_policy: str = "OrderedReady"
     ordinals: Ordinals = Ordinals()
+    strategy: RolloutStrategy = RolloutStrategy()
     update_strategy: UpdateStrategy = UpdateStrategy()
     volume_claim_templates: tuple[ObjectTemplate, ...] = ()
     job_template: ObjectTemplate = ObjectTemplate()
@@ -65,3 +88,13 @@ class WorkloadStatus(Fields, frozen=True):
     updated_number_scheduled: int = 0
     succeeded: int = 0
     failed: int = 0
+
+    # A Rollout writes this number as a string.
+    observed_generation: int | str | None = None
+    phase: str = ""
+    message: str = ""
+    abort: bool = False
+    pause_conditions: tuple[PauseCondition, ...] = ()
+    current_pod_hash: str = ""
+    # The pods with this revision keep the traffic until the new ones are promoted.
+    stable_revision: str | None = msgspec.field(name="stableRS", default=None)

@@ -33,7 +33,7 @@ class WorkloadKind:
         the end of a ReplicaSet's name.
     service_labels: the labels by which a Service may choose pods, although the template lacks them.
     is_part: True if another workload nearly always owns it, so that nobody needs to list it.
-    restart, resume: the arguments of kubectl for these actions, with `{}` for the name, or "".
+    restart, resume, retry: kubectl's arguments for these actions, with `{}` for the name, or "".
     """
 
     name: str
@@ -48,6 +48,7 @@ class WorkloadKind:
     is_part: bool = False
     restart: str = ""
     resume: str = ""
+    retry: str = ""
 
     @property
     def is_custom(self) -> bool:
@@ -117,6 +118,7 @@ WORKLOAD_KINDS = (
         service_labels=("rollouts-pod-template-hash",),
         restart="argo rollouts restart {}",
         resume="argo rollouts promote {}",
+        retry="argo rollouts retry rollout {}",
     ),
 )
 

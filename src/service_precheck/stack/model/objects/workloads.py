@@ -193,8 +193,39 @@ class Workload(Object):
         return None
 
     @property
+    def template_source(self) -> Reference:
+        """The object that should have the pod template, even if the stack lacks it."""
+        if self.spec.workload_ref is None:
+            return self.reference
+        return self.spec.workload_ref.resolve(self.namespace)
+
+    @property
+    def preview_services(self) -> set[str]:
+        """The names of the Services that need pods only during an update."""
+        strategy = self.spec.strategy
+        return {strategy.canary.canary_service, strategy.blue_green.preview_service} - {""}
+
+    @property
+    def has_stale_status(self) -> bool:
+        """True if the status describes an older spec."""
+        observed = str(self.status.observed_generation)
+        return observed.isdecimal() and int(observed) < self.metadata.generation
+
+    @property
+    def is_aborted(self) -> bool:
+        """True if the controller has given up an update, and returns to the stable version."""
+        return self.status.abort or self.condition("Progressing").reason == "RolloutAborted"
+
+    @property
+    def awaits_promotion(self) -> bool:
+        """True if the controller reports a pause in a gradual update."""
+        return bool(self.status.pause_conditions) or self.status.phase == "Paused"
+
+    @property
     def newest_revision(self) -> str | None:
         """The `revision` of the pods in the newest ReplicaSet, or None if the status lacks it."""
+        if self.status.current_pod_hash:
+            return self.status.current_pod_hash
         found = _REPLICA_SET.search(self.condition("Progressing").message)
         return found[1] if found else None
 

@@ -75,18 +75,21 @@ class Edit:
 
     sources: the objects to change in place of `resource`, such as its operator's object, or all
         workloads with the same problem.
+    in_template: False if the field is outside the pod template, which may be in another object.
     """
 
     action: str
     resource: Object
     rest: str = ""
     sources: tuple[Named, ...] = ()
+    in_template: bool = True
 
     def __add__(self, more: str) -> Edit:
         return replace(self, rest=self.rest + more)
 
     def __str__(self) -> str:
-        names = dict.fromkeys(map(editable, self.sources or (self.resource,)))
+        name_of = editable if self.in_template else str
+        names = dict.fromkeys(map(name_of, self.sources or (self.resource,)))
         return f"{self.action} in {first_few(list(names))}{self.rest}"
 
 
@@ -170,8 +173,12 @@ def are_only_slow(steps: list[Step]) -> bool:
 
 
 def editable(resource: Named) -> str:
-    """Return the name of an object in advice to change it.
+    """Return the name of an object in advice to change it, or to change its pod template.
 
     Kubernetes rejects almost all updates of a Job or a pod.
     """
-    return f"{resource} (create it again)" if runs_once(resource) else str(resource)
+    if runs_once(resource):
+        return f"{resource} (create it again)"
+    if isinstance(resource, Workload):
+        return str(resource.template_source)
+    return str(resource)

@@ -16,6 +16,7 @@ class Trouble(StrEnum):
     CRASH = "crash"
     PROBE = "probe"
     OUTDATED = "outdated"
+    ROLLOUT = "rollout"
     NODE = "node"
     JOB = "job"
     OFF = "off"
@@ -55,6 +56,7 @@ TROUBLES = {
     Trouble.CRASH: "The container keeps exiting, or has run out of memory",
     Trouble.PROBE: "A readiness, liveness or startup probe fails",
     Trouble.OUTDATED: "A StatefulSet or DaemonSet has a new template, but keeps a broken old pod",
+    Trouble.ROLLOUT: "A Rollout has aborted its update, has an invalid spec, or is degraded",
     Trouble.NODE: "The node is lost, or the pod is stuck in Terminating",
     Trouble.JOB: (
         "A Job or one of its attempts has failed, or it keeps running after one of its containers "
@@ -89,5 +91,5 @@ TROUBLES = {
     Trouble.ARGO_CD: "Argo CD cannot read a source, cannot sync, or has not created an object",
     Trouble.OUTSIDE: "The host is outside the cluster, or in a namespace that you may not read",
     Trouble.UNKNOWN: "A pod is stuck, and neither its log nor the cluster shows why",
-    Trouble.STARTING: "Nothing is broken, it only takes time",
+    Trouble.STARTING: "Nothing is broken, it only takes time or the promotion of a Rollout",
 }

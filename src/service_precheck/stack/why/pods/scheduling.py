@@ -136,7 +136,8 @@ class UnscheduledPod(Explainer):
         return self._cause(Trouble.SCHEDULING, sentence, advice, self._kubectl("get pods -o wide"))
 
     def _make_room(self) -> Edit:
-        return Edit("then raise maxUnavailable", self._workload, ", so that an old pod makes room")
+        purpose = ", so that an old pod makes room"
+        return Edit("then raise maxUnavailable", self._workload, purpose, in_template=False)
 
     def _no_node(self) -> Diagnosis:
         message = self._message

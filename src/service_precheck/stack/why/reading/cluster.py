@@ -14,6 +14,7 @@ from service_precheck.stack.model.objects.networking import NetworkPolicy, Servi
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.templates import borrowers
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.faults import NoService
 from service_precheck.stack.model.routing.policies import blocking_dns
@@ -186,7 +187,8 @@ class Cluster:
             return active
         if len(self._ready_among(new)) < workload.replicas:
             return active
-        return new
+        needed = (new[0].revision, workload.status.stable_revision)
+        return [pod for pod in active if pod.revision in needed]
 
     def waits(self, container: LiveContainer) -> list[ContainerWait]:
         """Return what a container and its probes wait for, according to the pod's spec."""
@@ -202,6 +204,9 @@ class Cluster:
         """Return the subjects to examine if a workload is not up."""
         if isinstance(workload, Pod):
             return [self.subject(workload)]
+        if others := borrowers(workload, self.stack):
+            down_first = sorted(others, key=self.is_up)
+            return [Subject(down_first[0])]
         if not workload.traits.numbers_pods:
             return [Subject(workload)]
         pods = {pod.name: pod for pod in self.stack.pods_of(workload)}
@@ -219,6 +224,8 @@ class Cluster:
 
         A DaemonSet that fits no node may be unused. So it is up, unless `asked` is its name.
         """
+        if others := borrowers(workload, self.stack):
+            return all(map(self.is_up, others))
         if not workload.verdict.ready:
             return False
         if is_job(workload):

@@ -12,6 +12,7 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.releases import Release
 from service_precheck.stack.model.objects.routers import Ingress
+from service_precheck.stack.model.objects.templates import custom_owner_kind
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import BlindSpot
 from service_precheck.stack.why.reading import releases
@@ -66,6 +67,8 @@ def _needed_for(cluster: Cluster, resource: Object) -> Iterator[_Listing]:
         yield from _not_found(cluster, [resource.applied_by])
     if isinstance(resource, Workload) and resource.uses_config_maps:
         yield _Listing("configmaps", resource.namespace)
+    if kind := custom_owner_kind(resource):
+        yield _Listing(kind.resource, resource.namespace)
     # The role `view` does not cover classes. But an address shows that the class has a controller.
     if (
         isinstance(resource, Ingress)

@@ -9,6 +9,7 @@ from itertools import chain
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Named, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
@@ -134,4 +135,6 @@ def _source(resource: Named) -> Named:
         return resource
     if resource.controller is None or resource.controller.kind == "node":
         return resource
+    if isinstance(resource, Pod) and resource.owner:
+        return resource.owner
     return resource.controller

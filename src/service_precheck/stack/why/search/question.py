@@ -27,6 +27,8 @@ from service_precheck.stack.why.reading.requests import (
 # A mere reference is an object that an applier may have failed to create.
 Topic = list[Workload] | Object | Reference
 _KINDS = (*ROUTER_KINDS, "service", *(kind.name.lower() for kind in LISTED_WORKLOADS))
+# The argument of `kubectl get` for each of these kinds.
+_LISTS = ROUTER_KINDS | {kind.name.lower(): kind.resource for kind in LISTED_WORKLOADS}
 # The spellings of kubectl and of Flux's own command.
 RELEASE_KINDS = {
     **dict.fromkeys(("ks", "kustomization", "kustomizations"), "Kustomization"),
@@ -211,9 +213,9 @@ def _nearest(cluster: Cluster, candidates: list[Release]) -> Release | None:
 def _not_found(cluster: Cluster, question: _Question) -> Reference:
     name = question.name
     kind = question.kind if question.word else "workload"
-    if kind in ROUTER_KINDS and cluster.requests.is_unreadable(ROUTER_KINDS[kind], cluster.home):
+    if kind in _LISTS and cluster.requests.is_unreadable(_LISTS[kind], cluster.home):
         remedy = "check that your role covers them"
-        raise _error(cluster, f"kubectl cannot list the {ROUTER_KINDS[kind]}", remedy)
+        raise _error(cluster, f"kubectl cannot list the {_LISTS[kind]}", remedy)
     problem = f"there is no {kind} {name}"
     if question.word and kind not in _KINDS:
         problem = f"no pods belong to {question.word}/{name}"

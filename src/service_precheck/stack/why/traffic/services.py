@@ -102,8 +102,25 @@ def _unready(cluster: Cluster, route: Route) -> Blockers:
     for server in route.servers:
         if route.pod in server.pod_names:
             return [Subject(server, route.pod if server.traits.numbers_pods else "")]
+        if not route.pods and _selects_old_revision(cluster, route.service, server):
+            return [_old_revision(cluster, route.service, server)]
         subjects += cluster.subjects(server)
     return subjects
+
+
+def _selects_old_revision(cluster: Cluster, service: Service, server: Workload) -> bool:
+    """Return True if only its revision label keeps a needed Service from having pods."""
+    if service.name in server.preview_services:
+        return False
+    return server.traits.revision_label in service.spec.selector and cluster.is_up(server)
+
+
+def _old_revision(cluster: Cluster, service: Service, server: Workload) -> Diagnosis:
+    sentence = f"the service {cluster.called(service)} selects a revision that has no pods"
+    command = cluster.command(service.namespace, "get pods --show-labels")
+    label = server.traits.revision_label
+    advice = f"then remove {label} from its selector, or name it in the strategy of {server}"
+    return Diagnosis(Trouble.SELECTOR, sentence, (service.reference,), command, advice)
 
 
 def _has_started(pod: Pod) -> bool:

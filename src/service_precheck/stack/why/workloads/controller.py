@@ -1,12 +1,16 @@
 """Find out why a workload's controller does not create the pods that it should."""
 
+from service_precheck.stack.model.api.workloads import WorkloadStatus
 from service_precheck.stack.model.objects.workloads import Inactivity, Workload
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, is_job
 from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.pods.explainer import STUCK
 from service_precheck.stack.why.pods.pending import PendingPod
+from service_precheck.stack.why.producers.reports import quote_message
 from service_precheck.stack.why.reading.cluster import Cluster
 
 from .rejections import rejection_steps
+from .updates import awaiting_promotion, degraded, failed_update
 
 _RESUME = '{"spec":{"suspend":false}}'
 
@@ -18,12 +22,17 @@ def controller_steps(cluster: Cluster, workload: Workload, pod_name: str) -> lis
     if workload.is_ordered and first.pod and first != subject:
         words = f"does not exist yet, because the StatefulSet first waits for {first.pod}"
         return [Step(subject, words, first)]
-    if steps := rejection_steps(cluster, workload):
+    steps = rejection_steps(cluster, workload)
+    if failure := failed_update(cluster, workload):
+        steps.append(failure)
+    if steps:
         return steps
     return [_rollout_step(cluster, workload, subject)]
 
 
 def _rollout_step(cluster: Cluster, workload: Workload, subject: Subject) -> Step:
+    if workload.awaits_promotion and cluster.count_ready(workload):
+        return awaiting_promotion(cluster, workload)
     if workload.spec.paused:
         cause = switched_off(cluster, workload, Inactivity.PAUSED)
         return Step(subject, "does not continue its rollout", cause)
@@ -32,11 +41,38 @@ def _rollout_step(cluster: Cluster, workload: Workload, subject: Subject) -> Ste
     pods = cluster.stack.pods_of(workload)
     if pods and pods[0].was_stopped:
         return PendingPod(cluster, pods[0]).down_as_a_whole()
+    return _status_step(cluster, workload, subject)
+
+
+def _status_step(cluster: Cluster, workload: Workload, subject: Subject) -> Step:
+    """Return what a workload's status reports, if nothing else shows a reason."""
+    if workload.has_stale_status:
+        words = "has changes that its controller has not processed yet"
+        return Step(subject, words, _under_way(cluster, workload))
+    if workload.status.phase == "Degraded":
+        return degraded(cluster, workload)
     progress = workload.condition("Progressing")
     if progress.is_false:
-        return Step(subject, "has too few pods", _stuck(cluster, workload), (progress.message,))
+        quotes = (quote_message(progress.message),)
+        return Step(subject, "has too few pods", _stuck(cluster, workload), quotes)
+    if _is_ignored(cluster, workload):
+        words = f"has had no status for {cluster.since(workload.created)}"
+        return Step(subject, words, _no_controller(cluster, workload))
     words = "has no pods yet" if workload.verdict.ready else workload.verdict.seen
     return Step(subject, words, _under_way(cluster, workload))
+
+
+def _is_ignored(cluster: Cluster, workload: Workload) -> bool:
+    if not workload.traits.is_custom or workload.conditions:
+        return False
+    return workload.status == WorkloadStatus() and cluster.now - workload.created > STUCK
+
+
+def _no_controller(cluster: Cluster, workload: Workload) -> Diagnosis:
+    sentence = f"no controller has processed the {workload.kind} {cluster.called(workload)}"
+    command = cluster.command("", "get deployments -A")
+    advice = f"then check that the controller for {workload.traits.resource} runs"
+    return Diagnosis(Trouble.ROLLOUT, sentence, (workload.reference,), command, advice)
 
 
 def switched_off(cluster: Cluster, workload: Workload, state: Inactivity) -> Diagnosis:

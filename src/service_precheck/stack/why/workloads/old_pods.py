@@ -77,6 +77,8 @@ def _is_left_in_stateful_set(workload: Workload, pod: Pod) -> bool:
 
 
 def _is_left_in_replica_set(workload: Workload, pod: Pod, pods: list[Pod]) -> bool:
+    if pod.revision == workload.status.stable_revision:
+        return False
     if not workload.status.updated_replicas:
         return True
     # The youngest pod may only replace an old one.

@@ -84,7 +84,7 @@ def _diagnose(cluster: Cluster, workload: Workload, message: str) -> Diagnosis:
         quota = reference_to("ResourceQuota", workload.namespace, found[1])
         return _against_quota(cluster, workload, quota, message)
     sentence = f"Kubernetes refuses to create the pods of {cluster.called(workload)}"
-    command = cluster.command(workload.namespace, f"get {workload} -o yaml")
+    command = cluster.command(workload.namespace, f"get {workload.template_source} -o yaml")
     advice = Edit("then correct the template", workload)
     return Diagnosis(Trouble.REJECTED, sentence, (workload.reference,), command, advice)
 

@@ -14,6 +14,7 @@ from .controller import controller_steps, switched_off
 from .jobs import JobAttempts
 from .old_pods import redirect_if_outdated
 from .pod import pod_steps
+from .updates import failed_update, idle_preview
 
 # The pods of a workload are usually alike. The search examines at most this many that differ.
 MAX_PODS = 3
@@ -53,8 +54,12 @@ def _present_steps(cluster: Cluster, workload: Workload, pod_name: str) -> list[
         steps = []
         for pod in samples:
             steps += pod_steps(cluster, pod)
+        if failure := failed_update(cluster, workload):
+            return [*steps, failure]
         return redirect_if_outdated(cluster, workload, pod_name, samples[0], steps)
     if pods and (pod_name or cluster.is_up(workload)):
+        if preview := idle_preview(cluster, workload):
+            return [preview]
         return _ready_too_early(cluster, pods[0])
     return controller_steps(cluster, workload, pod_name)
 
@@ -68,9 +73,14 @@ def _down_pods(cluster: Cluster, workload: Workload, pods: list[Pod]) -> list[Po
     down = pods
     if not is_job(workload):
         down = [pod for pod in pods if not cluster.is_ready(pod)]
-    # During a rollout, the pods with the old template are about to go.
-    new = [pod for pod in down if pod.revision == pods[0].revision]
-    return new or down
+    lasting = [pod for pod in down if _will_stay(pod, workload, pods[0])]
+    return lasting or down
+
+
+def _will_stay(pod: Pod, workload: Workload, youngest: Pod) -> bool:
+    """During a rollout, the pods with the old template are about to go, unless it is gradual."""
+    status = workload.status
+    return pod.revision in (youngest.revision, status.current_pod_hash, status.stable_revision)
 
 
 def _samples(pods: list[Pod]) -> list[Pod]:
@@ -85,7 +95,7 @@ def _state(pod: Pod) -> Hashable:
         (item.holds_back, item.is_ready, item.exit_code, bool(item.ended))
         for item in containers_of(pod)
     )
-    return bool(pod.node), *states
+    return pod.revision, bool(pod.node), *states
 
 
 def _ready_too_early(cluster: Cluster, pod: Pod) -> list[Step]:
