@@ -42,9 +42,6 @@ def bypasses_boundary(node: ast.AST) -> bool:
     match node:
         case ast.Name(id="open"):
             return True
-        case ast.Call(func=ast.Attribute(attr="resolve"), args=[_]):
-            # Unlike that of a path, this method of a reference takes an argument.
-            return False
         case ast.Call(func=ast.Attribute(value=owner, attr=name)) if FILE_ACCESS.fullmatch(name):
             return not ast.unparse(owner).endswith(("boundary", "files", "self"))
         case ast.Attribute(value=owner, attr=name) if FILE_ACCESS.fullmatch(name):

@@ -17,7 +17,7 @@ class RouteRef(Fields, frozen=True):
     name: str = ""
     port: int = 0
 
-    def resolve(self, default_namespace: str) -> Reference:
+    def seen_from(self, default_namespace: str) -> Reference:
         """Return the complete name, for a route in this namespace."""
         namespace = self.namespace or default_namespace
         return Reference(self.group, self.kind.lower(), namespace, self.name)

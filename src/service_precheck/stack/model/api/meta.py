@@ -49,7 +49,7 @@ class ObjectReference(Fields, frozen=True):
     namespace: str = ""
     name: str = ""
 
-    def resolve(self, default_namespace: str) -> Reference:
+    def seen_from(self, default_namespace: str) -> Reference:
         """Return the complete name, for a field in an object of this namespace."""
         namespace = self.namespace or default_namespace
         return Reference.of(self.api_version, self.kind, namespace, self.name)

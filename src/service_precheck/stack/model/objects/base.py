@@ -96,14 +96,14 @@ class Object:
     @property
     def owners(self) -> list[Reference]:
         """The objects in `ownerReferences`."""
-        return [owner.resolve(self.namespace) for owner in self.metadata.owner_references]
+        return [owner.seen_from(self.namespace) for owner in self.metadata.owner_references]
 
     @cached_property
     def controller(self) -> Reference | None:
         """The owner that manages the object, or None."""
         for owner in self.metadata.owner_references:
             if owner.controller:
-                return owner.resolve(self.namespace)
+                return owner.seen_from(self.namespace)
         return None
 
     @cached_property

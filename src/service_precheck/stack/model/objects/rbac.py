@@ -27,4 +27,4 @@ class RoleBinding(Object):
         self.is_cluster_wide = self.kind == "ClusterRoleBinding"
         self.role = self._read(ObjectReference, "roleRef")
         subjects = self._read(tuple[ObjectReference, ...], "subjects")
-        self.subjects = [subject.resolve(self.namespace) for subject in subjects]
+        self.subjects = [subject.seen_from(self.namespace) for subject in subjects]

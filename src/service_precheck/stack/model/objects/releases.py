@@ -96,7 +96,7 @@ class Release(FluxObject):
     @property
     def health_checks(self) -> list[Reference]:
         """The objects in `healthChecks`. Flux ignores this list if it `waits_for_all`."""
-        return [check.resolve(self.namespace) for check in self.spec.health_checks]
+        return [check.seen_from(self.namespace) for check in self.spec.health_checks]
 
     @property
     def waits_for_all(self) -> bool:

@@ -118,7 +118,7 @@ class GatewayRoute(Router):
         first_match = next(iter(rule.matches), RouteMatch())
         requests = first_host + first_match.path.value
         for backend in rule.backend_refs:
-            reference = backend.resolve(self.namespace)
+            reference = backend.seen_from(self.namespace)
             if reference.full_kind == "service":
                 yield Forwarding(requests, reference, backend.port, is_idle=backend.weight == 0)
 
@@ -131,11 +131,11 @@ class GatewayRoute(Router):
             for report in self._reports:
                 if self._is_same_parent(report.parent_ref, parent):
                     conditions += filter(self._is_current, report.conditions)
-            found.append(Attachment(parent.resolve(self.namespace), tuple(conditions)))
+            found.append(Attachment(parent.seen_from(self.namespace), tuple(conditions)))
         return found
 
     def _is_same_parent(self, reported: ParentRef, wanted: ParentRef) -> bool:
-        if reported.resolve(self.namespace) != wanted.resolve(self.namespace):
+        if reported.seen_from(self.namespace) != wanted.seen_from(self.namespace):
             return False
         return reported.section_name in ("", wanted.section_name)
 

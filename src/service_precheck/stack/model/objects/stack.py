@@ -57,7 +57,7 @@ class Stack:
             wanted = workload.spec.workload_ref
             if wanted is None:
                 continue
-            lender = self.get(wanted.resolve(workload.namespace))
+            lender = self.get(wanted.seen_from(workload.namespace))
             if not isinstance(lender, Workload):
                 continue
             if not workload.pod.containers:

@@ -85,7 +85,7 @@ class Workload(Object):
         """The object in `workloadRef`, if the stack has no template from it."""
         if self.spec.workload_ref is None or self.pod.containers:
             return None
-        return self.spec.workload_ref.resolve(self.namespace)
+        return self.spec.workload_ref.seen_from(self.namespace)
 
     @property
     def lifetime(self) -> Lifetime:
@@ -197,7 +197,7 @@ class Workload(Object):
         """The object that should have the pod template, even if the stack lacks it."""
         if self.spec.workload_ref is None:
             return self.reference
-        return self.spec.workload_ref.resolve(self.namespace)
+        return self.spec.workload_ref.seen_from(self.namespace)
 
     @property
     def preview_services(self) -> set[str]:
