@@ -13,6 +13,7 @@ from .rejections import rejection_steps
 from .updates import awaiting_promotion, degraded, failed_update
 
 _RESUME = '{"spec":{"suspend":false}}'
+_UNPAUSE = '{"spec":{"paused":false}}'
 
 
 def controller_steps(cluster: Cluster, workload: Workload, pod_name: str) -> list[Step]:
@@ -91,6 +92,8 @@ def _way_to_start(workload: Workload, state: Inactivity) -> str:
     match state:
         case Inactivity.SCALED_TO_ZERO:
             return f"scale {workload} --replicas=1"
+        case Inactivity.PAUSED if not workload.traits.resume:
+            return f"patch {workload} --type=merge -p '{_UNPAUSE}'"
         case Inactivity.PAUSED:
             return workload.traits.resume.format(workload.name)
         case Inactivity.SUSPENDED:
