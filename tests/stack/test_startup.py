@@ -83,3 +83,11 @@ def test_linear_cost(verb: str, tmp_path: Path) -> None:
 
     _imports, few, many = map(calls, (4, 100, 400))
     assert many < 4.15 * few
+
+
+def test_cycle_through_an_alias() -> None:
+    """A wait follows an externalName to the pods of another Service."""
+    alias = service("alias", type="ExternalName", externalName="b.default.svc.cluster.local")
+    stack = workload("a", "alias:80"), workload("b", "a:80"), service("a"), service("b"), alias
+    (cycle,) = graph_of(*stack).cycles()
+    assert {link.subject.name for link in cycle} == {"a", "b"}

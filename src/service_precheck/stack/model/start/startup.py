@@ -18,7 +18,6 @@ from typing import NamedTuple, cast
 
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.model.graphs import components
-from service_precheck.stack.model.names.hosts import place_of, service_of
 from service_precheck.stack.model.names.targets import object_of
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
 from service_precheck.stack.model.objects.base import Object
@@ -28,6 +27,8 @@ from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind_named
 from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.model.producers.creators import may_appear
+from service_precheck.stack.model.routing.faults import ServiceFault
+from service_precheck.stack.model.routing.route import Outside, Route, route
 from service_precheck.stack.model.routing.selectors import ALL_NAMESPACES, selected, servers
 from service_precheck.targets.groups import Node
 from service_precheck.targets.target import Target
@@ -223,12 +224,14 @@ class Startup:
             return _MET if node.kind == "not" else Need(members, node.need)
         if node.scheme.name == "kube":
             return self._of_object(node, workload)
-        place = place_of(node.host, workload.namespace, self.stack)
-        service = service_of(place, self.stack)
-        if not place or not service:
-            return _MET
         is_name = node.scheme.name == "dns" and not wait.connects
-        return self._behind(service, place.pod, is_name=is_name)
+        match route(workload, node.host, None, self.stack):
+            case Route(service=service, pod=pod):
+                return self._behind(service, pod, is_name=is_name)
+            case ServiceFault(service) | Outside(Service() as service):
+                return self._applied(service)
+            case _:
+                return _MET
 
     def _of_object(self, target: Target, workload: Workload) -> Need:
         if target.text("selector"):

@@ -57,7 +57,7 @@ def _of_destination(edge: Edge, server: Server, client: Workload, stack: Stack) 
             yield from _of_pods(found, server, client, stack)
             yield from _of_port(found)
         case Route():
-            # The search for deadlocks does not follow an externalName.
+            # `server_of` has judged the Service with the externalName, not these pods.
             yield _UNSEEN
         case NoPort(port=port):
             yield _NO_TCP_PORT.format(port)
