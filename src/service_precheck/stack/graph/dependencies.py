@@ -11,7 +11,7 @@ from service_precheck.stack.model.needs.edges import Edge, needs
 from service_precheck.stack.model.needs.evidence import Evidence
 from service_precheck.stack.model.needs.servers import server_of
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import servers

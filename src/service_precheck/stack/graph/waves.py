@@ -9,7 +9,7 @@ from graphlib import TopologicalSorter
 from service_precheck.catalogue.rows import Category
 from service_precheck.stack.model.graphs import components, with_edges
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.startup import Milestone, Need, Stage, Startup, stages

@@ -11,8 +11,8 @@ from pathlib import Path
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.parsing import class_for
-from service_precheck.stack.model.objects.releases import Release
 from service_precheck.stack.model.objects.workloads import Workload
 
 from .boundary import STDIN

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from service_precheck.stack.model.api.conversion import Expected, Flaw
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.custom import CustomResource
+from service_precheck.stack.model.objects.operators.custom import CustomResource
 from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.workloads import Workload
 

@@ -9,7 +9,7 @@ from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.needs.edges import Edge, wait_edges
 from service_precheck.stack.model.needs.waits import ContainerWait, required_targets
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import PROBES, Where, Workload
 from service_precheck.stack.model.routing.localhost import late_listener

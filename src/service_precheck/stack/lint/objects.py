@@ -15,7 +15,7 @@ from service_precheck.stack.model.names.targets import name_of
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import (
     Lifetime,

@@ -7,7 +7,7 @@ from service_precheck.stack.lint.replicas import pod_count
 from service_precheck.stack.model.needs.edges import Edge, needs
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.target import Target

@@ -14,7 +14,7 @@ from functools import cached_property
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind, Volume
 from service_precheck.stack.model.objects.configs import Config, ConfigMap, Secret
-from service_precheck.stack.model.objects.secret_producers import SecretProducer
+from service_precheck.stack.model.objects.operators.secret_producers import SecretProducer
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
 

@@ -9,7 +9,7 @@ from service_precheck.stack.model.names.hosts import LOCAL, service_at
 from service_precheck.stack.model.names.targets import named_by
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.target import Target

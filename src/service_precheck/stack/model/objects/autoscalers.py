@@ -6,7 +6,7 @@ from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import ObjectReference
 
 from .base import Object
-from .custom import CustomResource
+from .operators.custom import CustomResource
 
 
 class Autoscaler(Object):

@@ -8,20 +8,19 @@ from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
 from service_precheck.stack.model.api.meta import Reference
 
-from .applications import Application
 from .autoscalers import Autoscaler, ScaledObject
 from .base import Object
-from .claims import Claim
 from .configs import ConfigMap, Secret
-from .custom import CustomResource
-from .databases import CnpgCluster
 from .events import Event
 from .networking import NetworkPolicy, Service
-from .pods import Pod
+from .operators.applications import Application
+from .operators.custom import CustomResource
+from .operators.databases import CnpgCluster
+from .operators.releases import FluxSource, Release
+from .operators.secret_producers import Certificate, ExternalSecret, SealedSecret
+from .pods import Claim, Pod
 from .rbac import AccessRole, RoleBinding
-from .releases import FluxSource, Release
 from .routers import ROUTE_KINDS, GatewayRoute, Ingress
-from .secret_producers import Certificate, ExternalSecret, SealedSecret
 from .workload_kinds import workload_kind
 from .workloads import Workload
 

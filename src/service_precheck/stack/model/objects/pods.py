@@ -1,4 +1,4 @@
-"""A pod, in a manifest or in a cluster. Times are in seconds since 1970."""
+"""A pod, in a manifest or in a cluster, and its storage. Times are in seconds since 1970."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.api.pods import PodStatus
 
+from .base import Object
 from .workload_kinds import WORKLOAD_KINDS
 from .workloads import Workload
 
@@ -69,3 +70,11 @@ class Pod(Workload):
         """The time at which the pod became ready, or 0 if it is not ready."""
         ready = self.condition("Ready")
         return ready.last_transition_time if ready.is_true else 0.0
+
+
+class Claim(Object):
+    """A PersistentVolumeClaim. It `is_bound` once it has a volume."""
+
+    def __init__(self, document: Document) -> None:
+        super().__init__(document)
+        self.is_bound = self._read(str, "status", "phase") == "Bound"

@@ -11,8 +11,8 @@ from service_precheck.stack.model.api.meta import Labels, Reference
 
 from .base import Object
 from .networking import Service
+from .operators.releases import Release
 from .pods import Pod
-from .releases import Release
 from .workload_kinds import WORKLOAD_KINDS
 from .workloads import Workload
 

@@ -13,7 +13,7 @@ from itertools import combinations
 
 from service_precheck.stack.model.names.spelling import is_typo
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.custom import CustomResource
+from service_precheck.stack.model.objects.operators.custom import CustomResource
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 
 _Creators = defaultdict[tuple[str, str], list[Object]]

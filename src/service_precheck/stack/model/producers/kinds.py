@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.custom import CustomResource
-from service_precheck.stack.model.objects.databases import CnpgCluster
-from service_precheck.stack.model.objects.secret_producers import (
+from service_precheck.stack.model.objects.operators.custom import CustomResource
+from service_precheck.stack.model.objects.operators.databases import CnpgCluster
+from service_precheck.stack.model.objects.operators.secret_producers import (
     Certificate,
     ExternalSecret,
     SealedSecret,

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.applications import Application, tracked_by
 from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.operators.applications import Application, tracked_by
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 
 

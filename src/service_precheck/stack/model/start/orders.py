@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.objects.base import HOOK, Object
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.names.hosts import Place, service_of
 from service_precheck.stack.model.objects.base import HOOK, Object
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.creators import creators_of

@@ -2,9 +2,9 @@
 
 import re
 
-from service_precheck.stack.model.objects.applications import Application
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.applications import Application
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.routers import Router
 
 from .answer import Answer, Conclusion, Explanation

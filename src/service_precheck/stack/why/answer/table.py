@@ -6,10 +6,10 @@ from textwrap import wrap
 
 from service_precheck.core.text import escaped
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.applications import Application
-from service_precheck.stack.model.objects.custom import CustomResource
+from service_precheck.stack.model.objects.operators.applications import Application
+from service_precheck.stack.model.objects.operators.custom import CustomResource
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.parsing import class_for
-from service_precheck.stack.model.objects.releases import Release
 
 from .answer import Answer, Explanation
 from .headline import ROUTES

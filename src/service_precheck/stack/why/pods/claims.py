@@ -3,8 +3,8 @@
 import re
 from dataclasses import replace
 
-from service_precheck.stack.model.objects.claims import Claim
 from service_precheck.stack.model.objects.events import Event
+from service_precheck.stack.model.objects.pods import Claim
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
 from service_precheck.stack.why.answer.troubles import Trouble

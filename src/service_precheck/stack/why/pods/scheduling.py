@@ -3,8 +3,7 @@
 import re
 
 from service_precheck.stack.model.api.sources import Volume
-from service_precheck.stack.model.objects.claims import Claim
-from service_precheck.stack.model.objects.pods import Pod
+from service_precheck.stack.model.objects.pods import Claim, Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import as_selector
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step

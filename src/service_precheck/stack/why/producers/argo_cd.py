@@ -5,7 +5,7 @@ a manual sync, which is not a fault.
 """
 
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.applications import Application
+from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble

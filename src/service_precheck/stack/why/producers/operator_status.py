@@ -5,9 +5,9 @@ from dataclasses import replace
 
 from service_precheck.core.verdict import Verdict
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.custom import CustomResource
-from service_precheck.stack.model.objects.databases import CnpgCluster
-from service_precheck.stack.model.objects.secret_producers import ExternalSecret
+from service_precheck.stack.model.objects.operators.custom import CustomResource
+from service_precheck.stack.model.objects.operators.databases import CnpgCluster
+from service_precheck.stack.model.objects.operators.secret_producers import ExternalSecret
 from service_precheck.stack.why.answer.steps import Diagnosis
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.pods.explainer import STUCK

@@ -11,11 +11,11 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.applications import Application
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.custom import CustomResource
+from service_precheck.stack.model.objects.operators.applications import Application
+from service_precheck.stack.model.objects.operators.custom import CustomResource
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.parsing import class_for
-from service_precheck.stack.model.objects.releases import Release
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.kinds import PRODUCER_KINDS
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Step, Subject

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.applications import Application
+from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.producers.kinds import kinds_for
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble

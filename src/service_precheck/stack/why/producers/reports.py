@@ -4,8 +4,8 @@ import re
 
 from service_precheck.kubernetes.masking import masked_message
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.applications import Application
 from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import MAX_QUOTE_LENGTH

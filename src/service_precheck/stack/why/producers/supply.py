@@ -4,9 +4,9 @@ from dataclasses import replace
 from functools import cache, partial
 
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.applications import Application
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.applications import Application
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Named, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.producers.flux.overview import Flux

@@ -4,15 +4,15 @@ from collections.abc import Iterator
 from functools import cache
 
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.applications import (
+from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.operators.applications import (
     ARGO_CD_NAMESPACE,
     Application,
     tracked_by,
 )
-from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.custom import CustomResource
+from service_precheck.stack.model.objects.operators.custom import CustomResource
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.parsing import class_for
-from service_precheck.stack.model.objects.releases import Release
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.producers.kinds import PRODUCER_KINDS, kinds_for
 from service_precheck.stack.model.producers.producer import applier, producer

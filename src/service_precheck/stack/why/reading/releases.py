@@ -9,7 +9,7 @@ from functools import cache
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.objects.base import RELEASES
-from service_precheck.stack.model.objects.releases import (
+from service_precheck.stack.model.objects.operators.releases import (
     FluxObject,
     FluxSource,
     Release,

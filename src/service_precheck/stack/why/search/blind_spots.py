@@ -10,7 +10,7 @@ from typing import NamedTuple
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.routers import Ingress
 from service_precheck.stack.model.objects.templates import custom_owner_kind
 from service_precheck.stack.model.objects.workloads import Workload

@@ -7,7 +7,7 @@ from itertools import chain
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.graphs import components, with_edges
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selects
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step, Subject

@@ -3,11 +3,11 @@
 from collections import Counter
 from collections.abc import Iterator
 
-from service_precheck.stack.model.objects.applications import Application
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.operators.applications import Application
+from service_precheck.stack.model.objects.operators.releases import FluxObject, Release
 from service_precheck.stack.model.objects.pods import Pod
-from service_precheck.stack.model.objects.releases import FluxObject, Release
 from service_precheck.stack.model.objects.routers import GatewayRoute, Ingress, Router
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation

@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from service_precheck.core.errors import Mistake, OperatorError, closest
 from service_precheck.kubernetes.kinds import built_in, split_kind
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.applications import Application
 from service_precheck.stack.model.objects.base import RELEASES, Object
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.applications import Application
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.workload_kinds import workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import is_job

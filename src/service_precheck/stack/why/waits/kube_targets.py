@@ -10,7 +10,7 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.names.hosts import Place, service_of
 from service_precheck.stack.model.needs.roles import rbac_command
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.claims import Claim
+from service_precheck.stack.model.objects.pods import Claim
 from service_precheck.stack.model.objects.workload_kinds import workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit

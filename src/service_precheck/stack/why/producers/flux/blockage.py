@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few

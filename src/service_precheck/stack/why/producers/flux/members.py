@@ -4,7 +4,7 @@ from collections import defaultdict
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import RELEASES
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import Step, Subject

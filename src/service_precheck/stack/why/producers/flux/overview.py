@@ -5,7 +5,7 @@ from functools import cache, cached_property, partial
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.releases import Release
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.why.answer.steps import Step, Subject
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.reading import releases

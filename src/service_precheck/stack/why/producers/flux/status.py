@@ -1,7 +1,7 @@
 """Put the status of a release or a source into words."""
 
 from service_precheck.stack.model.api.meta import Condition
-from service_precheck.stack.model.objects.releases import FluxObject, FluxSource, Release
+from service_precheck.stack.model.objects.operators.releases import FluxObject, FluxSource, Release
 from service_precheck.stack.why.answer.steps import Step
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.pods.explainer import STUCK

@@ -6,8 +6,7 @@ from collections.abc import Iterator
 
 from service_precheck.kubernetes.objects import Json, part
 from service_precheck.stack.model.api.meta import ObjectMeta, Reference
-
-from .base import Object
+from service_precheck.stack.model.objects.base import Object
 
 # In the values of charts and the specs of operators, these fields often name what they create.
 _NAME_FIELDS = ("chart", "fullnameOverride", "nameOverride", "releaseName", "secretName")

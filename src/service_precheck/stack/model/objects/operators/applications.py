@@ -11,8 +11,8 @@ from service_precheck.stack.model.api.argo_cd import (
 )
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Condition, Reference
+from service_precheck.stack.model.objects.base import Object
 
-from .base import Object
 from .custom import CustomResource
 
 ARGO_CD_NAMESPACE = "argocd"
