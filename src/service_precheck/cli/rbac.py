@@ -17,7 +17,7 @@ from service_precheck.kubernetes import kinds
 from service_precheck.kubernetes.client import Client
 from service_precheck.kubernetes.discovery import kind_of
 from service_precheck.kubernetes.locate import locate
-from service_precheck.kubernetes.rights import Rule, rule
+from service_precheck.kubernetes.rights import WatchRule, rule
 from service_precheck.kubernetes.roles import manifests
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.kube.options import Spec
@@ -78,7 +78,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     return 0
 
 
-def _rule(target: Target, namespace: str) -> Rule:
+def _rule(target: Target, namespace: str) -> WatchRule:
     """Return the rule that a target needs. `namespace` is the default namespace."""
     spec = Spec.from_target(target)
     kind = kinds.built_in(spec.kind) or _discover(target, spec.kind)

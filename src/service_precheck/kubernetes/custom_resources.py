@@ -20,7 +20,7 @@ from .operators import OMITTED_IF_ZERO, Readiness, readiness_of
 from .status import (
     MAX_REASON_LENGTH,
     STATE_NAMES,
-    Condition,
+    ReportedCondition,
     conditions,
     contents,
     options_for,
@@ -189,7 +189,7 @@ def _general_signals(kind: Kind, resource: Json, ignored: tuple[str, ...]) -> It
         yield Signal(Weight.OBJECTION, "its controller has not processed the latest change yet")
 
 
-def _condition_signals(kind: Kind, condition: Condition) -> Iterator[Signal]:
+def _condition_signals(kind: Kind, condition: ReportedCondition) -> Iterator[Signal]:
     words = _words(condition.type.rpartition("/")[2])
     if not words or words[0] == "no" or _is_side_topic(kind, words):
         return
@@ -205,7 +205,7 @@ def _condition_signals(kind: Kind, condition: Condition) -> Iterator[Signal]:
         yield Signal(Weight.OBJECTION if condition.is_outdated else weight, fact)
 
 
-def _shows_problem(condition: Condition, words: list[str]) -> bool:
+def _shows_problem(condition: ReportedCondition, words: list[str]) -> bool:
     """Return True if a condition with these words in its name shows a problem."""
     if _has_any(words, _FAILURES) or words[-1] in _UNFINISHED:
         return condition.is_true or not condition.status
@@ -292,7 +292,7 @@ def _required_signals(readiness: Readiness, resource: Json) -> Iterator[Signal]:
             yield _requirement(f"{count} of {desired} members are ready", is_met=count >= desired)
 
 
-def _met(reported: list[Condition]) -> list[str]:
+def _met(reported: list[ReportedCondition]) -> list[str]:
     return [item.type for item in reported if item.is_true and not item.is_outdated]
 
 
@@ -300,7 +300,7 @@ def _requirement(fact: str, *, is_met: bool) -> Signal:
     return Signal(Weight.PROOF if is_met else Weight.OBJECTION, fact)
 
 
-def _condition_fact(condition: Condition) -> str:
+def _condition_fact(condition: ReportedCondition) -> str:
     name = printable(condition.type, 60)
     if not condition.status:
         return f'{name} is malformed, because its status is not a string such as "True"'

@@ -18,7 +18,7 @@ _UNSAFE_IN_NAMES = re.compile(r"[^A-Za-z0-9._:@-]")
 
 
 @dataclass(frozen=True)
-class Rule:
+class WatchRule:
     """The permission to list and watch objects of one resource.
 
     If `name` is empty, the rule allows access to all objects. `namespace` is empty for kinds
@@ -31,10 +31,12 @@ class Rule:
     namespace: str
 
 
-def rule(query: Query) -> Rule:
+def rule(query: Query) -> WatchRule:
     """Return the RBAC rule that a user needs for a query."""
     kind = query.kind
-    return Rule(kind.group, kind.plural, query.name, query.namespace if kind.namespaced else "")
+    return WatchRule(
+        kind.group, kind.plural, query.name, query.namespace if kind.namespaced else ""
+    )
 
 
 def role_name(place: str, namespace: str, account: str, name: str = "") -> str:
@@ -52,7 +54,7 @@ def role_name(place: str, namespace: str, account: str, name: str = "") -> str:
     return f"{name or NAME}-{namespace}:{account}"
 
 
-def commands(missing: Rule, user: str) -> str:
+def commands(missing: WatchRule, user: str) -> str:
     """Return one line of kubectl commands that grant a missing permission to a user.
 
     The name of the new role also contains the resource, because the user may lack several

@@ -2,12 +2,12 @@
 
 from collections.abc import Iterable, Iterator
 
-from .rights import VERBS, Rule, role_name
+from .rights import VERBS, WatchRule, role_name
 
 
-def manifests(rules: Iterable[Rule], namespace: str, account: str, name: str) -> Iterator[str]:
+def manifests(rules: Iterable[WatchRule], namespace: str, account: str, name: str) -> Iterator[str]:
     """Yield a role and its binding as YAML for each namespace, and then for the cluster."""
-    places: dict[str, list[Rule]] = {}
+    places: dict[str, list[WatchRule]] = {}
     for rule in rules:
         places.setdefault(rule.namespace, []).append(rule)
     for place in sorted(places, key=lambda place: (not place, place)):
@@ -26,7 +26,7 @@ def manifests(rules: Iterable[Rule], namespace: str, account: str, name: str) ->
         )
 
 
-def _rules(rules: list[Rule]) -> Iterator[str]:
+def _rules(rules: list[WatchRule]) -> Iterator[str]:
     """Yield the rules of a role as YAML, with one rule for all names of a resource."""
     named: dict[tuple[str, str], set[str]] = {}
     for rule in rules:

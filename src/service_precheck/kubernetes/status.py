@@ -17,7 +17,7 @@ STATE_NAMES = ("phase", "state", "status", "health")
 
 
 @dataclass(frozen=True)
-class Condition:
+class ReportedCondition:
     """One item of `status.conditions`.
 
     Attributes:
@@ -50,7 +50,7 @@ def quoted(message: str, limit: int = MAX_REASON_LENGTH) -> str:
     return printable(masked_message(redacted(message)), limit)
 
 
-def conditions(resource: Json) -> list[Condition]:
+def conditions(resource: Json) -> list[ReportedCondition]:
     """Return the conditions of an object.
 
     As in `kubectl wait`, a condition without `observedGeneration` has that of the whole status.
@@ -59,7 +59,7 @@ def conditions(resource: Json) -> list[Condition]:
     generation = number(resource, "metadata", "generation")
     observed = number(resource, "status", "observedGeneration", default=generation)
     return [
-        Condition(
+        ReportedCondition(
             type=text(item, "type"),
             status=text(item, "status"),
             reason=text(item, "reason"),

@@ -8,14 +8,14 @@ from collections.abc import Mapping
 from urllib.parse import urlencode
 
 from service_precheck.targets.drivers.demands import Demands, Tls, reject_contradictions, take
-from service_precheck.targets.drivers.driver_urls import Address, pairs, split
+from service_precheck.targets.drivers.driver_urls import DriverAddress, pairs, split
 from service_precheck.targets.values import Wrong
 
 # These parameters do not change whether a client can use the broker, so the gate ignores them.
 _HARMLESS = ("channel_max", "connection_timeout", "heartbeat", "fail_if_no_peer_cert")
 
 
-def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> Address:
+def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
     """Return what a URL requires. Raises Wrong."""
     address = split(url)
     address.group = ""

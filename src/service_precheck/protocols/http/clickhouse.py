@@ -92,7 +92,7 @@ def _explain(response: http1.Response, body: bytes, *, logged_in: bool) -> NotRe
 
 def read(
     _scheme: str, driver: str, url: str, _environment: Mapping[str, str]
-) -> driver_urls.Address:
+) -> driver_urls.DriverAddress:
     """Return what a driver's URL requires. `url` may start with `https:`. Raises Wrong."""
     protocol, _, rest = url.partition("//")
     address = driver_urls.split(rest)

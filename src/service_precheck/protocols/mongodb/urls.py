@@ -3,11 +3,11 @@
 from collections.abc import Mapping
 
 from service_precheck.targets.drivers.demands import Demands, Tls
-from service_precheck.targets.drivers.driver_urls import Address, pairs, split
+from service_precheck.targets.drivers.driver_urls import DriverAddress, pairs, split
 from service_precheck.targets.values import Wrong
 
 
-def read(_scheme: str, _driver: str, url: str, _environment: Mapping[str, str]) -> Address:
+def read(_scheme: str, _driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
     """Return what a URL requires. Raises Wrong."""
     address = split(url)
     if ":" in "".join(address.hosts):

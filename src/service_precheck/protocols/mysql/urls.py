@@ -10,7 +10,13 @@ from collections.abc import Mapping
 
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.drivers.demands import ON, Demands, Tls, may_demand, take
-from service_precheck.targets.drivers.driver_urls import Address, literal, pairs, split, with_port
+from service_precheck.targets.drivers.driver_urls import (
+    DriverAddress,
+    literal,
+    pairs,
+    split,
+    with_port,
+)
 from service_precheck.targets.target import quoted
 from service_precheck.targets.values import Wrong
 
@@ -62,7 +68,7 @@ def _plain(name: str) -> str:
 _HARMLESS = frozenset(map(_plain, HARMLESS))
 
 
-def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> Address:
+def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
     """Return what a URL or connection string requires. Raises Wrong."""
     if "ssl" in driver or "tls" in driver:
         raise Wrong("the scheme cannot turn TLS on; write mysql://HOST#tls=require")
@@ -112,7 +118,7 @@ def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -
     return address
 
 
-def _read_go(text: str) -> tuple[Address, str]:
+def _read_go(text: str) -> tuple[DriverAddress, str]:
     """Read `USER:PASSWORD@tcp(HOST:PORT)/DATABASE?NAME=VALUE`, with any character in the password.
 
     Return the address, and the part after the host.
@@ -121,7 +127,9 @@ def _read_go(text: str) -> tuple[Address, str]:
     user, _, password = text[:start].removesuffix("@").partition(":")
     network, _, rest = text[start:].partition("(")
     place, _, end = rest.partition(")")
-    address = Address([place or "localhost"], percent_decoded(user), percent_decoded(password))
+    address = DriverAddress(
+        [place or "localhost"], percent_decoded(user), percent_decoded(password)
+    )
     if network == "unix":
         address.hosts = ["localhost"]
         address.options.append(f"unix-socket={quoted(percent_decoded(place))}")
@@ -153,7 +161,7 @@ def _hosts(text: str) -> list[str]:
     return sorted(hosts, key=lambda host: hosts[host])
 
 
-def _need_source(driver: str, given: dict[str, str], address: Address) -> None:
+def _need_source(driver: str, given: dict[str, str], address: DriverAddress) -> None:
     """Require the servers that Java's drivers need for a `replication:` URL."""
     without_replicas = given.pop("allowreplicadownconnections", "") == "true"
     if given.pop("allowsourcedownconnections", "") == "true":
@@ -163,7 +171,7 @@ def _need_source(driver: str, given: dict[str, str], address: Address) -> None:
     address.group = "first"
 
 
-def _read_demands(driver: str, given: dict[str, str], address: Address) -> Demands:
+def _read_demands(driver: str, given: dict[str, str], address: DriverAddress) -> Demands:
     """Remove the parameters for security, and return their demands."""
     ca = take(given, "sslca", "serversslcert", "xtlsca", "sslcapath")
     if "sslaccept" in given:
@@ -193,7 +201,7 @@ def _read_demands(driver: str, given: dict[str, str], address: Address) -> Deman
     )
 
 
-def _read_mode(driver: str, given: dict[str, str], address: Address, *, has_ca: bool) -> Tls:
+def _read_mode(driver: str, given: dict[str, str], address: DriverAddress, *, has_ca: bool) -> Tls:
     """Remove the parameters that choose a mode of TLS, and return the strictest of these modes."""
     mode, older = _plain(given.pop("sslmode", "")), _older_mode(driver, given)
     if mode and mode not in _TLS:

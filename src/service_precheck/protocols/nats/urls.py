@@ -3,11 +3,11 @@
 import re
 from collections.abc import Mapping
 
-from service_precheck.targets.drivers.driver_urls import Address, split
+from service_precheck.targets.drivers.driver_urls import DriverAddress, split
 from service_precheck.targets.values import Wrong
 
 
-def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> Address:
+def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
     """Return one address with the hosts of all URLs. Raises Wrong."""
     if driver:
         raise Wrong("the gate does not know this variant of NATS; write nats://, with #tls for TLS")
@@ -17,4 +17,4 @@ def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -
     if len({(server.user, server.password) for server in servers}) > 1:
         raise Wrong("the servers have different logins; write any(A, B) with a target for each")
     hosts = [host for server in servers for host in server.hosts]
-    return Address(hosts, servers[0].user, servers[0].password, group="")
+    return DriverAddress(hosts, servers[0].user, servers[0].password, group="")

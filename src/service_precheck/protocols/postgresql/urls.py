@@ -12,7 +12,13 @@ from dataclasses import replace
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.drivers import libpq
 from service_precheck.targets.drivers.demands import OFF, Demands, Tls, reject_contradictions
-from service_precheck.targets.drivers.driver_urls import Address, literal, pairs, split, with_port
+from service_precheck.targets.drivers.driver_urls import (
+    DriverAddress,
+    literal,
+    pairs,
+    split,
+    with_port,
+)
 from service_precheck.targets.options.security import LOGIN
 from service_precheck.targets.target import password_start, quoted
 from service_precheck.targets.values import Wrong
@@ -57,13 +63,16 @@ HARMLESS = frozenset(
 _HARMLESS = frozenset(name.lower() for name in HARMLESS)
 
 
-def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) -> Address:
+def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) -> DriverAddress:
     """Return what a URL or connection string requires. Raises Wrong."""
     if "ssl" in driver or "tls" in driver:
         raise Wrong("the scheme cannot turn TLS on; write postgresql://HOST#tls=require")
     java = driver.startswith("jdbc:")
     if driver in ("libpq", "pdo"):
-        address, given = Address([]), _words(url.replace(";", " ") if driver == "pdo" else url)
+        address, given = (
+            DriverAddress([]),
+            _words(url.replace(";", " ") if driver == "pdo" else url),
+        )
     else:
         if not url.startswith("//"):
             # Examples: `jdbc:postgresql:shop`, `r2dbc:postgresql:failover://a,b/shop`.
@@ -142,7 +151,7 @@ def _is_name(text: str) -> bool:
     return text.replace(".", "_").replace("-", "_").isidentifier() and text[0] != "-"
 
 
-def _read_hosts(address: Address, hosts: str, given: dict[str, str]) -> str:
+def _read_hosts(address: DriverAddress, hosts: str, given: dict[str, str]) -> str:
     """Add the hosts and ports in the parameters to `address`. They replace those before the path.
 
     As in libpq, `?host=` replaces only the host, and `?port=` only the port.
@@ -171,7 +180,7 @@ def _read_hosts(address: Address, hosts: str, given: dict[str, str]) -> str:
     return server_name
 
 
-def _read_session(address: Address, given: dict[str, str]) -> None:
+def _read_session(address: DriverAddress, given: dict[str, str]) -> None:
     """Replace the parameters for the session with options."""
     settings = given.pop("options", "")
     if settings:
@@ -186,7 +195,7 @@ def _read_session(address: Address, given: dict[str, str]) -> None:
         address.for_queries.append(f"options={quoted(settings.lstrip())}")
 
 
-def _has_socket(address: Address) -> bool:
+def _has_socket(address: DriverAddress) -> bool:
     return any(option.startswith("unix-socket=") for option in address.options)
 
 
@@ -196,7 +205,7 @@ def _host_and_port(text: str) -> tuple[str, str]:
 
 
 def _read_demands(
-    driver: str, given: dict[str, str], environment: Mapping[str, str], address: Address
+    driver: str, given: dict[str, str], environment: Mapping[str, str], address: DriverAddress
 ) -> Demands:
     """Remove the parameters for security, and return what they and libpq's variables demand."""
     own = _as_libpq(driver, given)

@@ -14,7 +14,7 @@ from service_precheck.targets.drivers.demands import (
     reject_contradictions,
     take,
 )
-from service_precheck.targets.drivers.driver_urls import Address, pairs, split
+from service_precheck.targets.drivers.driver_urls import DriverAddress, pairs, split
 from service_precheck.targets.target import quoted
 from service_precheck.targets.values import Wrong
 
@@ -30,7 +30,7 @@ _ABOUT_TLS = ("ssl_cert_reqs", "ssl_check_hostname", "ssl_ca_certs", "ssl_certfi
 _SENTINEL_LOGIN = {"sentinel_username": "sentinel-user", "sentinel_password": "sentinel-password"}
 
 
-def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> Address:
+def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
     """Return what a URL requires. `scheme` is redis or rediss. Raises Wrong."""
     address, given = split(url), _parameters(url)
     user, password = given.pop("username", ""), given.pop("password", "")

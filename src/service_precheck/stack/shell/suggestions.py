@@ -23,7 +23,7 @@ from service_precheck.targets.target import quoted
 from .script import SHELLS, Command, Context, commands_of
 from .syntax import UNKNOWN
 from .tools import FILE_TESTS, INERT, WAIT_FOR_KIND, Role
-from .waits import Address, Arguments, File, Resource, Wait, waits_in_variables, waits_of
+from .waits import Address, File, Resource, ToolArguments, Wait, waits_in_variables, waits_of
 
 MAX_TARGETS = 20
 _PAGE = "see 'Replace a wait script' in the documentation (docs/guides/migrate.md)"
@@ -222,7 +222,7 @@ class _Advice:
             return ""
         return path
 
-    def _options(self, arguments: Arguments, *, is_inspected: bool) -> Iterator[str]:
+    def _options(self, arguments: ToolArguments, *, is_inspected: bool) -> Iterator[str]:
         """Yield the options of a target. A password is never among them."""
         for option, value in arguments.options[:MAX_TARGETS]:
             if not option.startswith("#all"):
@@ -242,7 +242,7 @@ class _Advice:
             self.left_out.append("the query")
 
 
-def _status_options(arguments: Arguments) -> str:
+def _status_options(arguments: ToolArguments) -> str:
     """Return the options with which a target accepts the same statuses as an HTTP client."""
     fails_for_errors = Role.FAILS in arguments
     follows_redirects = Role.FOLLOWS in arguments
@@ -266,7 +266,7 @@ def _has_clear_goal(wait: Wait, context: Context, *, has_loop: bool) -> bool:
     return context.goal is not None and not has_loop
 
 
-def _kube_target(resource: Resource, arguments: Arguments) -> str:
+def _kube_target(resource: Resource, arguments: ToolArguments) -> str:
     kind = full_kind(resource.kind)
     if not kind:
         return ""

@@ -53,7 +53,7 @@ class File:
     operator: str
 
 
-class Arguments:
+class ToolArguments:
     """The arguments of a tool, sorted by their meanings.
 
     `options` contains options for a target, each with its value. `left_out` describes the
@@ -161,7 +161,9 @@ class Wait:
     is_certain: bool = True
     is_inverted: bool = False
     is_retried: bool = True
-    arguments: Arguments = field(default_factory=lambda: Arguments(UNKNOWN_TOOL), compare=False)
+    arguments: ToolArguments = field(
+        default_factory=lambda: ToolArguments(UNKNOWN_TOOL), compare=False
+    )
 
     @property
     def scheme(self) -> str:
@@ -202,7 +204,7 @@ def _file_waits(file: File, words_before: list[str], context: Context) -> list[W
 
 
 def _tool_waits(tool: Tool, command: Command) -> list[Wait]:
-    arguments = Arguments(tool, command.arguments)
+    arguments = ToolArguments(tool, command.arguments)
     is_certain = _is_certain(command, arguments)
     is_inverted = command.context.goal is False
     if Role.INVERTS in arguments:
@@ -213,7 +215,7 @@ def _tool_waits(tool: Tool, command: Command) -> list[Wait]:
     return [Wait(subject, is_certain, is_inverted, is_retried, arguments) for subject in subjects]
 
 
-def _is_certain(command: Command, arguments: Arguments) -> bool:
+def _is_certain(command: Command, arguments: ToolArguments) -> bool:
     context = command.context
     if not context.is_certain or context.is_background:
         return False
@@ -223,7 +225,7 @@ def _is_certain(command: Command, arguments: Arguments) -> bool:
     return not _has_detour(command, arguments)
 
 
-def _has_detour(command: Command, arguments: Arguments) -> bool:
+def _has_detour(command: Command, arguments: ToolArguments) -> bool:
     if Role.DETOUR in arguments:
         return True
     if arguments.tool.scheme != "http":
@@ -284,7 +286,7 @@ def _option_label(name: str) -> str:
     return "an option"
 
 
-def _addresses(arguments: Arguments, command: Command) -> Iterator[Address]:
+def _addresses(arguments: ToolArguments, command: Command) -> Iterator[Address]:
     """Yield the servers that a client connects to."""
     tool = arguments.tool
     texts, port = _given_servers(arguments)
@@ -303,7 +305,7 @@ def _addresses(arguments: Arguments, command: Command) -> Iterator[Address]:
             yield replace(address, port=port)
 
 
-def _given_servers(arguments: Arguments) -> tuple[list[str], str]:
+def _given_servers(arguments: ToolArguments) -> tuple[list[str], str]:
     """Return the addresses and the port in the arguments. A connection string comes first."""
     texts = arguments.values[Role.ADDRESS]
     port = arguments.last(Role.PORT)
@@ -330,7 +332,7 @@ def _split_lists(texts: list[str]) -> Iterator[str]:
             yield from text.split(",")
 
 
-def _resources(arguments: Arguments) -> Iterator[Resource]:
+def _resources(arguments: ToolArguments) -> Iterator[Resource]:
     """Yield the objects that kubectl or k8s-wait-for reads."""
     condition = arguments.last(Role.CONDITION)
     match arguments.values[Role.OBJECT]:

@@ -1,7 +1,7 @@
 """Read the URLs of drivers, such as `jdbc:postgresql://db/shop?user=app`.
 
-The module `urls` of a protocol knows how its drivers read them, and returns an `Address`. This
-module writes it as a target.
+The module `urls` of a protocol knows how its drivers read them, and returns an `DriverAddress`.
+This module writes it as a target.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ _ESCAPE = "%$%"
 
 
 @dataclass(repr=False)
-class Address:
+class DriverAddress:
     """What a driver connects to, and what it requires.
 
     hosts: each host as in a target, with or without a port.
@@ -89,7 +89,7 @@ class Address:
     notes: list[str] = field(default_factory=list)
 
 
-def split(url: str) -> Address:
+def split(url: str) -> DriverAddress:
     """Split `//USER:PASSWORD@HOST:PORT,HOST/PATH`, and leave out the query.
 
     Raises Wrong if the password contains a slash or a question mark.
@@ -102,7 +102,7 @@ def split(url: str) -> Address:
         raise Wrong(CUT_LOGIN)
     if message := cut_password(authority, url.partition("?")[2]):
         raise Wrong(message)
-    return Address(
+    return DriverAddress(
         [host for host in hosts.split(",") if host],
         percent_decoded(user),
         percent_decoded(password),
@@ -191,7 +191,7 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
         return "", []
     module = schemes.protocol(schemes.DRIVERS[name])
     try:
-        address: Address = module.read(name, driver, rest, environment)
+        address: DriverAddress = module.read(name, driver, rest, environment)
     except Wrong as error:
         raise rejected(*split_advice(str(error))) from None
     names = {option.partition("=")[0] for option in given}
@@ -216,7 +216,7 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
     return _written(scheme.name, address, given), notes
 
 
-def _add_default_login(address: Address, options: set[str]) -> None:
+def _add_default_login(address: DriverAddress, options: set[str]) -> None:
     """Add the driver's default user and password, unless the URL or these options have them."""
     user, password = address.default_login
     if not address.user and "user" not in options:
@@ -225,7 +225,9 @@ def _add_default_login(address: Address, options: set[str]) -> None:
         address.password = password
 
 
-def _security_options(address: Address, scheme: Scheme, given: list[str], url: str) -> list[str]:
+def _security_options(
+    address: DriverAddress, scheme: Scheme, given: list[str], url: str
+) -> list[str]:
     """Return the options that honour the demands of a URL. Raises Rejected if none can."""
     demands = address.demands
     if demands is None:
@@ -283,7 +285,7 @@ def _driver(url: str) -> tuple[str, str, str]:
     return "", "", ""
 
 
-def _written(scheme: str, address: Address, given: list[str]) -> str:
+def _written(scheme: str, address: DriverAddress, given: list[str]) -> str:
     """Return an address as a target, or as a group of targets. `given` contains further options."""
     start = f"{scheme}://{written_login(address.user, address.password)}"
     path = f"/{quoted(address.path, b'/?@ $')}" if address.path or address.query else ""

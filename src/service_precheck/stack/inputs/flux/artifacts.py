@@ -30,7 +30,7 @@ class _Copy:
         return boundary.is_folder(top / self.origin / path.relative_to(self.target))
 
 
-class Artifact:
+class GeneratedArtifact:
     """An item of an ArtifactGenerator's `artifacts`."""
 
     def __init__(self, fields: Json) -> None:

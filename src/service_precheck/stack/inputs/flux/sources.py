@@ -13,7 +13,7 @@ from service_precheck.stack.inputs.kustomize.paths import has_placeholder
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Reference
 
-from .artifacts import Artifact
+from .artifacts import GeneratedArtifact
 from .folders import BOOTSTRAP, cluster_folder, find_folder, path_of
 
 _KUSTOMIZATION = "kustomization.kustomize.toolkit.fluxcd.io"
@@ -38,7 +38,7 @@ class FluxSources:
     def __init__(self, entry: Path, boundary: Boundary) -> None:
         self._entry = entry
         self._boundary = boundary
-        self._artifacts: dict[str, Artifact] = {}
+        self._artifacts: dict[str, GeneratedArtifact] = {}
         # The source that stands for this repository.
         self._home: Reference | None = None
         self.documents: dict[Reference, Document] = {}
@@ -50,7 +50,7 @@ class FluxSources:
             self.documents[document.reference] = document
             if document.kind == "ArtifactGenerator":
                 for fields in parts(document.manifest, "spec", "artifacts"):
-                    self._artifacts[text(fields, "name")] = Artifact(fields)
+                    self._artifacts[text(fields, "name")] = GeneratedArtifact(fields)
         if self._home is None:
             self._home = self._likely_home(new)
         return new
@@ -122,8 +122,8 @@ class FluxSources:
         owner_and_name = re.split("[:/]", url)[-2:]
         return owner_and_name, spec.get("ref")
 
-    def _artifact(self, source: Reference) -> Artifact:
-        return self._artifacts.get(source.name, Artifact({}))
+    def _artifact(self, source: Reference) -> GeneratedArtifact:
+        return self._artifacts.get(source.name, GeneratedArtifact({}))
 
 
 def _source(release: Document) -> Reference:

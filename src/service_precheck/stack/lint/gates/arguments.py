@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from service_precheck.core.errors import similar
 from service_precheck.protocols.kube.options import NODE_NAME_HINT, Spec
 from service_precheck.stack.lint.findings import Finding, Level, Rule, missing
-from service_precheck.stack.model.containers.gates import Gate, gate, has_gate_image, is_gate
+from service_precheck.stack.model.containers.gates import GateCall, gate, has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.names.spelling import lookalikes
 from service_precheck.stack.model.objects.workloads import Where, Workload
@@ -30,7 +30,7 @@ def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
         yield from _time_limit(found, container.workload)
 
 
-def _rejections(found: Gate, workload: Workload) -> Iterator[Finding]:
+def _rejections(found: GateCall, workload: Workload) -> Iterator[Finding]:
     for mistake in found.mistakes:
         problem = f"the gate rejects its input: {mistake.wrong}"
         if mistake.given:
@@ -38,7 +38,7 @@ def _rejections(found: Gate, workload: Workload) -> Iterator[Finding]:
         yield Finding(Level.ERROR, Rule.TARGET, workload, problem, mistake.right)
 
 
-def _missing_node_name(found: Gate, container: ResolvedContainer) -> Iterator[Finding]:
+def _missing_node_name(found: GateCall, container: ResolvedContainer) -> Iterator[Finding]:
     for target in found.leaves:
         if target.scheme.name != "kube":
             continue
@@ -47,7 +47,7 @@ def _missing_node_name(found: Gate, container: ResolvedContainer) -> Iterator[Fi
             yield Finding(Level.ERROR, Rule.TARGET, container.workload, problem, NODE_NAME_HINT)
 
 
-def _missing_links(found: Gate, container: ResolvedContainer) -> Iterator[Finding]:
+def _missing_links(found: GateCall, container: ResolvedContainer) -> Iterator[Finding]:
     """Yield a warning for each variable such as `DB_SERVICE_HOST` whose Service is absent."""
     workload, stack = container.workload, container.stack
     for name in found.unknown:
@@ -59,14 +59,14 @@ def _missing_links(found: Gate, container: ResolvedContainer) -> Iterator[Findin
         yield missing(workload, f"waits for env({name})", f"service {service}", near, is_sure=False)
 
 
-def _native_ports(found: Gate, workload: Workload) -> Iterator[Finding]:
+def _native_ports(found: GateCall, workload: Workload) -> Iterator[Finding]:
     for target in found.leaves:
         if target.scheme.name == "clickhouse" and target.port in _CLICKHOUSE_NATIVE_PORTS:
             problem = f"it waits for ClickHouse's native port {target.port}, but the gate uses HTTP"
             yield Finding(Level.WARNING, Rule.PORT, workload, problem, "use 8123, or 8443 for TLS")
 
 
-def _time_limit(found: Gate, workload: Workload) -> Iterator[Finding]:
+def _time_limit(found: GateCall, workload: Workload) -> Iterator[Finding]:
     if found.options.get("timeout"):
         limit = "--timeout"
     elif any(node.option("timeout") and not node.option("optional") for node in found.targets):

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 
 from service_precheck.stack.lint.findings import Finding, Level, Rule
-from service_precheck.stack.model.containers.gates import Gate, gate, has_gate_image, is_gate
+from service_precheck.stack.model.containers.gates import GateCall, gate, has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.needs.waits import targets_of
 from service_precheck.stack.shell.script import SHELLS
@@ -49,7 +49,7 @@ def _missing_command(container: ResolvedContainer) -> Iterator[Finding]:
         yield Finding(Level.ERROR, Rule.PROGRAM, container.workload, problem, remedy)
 
 
-def _missing_programs(found: Gate, container: ResolvedContainer) -> Iterator[Finding]:
+def _missing_programs(found: GateCall, container: ResolvedContainer) -> Iterator[Finding]:
     name = container.name
     for program in _needed_programs(found, container.spec.words):
         if not _lacks(program, container):
@@ -61,7 +61,7 @@ def _missing_programs(found: Gate, container: ResolvedContainer) -> Iterator[Fin
         yield Finding(Level.ERROR, Rule.PROGRAM, container.workload, problem, remedy)
 
 
-def _needed_programs(found: Gate, words: list[str]) -> Iterator[str]:
+def _needed_programs(found: GateCall, words: list[str]) -> Iterator[str]:
     """Yield the programs of required `exec:` targets, and the one after `--`."""
     for node in found.targets:
         if node.option("optional"):
@@ -74,7 +74,7 @@ def _needed_programs(found: Gate, words: list[str]) -> Iterator[str]:
         yield words[words.index("--") + 1]
 
 
-def _missing_extras(found: Gate, container: ResolvedContainer) -> Iterator[Finding]:
+def _missing_extras(found: GateCall, container: ResolvedContainer) -> Iterator[Finding]:
     modules = set()
     for target in found.leaves:
         for package in target.scheme.requires(target):

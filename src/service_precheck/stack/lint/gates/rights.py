@@ -50,7 +50,7 @@ def names_cluster(target: Target) -> bool:
     return bool(target.text("kubeconfig") or target.text("context"))
 
 
-def _needed_rule(target: Target, namespace: str) -> rights.Rule | None:
+def _needed_rule(target: Target, namespace: str) -> rights.WatchRule | None:
     """Return the rule for a target. The plural of a custom kind is unknown, and so is ""."""
     spec = Spec.from_target(target)
     kind = built_in(spec.kind)
@@ -63,7 +63,7 @@ def _needed_rule(target: Target, namespace: str) -> rights.Rule | None:
     return rights.rule(spec.query(kind, namespace))
 
 
-def _is_granted(needed: rights.Rule, workload: Workload, stack: Stack) -> bool:
+def _is_granted(needed: rights.WatchRule, workload: Workload, stack: Stack) -> bool:
     granted = _permissions(stack).get((workload.namespace, workload.account), set())
     for verb in rights.VERBS:
         exact = (needed.namespace, needed.group, needed.resource, needed.name, verb)

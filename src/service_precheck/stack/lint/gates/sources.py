@@ -10,7 +10,7 @@ from service_precheck.core.errors import similar
 from service_precheck.stack.lint.findings import Finding, Level, Rule, either, missing
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import EnvFrom, EnvVar, Source, SourceKind
-from service_precheck.stack.model.containers.gates import Gate, gate, is_gate
+from service_precheck.stack.model.containers.gates import GateCall, gate, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.names.spelling import is_typo, lookalikes
 from service_precheck.stack.model.objects.configs import Config
@@ -96,7 +96,7 @@ def _required_variables(container: Container) -> Iterator[tuple[EnvVar | EnvFrom
             yield entry, entry.source
 
 
-def _has_targets(entry: EnvVar | EnvFrom, source: Source, found: Gate) -> bool:
+def _has_targets(entry: EnvVar | EnvFrom, source: Source, found: GateCall) -> bool:
     """Return True if an entry provides all targets, or a part of one that is not a secret."""
     is_public = source.kind is SourceKind.CONFIG_MAP
     if isinstance(entry, EnvFrom):

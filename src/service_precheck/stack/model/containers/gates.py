@@ -44,7 +44,7 @@ _Entry = tuple[str, str]
 
 
 @dataclass(frozen=True)
-class Gate:
+class GateCall:
     """A container with a gate: its options, its targets, and the mistakes in them.
 
     `unknown` contains the variables in its targets that may be set, but whose values are unknown.
@@ -105,7 +105,7 @@ def _arguments(container: Container) -> list[str]:
 
 
 @once_per_stack
-def gate(container: ResolvedContainer, _: Stack) -> Gate:
+def gate(container: ResolvedContainer, _: Stack) -> GateCall:
     """Read the arguments and variables of a gate."""
     return read_arguments(_arguments(container.spec), container)
 
@@ -126,7 +126,7 @@ def gate_targets(container: ResolvedContainer) -> tuple[Node, ...]:
     return (*found.targets, *found.partial, *_valid(in_secrets, {}))
 
 
-def read_arguments(arguments: list[str], container: ResolvedContainer) -> Gate:
+def read_arguments(arguments: list[str], container: ResolvedContainer) -> GateCall:
     """Read `arguments` as a gate would, with the variables and files of a container.
 
     Some values are unknown here, such as those from Secrets. If a target contains one, this checks
@@ -168,7 +168,7 @@ class _Reader:
             return True
         return not release.spec.post_build.substitute_from
 
-    def read(self) -> Gate:
+    def read(self) -> GateCall:
         options = self._parsed.options
         mistakes = self._mistakes_in_options()
         unknown = self._unknown_variables(REFERENCE)
@@ -186,10 +186,10 @@ class _Reader:
         mistakes += [found for found in self._unset_variables(unknown) if found not in mistakes]
         shown = self._with_common_cause(mistakes)
         if shown != mistakes:
-            return Gate(options, (), tuple(shown), unknown, ())
+            return GateCall(options, (), tuple(shown), unknown, ())
         if rejections:
             targets = _valid(known, self._values)
-        return Gate(options, targets, tuple(mistakes), unknown, tuple(partial))
+        return GateCall(options, targets, tuple(mistakes), unknown, tuple(partial))
 
     def _mistakes_in_options(self) -> list[Mistake]:
         found = (mistake for mistake in self._parsed.mistakes if not mistake.is_unset)

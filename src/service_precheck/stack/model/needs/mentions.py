@@ -29,8 +29,8 @@ from service_precheck.stack.shell.script import Command
 from service_precheck.stack.shell.tools import DEPENDENCY_KINDS, INERT, UNKNOWN_TOOL, Role
 from service_precheck.stack.shell.waits import (
     Address,
-    Arguments,
     Resource,
+    ToolArguments,
     Wait,
     parse_address,
     waits_of,
@@ -179,7 +179,7 @@ def addresses_in(command: Command) -> list[Address]:
         return []
     addresses = [wait.subject for wait in waits_of(command) if isinstance(wait.subject, Address)]
     if not addresses:
-        arguments = Arguments(UNKNOWN_TOOL, command.arguments)
+        arguments = ToolArguments(UNKNOWN_TOOL, command.arguments)
         if address := parse_address(arguments.last(Role.ADDRESS)):
             port = address.port or arguments.last(Role.PORT)
             addresses.append(replace(address, scheme=address.scheme or "tcp", port=port))

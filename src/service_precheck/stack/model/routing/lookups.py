@@ -47,7 +47,7 @@ def cluster_dns_policy(client: Workload) -> str:
 
 
 @dataclass(frozen=True)
-class HostAlias:
+class AliasedHost:
     """An entry of `hostAliases`.
 
     hides: the Service that the name would mean without it. This is None if the address belongs to
@@ -58,14 +58,14 @@ class HostAlias:
     hides: Service | None
 
 
-def host_alias(client: Workload, host: str, stack: Stack) -> HostAlias | None:
+def host_alias(client: Workload, host: str, stack: Stack) -> AliasedHost | None:
     """Return a pod's alias for a host name, or None."""
     address = client.aliases.get(host)
     if address is None:
         return None
     if service_at(address, client.namespace, stack):
-        return HostAlias(address, None)
-    return HostAlias(address, service_at(host, client.namespace, stack))
+        return AliasedHost(address, None)
+    return AliasedHost(address, service_at(host, client.namespace, stack))
 
 
 def hidden_by_alias(client: Workload, host: str, stack: Stack) -> Service | None:
