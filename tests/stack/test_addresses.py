@@ -247,7 +247,7 @@ def test_model_has_no_secret() -> None:
     known = [
         *needs(shop, stack),
         *waits(shop, stack),
-        gate(resolved_container("gate", shop, stack), stack),
+        gate(resolved_container("gate", shop, stack)),
     ]
     assert "5433" in repr(known)
     assert not [text for text in map(repr, known) if "hush" in text or "4242" in text]

@@ -158,6 +158,6 @@ def _for_hidden_addresses(workload: Workload, stack: Stack) -> Iterator[Suggesti
     for container in resolved_containers(workload, stack):
         if container.where is not Where.MAIN:
             continue
-        for name, variable in variables_of(container, stack).items():
+        for name, variable in variables_of(container).items():
             if variable.is_hidden and key_named(name).meaning is Meaning.HOST:
                 yield Suggestion(workload, name, Evidence(Origin.SECRET, name=name), reason=reason)

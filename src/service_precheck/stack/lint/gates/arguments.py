@@ -19,7 +19,7 @@ def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
     """Yield the mistakes in the input of a container, if it is a gate."""
     if not is_gate(container.spec):
         return
-    found = gate(container, container.stack)
+    found = gate(container)
     yield from _rejections(found, container.workload)
     # Another image may set any variable.
     if has_gate_image(container.spec):

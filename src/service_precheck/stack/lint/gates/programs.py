@@ -30,7 +30,7 @@ def check_programs(container: ResolvedContainer) -> Iterator[Finding]:
     if not has_gate_image(container.spec):
         return
     if is_gate(container.spec):
-        found = gate(container, container.stack)
+        found = gate(container)
         yield from _missing_programs(found, container)
         yield from _missing_extras(found, container)
     elif container.spec.command:

@@ -78,7 +78,7 @@ def _missing_object(needed: _NeededSource) -> Iterator[Finding]:
 
 def _needed_sources(container: ResolvedContainer) -> Iterator[_NeededSource]:
     if is_gate(container.spec):
-        found = gate(container, container.stack)
+        found = gate(container)
         for entry, source in _required_variables(container.spec):
             yield _NeededSource(source, container, _has_targets(entry, source, found))
         for path in found.paths:

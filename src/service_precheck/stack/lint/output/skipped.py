@@ -27,7 +27,7 @@ def skip_notes(stacks: list[Stack]) -> Iterator[str]:
     variables, workloads = set(), set()
     for container in _containers(stacks):
         if is_gate(container.spec):
-            for name in gate(container, container.stack).unknown:
+            for name in gate(container).unknown:
                 variables.add(f"env({name})")
         if any(command is UNREAD for command in commands_run(container)):
             workloads.add(str(container.workload))

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 
+from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.shell.expansion import SECRET_NAME
 from service_precheck.stack.shell.script import SHELLS, Command, commands_of
 from service_precheck.targets.parsing.variables import REFERENCE
@@ -19,6 +20,7 @@ _PROGRAM = re.compile(r"[\w./][\w./-]*")
 _NAMESPACE_FILE = "/run/secrets/kubernetes.io/serviceaccount/namespace"
 
 
+@once_per_instance
 def commands_run(container: ResolvedContainer) -> list[Command]:
     """Return the commands that a container runs, including those in scripts from ConfigMaps."""
     spec = container.spec

@@ -17,7 +17,7 @@ from service_precheck.command_line import (
 )
 from service_precheck.core.errors import Masked, Mistake, MistakeKind, OperatorError
 from service_precheck.stack.model.api.containers import Container
-from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.shell.suggestions import suggest
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
@@ -104,15 +104,15 @@ def _arguments(container: Container) -> list[str]:
     return words[2:] if has_verb else words[1:]
 
 
-@once_per_stack
-def gate(container: ResolvedContainer, _: Stack) -> GateCall:
+@once_per_instance
+def gate(container: ResolvedContainer) -> GateCall:
     """Read the arguments and variables of a gate."""
     return read_arguments(_arguments(container.spec), container)
 
 
 def gate_targets(container: ResolvedContainer) -> tuple[Node, ...]:
     """Return the targets and groups of a gate whose addresses are known, also from Secrets."""
-    found = gate(container, container.stack)
+    found = gate(container)
     if container.links:
         variables = container.links | container.variables
         found = _Reader(_arguments(container.spec), container, variables).read()

@@ -58,7 +58,7 @@ class ResolvedContainer:
             case ConfigMap() as config_map:
                 return config_map.values
             case Secret() as secret:
-                return secret_values(secret, self.stack)
+                return secret_values(secret)
             case _:
                 return {}
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.configs import Secret
-from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.model.objects.stack import Stack, once_per_instance
 from service_precheck.stack.shell.expansion import SECRET_NAME
 from service_precheck.targets.parsing.grammar import lines
 
@@ -99,8 +99,8 @@ def _is_service(address: str, namespace: str, stack: Stack) -> bool:
     return not port or port_in(port) in service.ports
 
 
-@once_per_stack
-def secret_values(secret: Secret, _: Stack) -> dict[str, SecretValue]:
+@once_per_instance
+def secret_values(secret: Secret) -> dict[str, SecretValue]:
     """Return the values of a Secret."""
     values = {}
     for key, text in secret.reveal().items():

@@ -149,3 +149,20 @@ def once_per_stack(reader: Reader) -> Reader:
         return result
 
     return cast("Reader", cached)
+
+
+def once_per_instance(reader: Reader) -> Reader:
+    """Like `cached_property` for a function outside a class: its first argument keeps the results.
+
+    Callers must not change them.
+    """
+
+    @wraps(reader)
+    def cached(instance: object, *arguments: Hashable) -> object:
+        results = vars(instance).setdefault("_results", {})
+        key = reader, arguments
+        if key not in results:
+            results[key] = reader(instance, *arguments)
+        return results[key]
+
+    return cast("Reader", cached)

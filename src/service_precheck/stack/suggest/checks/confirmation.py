@@ -8,7 +8,7 @@ from service_precheck.catalogue.lookup import signs_of_all
 from service_precheck.catalogue.rows import LoginRules
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.needs.servers import names_scheme
-from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.suggest.settings.client import ClientSettings
 from service_precheck.stack.suggest.settings.files import file_contents
@@ -90,7 +90,7 @@ def answers_without_login(
         return True
     if client.has_password:
         return False
-    return not _may_require_login(server, client.rules, server.container.stack)
+    return not _may_require_login(server, client.rules)
 
 
 def _speaks_protocol(server: ServerSettings, client: ClientSettings) -> bool:
@@ -101,8 +101,8 @@ def _speaks_protocol(server: ServerSettings, client: ClientSettings) -> bool:
     return names_scheme(" ".join(names), client.server.scheme)
 
 
-@once_per_stack
-def _may_require_login(server: ServerSettings, rules: LoginRules, _: Stack) -> bool:
+@once_per_instance
+def _may_require_login(server: ServerSettings, rules: LoginRules) -> bool:
     if server.accounts.passwords or _has_further_users(server.accounts, rules):
         return True
     if _REQUIRES_LOGIN.search(server.text):

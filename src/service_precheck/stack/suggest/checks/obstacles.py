@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from service_precheck.catalogue.lookup import signs_of_all, tls_schemes
 from service_precheck.stack.model.containers.resolved import resolved_containers
-from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.model.objects.stack import Stack, once_per_instance, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.suggest.security.conditions import LoginConditions
 from service_precheck.stack.suggest.settings.client import ClientSettings
@@ -40,15 +40,15 @@ def obstacles(
     if conditions.obstacle:
         yield conditions.obstacle
     if server:
-        yield from _of_server(server, conditions.demands.tls, stack)
+        yield from _of_server(server, conditions.demands.tls)
     commands = client.rules.cluster_commands
     if commands and _may_run(commands, client.container.workload, stack):
         yield "the workload may form the cluster"
     yield from _in_settings(client.assignments)
 
 
-@once_per_stack
-def _of_server(server: ServerSettings, demanded: Tls, _: Stack) -> list[str]:
+@once_per_instance
+def _of_server(server: ServerSettings, demanded: Tls) -> list[str]:
     if demanded < Tls.ENCRYPTED and _USES_TLS.search(server.text):
         return ["the server may use TLS"]
     return list(_in_settings(server.text))

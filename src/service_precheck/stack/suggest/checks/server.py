@@ -84,7 +84,7 @@ def _own_variables(container: ResolvedContainer, script: str, scheme: str) -> di
     used = {variable.name for variable in container.spec.env}
     used.update(_VARIABLE_USE.findall(script))
     values = {}
-    for name, variable in variables_of(container, container.stack).items():
+    for name, variable in variables_of(container).items():
         # `ALLOW_EMPTY_PASSWORD` is not a password.
         if "EMPTY" in name:
             continue

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.containers.secrets import revealed
-from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.suggest.settings.client import ClientSettings
 
 from .scope import may_concern, own_stem, variables_in_scope
@@ -31,7 +31,7 @@ def doubts(client: ClientSettings, understood: Sequence[str]) -> Iterator[str]:
             continue
         if container.keys_of(source) is None:
             yield f"envFrom may add security settings from the {source.kind} {source.name}"
-    for place, name in _in_command_and_files(container, container.stack):
+    for place, name in _in_command_and_files(container):
         if may_concern(name, client):
             yield f"{place} may contain a security setting for this server"
 
@@ -50,8 +50,8 @@ def _may_contain_demand(name: str, value: str | None, client: ClientSettings) ->
     return any(may_concern(inner, client) for inner in demanding_names(value))
 
 
-@once_per_stack
-def _in_command_and_files(container: ResolvedContainer, _: Stack) -> list[tuple[str, str]]:
+@once_per_instance
+def _in_command_and_files(container: ResolvedContainer) -> list[tuple[str, str]]:
     """Return the place and the name of each security setting outside a container's variables."""
     found = []
     contents = {"the command": " ".join(container.spec.words), **container.mounted}

@@ -29,8 +29,8 @@ class ClientSettings:
         self.server = server
         self.container = container
         self.rules = login_rules(server.scheme)
-        self.variables = variables_of(container, container.stack)
-        self.shared = shared_variables(container, container.stack)
+        self.variables = variables_of(container)
+        self.shared = shared_variables(container)
         self.neighbors = neighbors_of(edge, server, container)
         self.address_name = edge.evidence.name
         self.address_variable = self.variable(self.address_name)

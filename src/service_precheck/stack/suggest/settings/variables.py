@@ -12,7 +12,7 @@ from hashlib import sha256
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind, ValueFrom
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
 from service_precheck.stack.model.containers.secrets import SecretValue, revealed
-from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.model.objects.stack import once_per_instance
 
 
 @dataclass(frozen=True)
@@ -30,8 +30,8 @@ class Variable:
     is_hidden: bool = False
 
 
-@once_per_stack
-def variables_of(container: ResolvedContainer, _: Stack) -> Mapping[str, Variable]:
+@once_per_instance
+def variables_of(container: ResolvedContainer) -> Mapping[str, Variable]:
     """Return the variables of a container that are certain to have a value."""
     found = {}
     in_env = {declaration.name for declaration in container.spec.env}
@@ -68,14 +68,14 @@ def _is_hidden(source: Source, container: ResolvedContainer) -> bool:
     return not source.is_optional
 
 
-@once_per_stack
-def shared_variables(container: ResolvedContainer, stack: Stack) -> Mapping[str, ValueFrom]:
+@once_per_instance
+def shared_variables(container: ResolvedContainer) -> Mapping[str, ValueFrom]:
     """Return the variables that a gate can get by reference.
 
     One gate serves all containers of a pod, so each name can have only one source.
     """
     shared = _references(container)
-    for other in resolved_containers(container.workload, stack):
+    for other in resolved_containers(container.workload, container.stack):
         for name, value_from in _references(other).items():
             if shared.get(name) != value_from:
                 shared.pop(name, None)
@@ -83,5 +83,5 @@ def shared_variables(container: ResolvedContainer, stack: Stack) -> Mapping[str,
 
 
 def _references(container: ResolvedContainer) -> dict[str, ValueFrom]:
-    variables = variables_of(container, container.stack)
+    variables = variables_of(container)
     return {name: found.value_from for name, found in variables.items() if found.value_from}

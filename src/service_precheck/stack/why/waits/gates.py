@@ -212,7 +212,7 @@ def _lacks_data(step: Step) -> bool:
 
 def nodes_of(cluster: Cluster, container: LiveContainer) -> Sequence[Node]:
     """Return the targets and groups whose addresses the spec of a gate shows."""
-    found = gate(container.resolved(cluster.stack), cluster.stack)
+    found = gate(container.resolved(cluster.stack))
     return found.targets + found.partial
 
 
