@@ -55,7 +55,10 @@ class LoginRules(NamedTuple):
 
     is_shared: True if a server's settings can confirm the application's login for the gate.
     is_optional: True if the probe can be ready without a login, even if the server requires one.
-    signs: a pattern for the settings with which a server requires a login.
+    signs: a pattern for the settings with which a server requires a login. It applies to all
+        services, so it must be unambiguous.
+    refusing_options: a pattern for further options with which only this server refuses the probe.
+        Case matters.
     open_signs: if servers require a login by default, a pattern for the settings that end this.
     open_images: the images that require none despite this default, unless they mount a file.
     logins_in_config_file: False if a configuration file that we cannot see rarely has a login.
@@ -85,6 +88,7 @@ class LoginRules(NamedTuple):
     is_shared: bool = False
     is_optional: bool = False
     signs: str = ""
+    refusing_options: str = ""
     open_signs: str = ""
     open_images: tuple[str, ...] = ()
     logins_in_config_file: bool = True

@@ -93,7 +93,7 @@ SERVICES = (
         ports=(11211,),
         login=LoginRules(
             # The short options are for SASL, a file of logins, TLS and the choice of a protocol.
-            signs=r"(?-i:\B-v*[SYZB])|--enable-sasl|--auth-file|--protocol\W+binary",
+            refusing_options=r"\B-v*[SYZB]|--enable-sasl|--auth-file|--protocol\W+binary",
             has_databases=False,
         ),
     ),

@@ -31,3 +31,13 @@ def test_suggest_shares_no_login(tmp_path: Path) -> None:
     env = {"P": FROM_SECRET, "CACHE_URL": "memcached://app:$(P)@cache.example.org"}
     component = suggested(tmp_path, [pod("shop", dict(env))])
     assert gates(component)["shop"]["args"] == ["cache.example.org:11211"]
+
+
+@pytest.mark.parametrize(("scheme", "port"), [("redis", 6379), ("nats", 4222)])
+def test_options_of_other_servers(scheme: str, port: int, tmp_path: Path) -> None:
+    """The short options of memcached mean something else in their scripts."""
+    service, store = server("store", scheme, port)
+    store["spec"]["containers"][0]["args"] = ["sh", "-c", "adduser -S app; exec serve"]
+    url = f"{scheme}://store:{port}"
+    objects = [service, store, pod("shop", {"STORE_URL": url})]
+    assert gates(suggested(tmp_path, objects))["shop"]["args"] == [url]

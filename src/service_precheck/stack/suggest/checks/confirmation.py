@@ -107,6 +107,8 @@ def _may_require_login(server: ServerSettings, rules: LoginRules) -> bool:
         return True
     if _REQUIRES_LOGIN.search(server.text):
         return True
+    if rules.refusing_options and re.search(rules.refusing_options, server.text):
+        return True
     if _gets_whole_secret(server.container):
         return True
     if rules.logins_in_config_file and _has_unseen_config_file(server.container):
