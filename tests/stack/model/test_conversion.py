@@ -59,3 +59,10 @@ def test_foreign_status() -> None:
     manifest: Json = {"apiVersion": "example.org/v1", "kind": "Db", "status": {"conditions": "ok"}}
     found = parse_object(Document(manifest))
     assert (found.conditions, found.flaws) == ((), [])
+
+
+@pytest.mark.parametrize("key", ["password=hunter2", "redis://:hunter2@db", "requirepass hunter2"])
+def test_value_in_a_key(key: str) -> None:
+    """A slip in YAML turns a value into a key, which the path must not show."""
+    manifest: Json = {"apiVersion": "v1", "kind": "Secret", "stringData": {key: 1}}
+    assert parse_object(Document(manifest)).flaws == [Flaw("stringData.***", Expected.QUOTES)]

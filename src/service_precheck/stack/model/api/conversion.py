@@ -25,6 +25,8 @@ Value = TypeVar("Value")
 _PLACEHOLDER = re.compile(r"\W*(\$|\{\{|ENC\[)")
 # kubectl follows YAML 1.1 here, but our reader leaves these words as text.
 _OLD_BOOLEANS = {"yes": True, "on": True, "no": False, "off": False}
+# Any other key may be a part of a secret value that lacks its quotes or its indentation.
+_VALID_KEY = re.compile(r"[\w./-]+")
 
 
 class Timestamp(float):
@@ -146,7 +148,8 @@ def _struct(given: Json, struct: type[Fields], path: str, flaws: list[Flaw]) -> 
 def _mapping(given: Json, wanted: type[object], path: str, flaws: list[Flaw]) -> Json:
     values = {}
     for key, item in given.items():
-        value = convert(item, wanted, f"{path}.{key}", flaws)
+        shown = key if _VALID_KEY.fullmatch(key) else "***"
+        value = convert(item, wanted, f"{path}.{shown}", flaws)
         if value is not None or NoneType in get_args(wanted):
             values[key] = value
     return values
