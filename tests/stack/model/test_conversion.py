@@ -29,6 +29,7 @@ def parsed(**fields: object) -> Workload:
         ({"args": "db:5432"}, "args", Expected.LIST),
         ({"args": ["a", {"db": 5432}]}, "args[1]", Expected.TEXT),
         ({"ports": [{"containerPort": "web"}]}, "ports[0].containerPort", Expected.NUMBER),
+        ({"ports": [{"containerPort": "9" * 4300}]}, "ports[0].containerPort", Expected.NUMBER),
         ({"readinessProbe": True}, "readinessProbe", Expected.MAPPING),
     ],
 )

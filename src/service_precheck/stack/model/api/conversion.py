@@ -27,6 +27,8 @@ _PLACEHOLDER = re.compile(r"\W*(\$|\{\{|ENC\[)")
 _OLD_BOOLEANS = {"yes": True, "on": True, "no": False, "off": False}
 # Any other key may be a part of a secret value that lacks its quotes or its indentation.
 _VALID_KEY = re.compile(r"[\w./-]+")
+# The numbers of Kubernetes have at most 64 bits.
+_MAX_DIGITS = 20
 
 
 class Timestamp(float):
@@ -118,7 +120,7 @@ def _mismatched(value: object, shape: type, path: str, flaws: list[Flaw]) -> obj
         return str(value).lower()
     if shape is bool and str(value).lower() in _OLD_BOOLEANS:
         return _OLD_BOOLEANS[str(value).lower()]
-    if shape in (bool, int):
+    if shape in (bool, int) and len(str(value)) <= _MAX_DIGITS:
         with suppress(msgspec.ValidationError, UnicodeError):
             meant: object = msgspec.convert(value, shape, strict=False)
             if isinstance(value, str):
