@@ -68,7 +68,6 @@ def warn_about_fields(program: str, stacks: list[Stack]) -> None:
     fields: list[WrongField] = []
     for stack in stacks:
         fields += (field for field in wrong_fields(stack.objects) if not field.is_error)
-    fields.sort(key=lambda field: not field.flaw.is_lost)
     lines = list(dict.fromkeys(map(_warning, fields)))
     for line in lines[:MAX_PLACES]:
         print_error(f"{escaped(line)}\n")

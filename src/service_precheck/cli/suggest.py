@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import OperatorError
 from service_precheck.stack.suggest.output.component import component
 from service_precheck.stack.suggest.output.helm import init_containers
 from service_precheck.stack.suggest.plan import plan
@@ -38,10 +38,6 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     parsed = SYNTAX.read(arguments)
     inputs, options = read_inputs(SYNTAX.program, parsed), parsed.options
     warn_about_fields(SYNTAX.program, inputs.stacks)
-    if inputs.has_lost_fields:
-        # Such a field may hold an existing wait, or a setting for TLS.
-        problem = "cannot write safe gates without the fields above"
-        raise OperatorError((Mistake("", problem, "correct them first"),))
     plans = {stack: plan(stack, with_services=options["services"]) for stack in inputs.stacks}
     print(FORMATS[options["output"]](plans, options["image"]), end="")
     return OperatorError.exit_status if inputs.broken else 0

@@ -45,15 +45,39 @@ def test_many_warnings(capsys: pytest.CaptureFixture[str]) -> None:
     assert capsys.readouterr().err.count("remove the quotes") == 3
 
 
-@pytest.mark.parametrize("fields", [{"envFrom": {"a": "b"}}, {"ports": [{"containerPort": "a"}]}])
-def test_no_gate_without_a_field(fields: Json, capsys: pytest.CaptureFixture[str]) -> None:
-    """The lost field may have changed the gate."""
-    client = with_pod(workload("a"), containers=[shell("serve", URL="redis://db:80") | fields])
-    write({"a.yaml": [client, workload("db"), service("db")]})
-    assert verbs.run(["suggest", "."], {}) == 2
+CLIENT = shell("serve", URL="redis://db:80") | {"envFrom": [{"configMapRef": {"name": "a"}}]}
+
+
+@pytest.mark.parametrize(
+    ("wrong", "has_gate"),
+    [
+        (with_pod(workload("a"), containers=[CLIENT | {"args": "--tls"}]), False),
+        (manifest("ConfigMap", "a", data=["REDIS_TLS=true"]), False),
+        (with_pod(workload("db"), initContainers={"name": "wait"}), False),
+        (with_pod(workload("disk"), initContainers={"name": "wait"}), False),
+        (service("db", type=["ClusterIP"]), False),
+        (
+            manifest("NetworkPolicy", "a", "networking.k8s.io/v1", spec={"ingress": [{"from": 1}]}),
+            False,
+        ),
+        (with_pod(workload("other"), initContainers={"name": "wait"}), True),
+        (manifest("ConfigMap", "other", data=["REDIS_TLS=true"]), True),
+        (with_pod(workload("a", replicas="REPLICAS"), containers=[CLIENT]), True),
+    ],
+)
+def test_gates(wrong: Json, has_gate: bool, capsys: pytest.CaptureFixture[str]) -> None:
+    """Only the gates that a lost field may change are left out. Here, db waits for disk."""
+    client = with_pod(workload("a"), containers=[CLIENT])
+    db = with_pod(
+        workload("db"),
+        initContainers=[shell("until nc -z disk 80; do sleep 1; done") | {"name": "wait"}],
+    )
+    write({"a.yaml": [client, db, service("db"), workload("disk"), service("disk"), wrong]})
+    verbs.run(["suggest", "."], {})
     output, errors = capsys.readouterr()
-    assert output == ""
-    assert "spec.template.spec.containers[0]." in errors
+    assert ("db:80" in output) == has_gate
+    assert ("Left out: a field of the wrong type" in output) != has_gate
+    assert "the field" in errors
 
 
 @pytest.mark.parametrize(

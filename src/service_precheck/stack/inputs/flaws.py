@@ -20,7 +20,6 @@ from service_precheck.stack.model.objects.workloads import Workload
 from .gaps import BrokenFile
 
 MAX_SHOWN_PATH = 200
-_STRUCTURES = (Expected.LIST, Expected.MAPPING, Expected.TEXT)
 # Unlike other fields, these hardly hold a placeholder that an overlay replaces.
 _MAIN_LIST = re.compile(
     r"\.(containers|dependsOn|env|envFrom|initContainers|ports|volumes)(\[\d+\])?$"
@@ -49,7 +48,7 @@ class WrongField:
     @property
     def is_error(self) -> bool:
         """True if the file counts as broken."""
-        return self.flaw.expected in _STRUCTURES
+        return self.flaw.is_lost
 
     @property
     def problem(self) -> str:
@@ -96,7 +95,7 @@ def _is_main_list(flaw: Flaw) -> bool:
 
 def _worst(resource: Object, flaws: list[Flaw]) -> Iterator[WrongField]:
     if flaws and _has_known_schema(resource):
-        worst = max(flaws, key=lambda flaw: (flaw.expected in _STRUCTURES, flaw.is_lost))
+        worst = max(flaws, key=lambda flaw: flaw.is_lost)
         yield WrongField(resource, worst, len(set(flaws)) - 1)
 
 

@@ -32,15 +32,11 @@ from .manifests import KUSTOMIZATIONS, Content, ManifestFiles, opaque, oversized
 
 @dataclass(frozen=True)
 class Inputs:
-    """The stacks in the input, its broken files, and the place of each part that is unseen.
-
-    It `has_lost_fields` if some value is missing from the stacks because of its type.
-    """
+    """The stacks in the input, its broken files, and the place of each part that is unseen."""
 
     stacks: list[Stack]
     broken: list[BrokenFile]
     unseen: dict[Unseen, list[str]]
-    has_lost_fields: bool = False
 
 
 def read_stacks(
@@ -61,8 +57,7 @@ def read_stacks(
         else:
             places[gap.kind].append(gap.place)
     unseen = {kind: sorted(places[kind]) for kind in Unseen if kind in places}
-    has_lost_fields = any(field.flaw.is_lost for field in wrong)
-    return Inputs(_relevant(stacks), sorted(broken), unseen, has_lost_fields)
+    return Inputs(_relevant(stacks), sorted(broken), unseen)
 
 
 def _relevant(stacks: list[Stack]) -> list[Stack]:
@@ -173,7 +168,7 @@ class _Repository:
         """Return the worst field at each place, even if several stacks share it. Call this last."""
         others = (item for item in self._files.documents() if item not in self._in_stacks)
         found = [*self._wrong, *wrong_lists(others)]
-        found.sort(key=lambda field: (field.is_error, field.flaw.is_lost))
+        found.sort(key=lambda field: field.is_error)
         return list({field.owner.source: field for field in found}.values())
 
     def _groups(self) -> dict[Hashable, dict[Path, Content]]:

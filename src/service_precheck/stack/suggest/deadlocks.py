@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from service_precheck.stack.model.api.containers import Container
+from service_precheck.stack.model.needs.waits import ContainerWait
+from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.start.startup import Startup
 
@@ -12,20 +16,28 @@ from .suggestion import Suggestion, any_of, gates_in
 _TRIAL = "trial gate"
 
 
-def on_cycles(suggestions: list[Suggestion], stack: Stack) -> list[Suggestion]:
-    """Return the suggestions that would be part of a deadlock."""
-    # The name of each target leads back to its suggestion.
-    names = {suggestion: str(index) for index, suggestion in enumerate(suggestions)}
-    gated = []
-    for owner, gate in gates_in(suggestions).items():
-        targets = tuple(f"{any_of(found.checks)}#name={names[found]}" for found in gate)
-        trial = Container(_TRIAL, "service-precheck", args=targets)
-        for workload in stack.template_users[owner]:
-            gated.append(workload.with_init_container(trial))
+class TrialStart:
+    """The start of a stack with a gate for each suggestion that is not left out."""
 
-    startup = Startup(Stack([*stack.objects, *gated]))
-    stuck = set()
-    for wait in startup.waits_on_cycles():
-        if wait.container == _TRIAL:
-            stuck.add(wait.node.option("name"))
-    return [suggestion for suggestion in suggestions if names[suggestion] in stuck]
+    def __init__(self, suggestions: list[Suggestion], stack: Stack) -> None:
+        # The name of each target leads back to its suggestion.
+        self._names = {suggestion: str(index) for index, suggestion in enumerate(suggestions)}
+        gated = []
+        for owner, gate in gates_in(suggestions).items():
+            targets = tuple(f"{any_of(found.checks)}#name={self._names[found]}" for found in gate)
+            trial = Container(_TRIAL, "service-precheck", args=targets)
+            for workload in stack.template_users[owner]:
+                gated.append(workload.with_init_container(trial))
+        self._startup = Startup(Stack([*stack.objects, *gated]))
+
+    def on_cycles(self) -> list[Suggestion]:
+        """Return the suggestions that would be part of a deadlock."""
+        return self._suggestions(self._startup.waits_on_cycles())
+
+    def waiting_for(self, subjects: set[Object]) -> list[Suggestion]:
+        """Return the suggestions that need one of some workloads or releases, even indirectly."""
+        return self._suggestions(self._startup.waits_for(subjects))
+
+    def _suggestions(self, waits: Iterable[ContainerWait]) -> list[Suggestion]:
+        found = {wait.node.option("name") for wait in waits if wait.container == _TRIAL}
+        return [suggestion for suggestion, name in self._names.items() if name in found]

@@ -20,12 +20,13 @@ from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.model.routing.selectors import servers
 from service_precheck.stack.suggest.checks.address import public_host
 from service_precheck.stack.suggest.checks.strongest import strongest
+from service_precheck.stack.suggest.risks.lost_fields import LOST_FIELD, partly_read
 from service_precheck.stack.suggest.risks.reasons import risks
 from service_precheck.stack.suggest.settings.client import ClientSettings
 from service_precheck.stack.suggest.settings.neighbors import far_end, named_servers
 from service_precheck.stack.suggest.settings.variables import variables_of
 
-from .deadlocks import on_cycles
+from .deadlocks import TrialStart
 from .suggestion import Suggestion
 
 
@@ -48,7 +49,10 @@ def plan(stack: Stack, *, with_services: bool = False) -> list[Suggestion]:
     for workload, *_ in stack.template_users.values():
         suggestions += _for_known_addresses(workload, stack, with_services=with_services)
         suggestions += _for_hidden_addresses(workload, stack)
-    for suggestion in on_cycles(suggestions, stack):
+    trial = TrialStart(suggestions, stack)
+    for suggestion in trial.waiting_for(partly_read(stack)):
+        suggestion.reason = LOST_FIELD
+    for suggestion in trial.on_cycles():
         suggestion.reason = "waiting for it could cause a deadlock"
     return suggestions
 

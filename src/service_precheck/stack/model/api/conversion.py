@@ -65,8 +65,8 @@ class Flaw:
 
     @property
     def is_lost(self) -> bool:
-        """True if the model lacks the field's value."""
-        return self.expected not in (Expected.QUOTES, Expected.NO_QUOTES)
+        """True if the model lacks some text or structure. A wrong number is like a placeholder."""
+        return self.expected in (Expected.LIST, Expected.MAPPING, Expected.TEXT)
 
 
 _EXPECTED: dict[object, Expected] = {

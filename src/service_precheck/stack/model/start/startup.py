@@ -17,7 +17,7 @@ from itertools import pairwise
 from typing import NamedTuple, cast
 
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.stack.model.graphs import components
+from service_precheck.stack.model.graphs import components, reachable_from_any
 from service_precheck.stack.model.names.targets import object_of
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
 from service_precheck.stack.model.objects.base import Object
@@ -132,6 +132,14 @@ class Startup:
             # The need of a wait has only one part.
             match node:
                 case Need(reason=ContainerWait() as wait) if component[node] == component[first]:
+                    yield wait
+
+    def waits_for(self, subjects: set[Object]) -> Iterator[ContainerWait]:
+        """Yield the waits that need one of some workloads or releases, also through others."""
+        starts: list[Need | Stage] = [stage for stage in self._needs if stage.subject in subjects]
+        for node in reachable_from_any(starts, self._users.__getitem__):
+            match node:
+                case Need(reason=ContainerWait() as wait):
                     yield wait
 
     def _unmet_parts(self, node: Need | Stage) -> list[Need | Stage]:

@@ -23,6 +23,7 @@ from service_precheck.stack.model.routing.faults import (
 from service_precheck.stack.model.routing.policies import blocking_egress
 from service_precheck.stack.model.routing.route import Outside, Route, route
 
+from .lost_fields import LOST_FIELD, partly_read
 from .order import is_created_in_time, may_run_alone, risks_of_order
 from .stores import risks_between_stores
 
@@ -38,6 +39,8 @@ _UNSEEN = "the input does not show this server, or when it starts"
 
 def risks(edge: Edge, server: Server, client: Workload, stack: Stack) -> Iterator[str]:
     """Yield the reasons not to wait for a server, the clearest first."""
+    if client in partly_read(stack):
+        yield LOST_FIELD
     if not edge.is_sure:
         yield "the workload may not use this address"
     if not server.port:
