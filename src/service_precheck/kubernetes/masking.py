@@ -79,6 +79,9 @@ _PROSE = re.compile(
     r"\W*$",
     re.IGNORECASE,
 )
+# Errors may repeat a whole object, or a value that the API server has rejected.
+_DUMP = re.compile(r'(?:map\[|&?\b\w+\.\w+\{|\{\\*")(?:.*[\]}]|.*)')
+_REJECTED_VALUE = re.compile(r"^((?>.*?\bSecret\b).*?(?:Invalid value:|, got) ).*")
 
 
 def masked(line: str, known: Iterable[str] = ()) -> str:
@@ -89,13 +92,19 @@ def masked(line: str, known: Iterable[str] = ()) -> str:
 
 
 def masked_message(message: str) -> str:
-    """Return a controller's message without secrets. A name after "secret" or "key" stays."""
+    """Return a controller's message in one line, without secrets.
+
+    A name after "secret" or "key" stays.
+    """
 
     def mask(found: re.Match[str]) -> str:
         is_name = found["name"].lower().startswith(("key", "secret"))
         return found[0] if is_name else _following(found)
 
-    return _FOLLOWING.sub(mask, without_values(message))
+    line = " ".join(message.split())
+    line = _DUMP.sub("***", line)
+    line = _REJECTED_VALUE.sub(r"\1***", line)
+    return _FOLLOWING.sub(mask, without_values(line))
 
 
 def without_values(line: str) -> str:

@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+from service_precheck.stack.why.answer import show
 from tests.stack.snapshot import HOME, Json, Snapshot
 from tests.stack.twins import operators
 from tests.stack.twins.cases import CASES, CREATE_BY_HAND
@@ -214,3 +215,21 @@ def test_a_config_map_that_an_application_lists() -> None:
     assert causes(snapshot, "inbox") == DIARY
     application["spec"]["destination"]["server"] = "https://staging.example"
     assert "diary-live" not in snapshot.text()
+
+
+@pytest.mark.parametrize("kind", ["Application", "ExternalSecret", "HTTPRoute", "Rollout"])
+@pytest.mark.parametrize(
+    "leak", ['Secret "a": Invalid value: "hunter2"', '{"data":{"a":"hunter2"}}', "map[a:hunter2]"]
+)
+def test_a_status_that_repeats_a_secret(kind: str, leak: str) -> None:
+    """No format shows it, whether in a cause or in a note."""
+    snapshot = twin("healthy")
+    message = f"it went wrong:\n{leak}"
+    rejection = [condition("Accepted", "False", "Invalid", message)]
+    resource = next(item for item in snapshot.objects if item["kind"] == kind)
+    resource["status"] |= {"phase": "Progressing", "message": message}
+    resource["status"]["parents"] = [{"parentRef": {"name": "edge"}, "conditions": rejection}]
+    answer = snapshot.answer()
+    shown = "".join((*show.text(answer), *show.as_json(answer), *show.mermaid(answer)))
+    assert "it went wrong" in shown
+    assert "hunter2" not in shown

@@ -1,7 +1,5 @@
 """Turn what a controller reports about its object into a step."""
 
-import re
-
 from service_precheck.kubernetes.masking import masked_message
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
@@ -13,9 +11,6 @@ from service_precheck.stack.why.reading.cluster import Cluster
 
 # For this many seconds, a controller that reports work in progress counts as merely slow.
 PATIENCE = 600
-# Errors may repeat a whole object, or a value that the API server has rejected.
-_DUMP = re.compile(r'(?:map\[|&?\w+\.\w+\{|\{\\*")(?:.*[\]}]|.*)')
-_SECRET_VALUE = re.compile(r"(\bSecret\b.*?(?:Invalid value:|, got) ).*")
 
 
 def report(
@@ -40,10 +35,7 @@ def describe_with_group(cluster: Cluster, resource: Reference) -> str:
 def quote_message(message: str) -> str:
     """Return a message in one line without secrets. A long one keeps its end, with the reason."""
     without_log = message.partition("\n\nLast Helm logs:")[0]
-    line = " ".join(without_log.split())
-    line = _DUMP.sub("***", line)
-    line = _SECRET_VALUE.sub(r"\1***", line)
-    line = masked_message(line)
+    line = masked_message(without_log)
     if len(line) <= MAX_QUOTE_LENGTH:
         return line
     half = MAX_QUOTE_LENGTH // 2 - 5

@@ -3,7 +3,6 @@
 For the conditions and their reasons, see `RouteConditionType` in the Gateway API's reference.
 """
 
-from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
 from service_precheck.stack.model.api.meta import Condition, Reference
 from service_precheck.stack.model.objects.base import Object
@@ -11,6 +10,7 @@ from service_precheck.stack.model.objects.routers import Attachment, GatewayRout
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN, STUCK
+from service_precheck.stack.why.producers.reports import quote_message
 from service_precheck.stack.why.reading.cluster import Cluster
 
 _ADVICE = {
@@ -128,4 +128,4 @@ def _name(cluster: Cluster, parent: Reference) -> str:
 
 
 def _quote(condition: Condition) -> str:
-    return without_values(f"{condition.reason}: {condition.message}".strip(": "))
+    return quote_message(f"{condition.reason}: {condition.message}".strip(": "))

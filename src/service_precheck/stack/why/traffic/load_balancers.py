@@ -3,6 +3,7 @@
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.producers.reports import quote_message
 from service_precheck.stack.why.reading.cluster import Cluster
 
 # A cloud may need this many seconds to provide an address.
@@ -14,7 +15,7 @@ def address_steps(cluster: Cluster, service: Service) -> list[Step]:
     if not service.lacks_external_address or service.metadata.deletion_timestamp:
         return []
     sentence = f"the LoadBalancer {cluster.called(service)} has no external address"
-    warnings = tuple(event.message for event in cluster.events(service))
+    warnings = tuple(quote_message(event.message) for event in cluster.events(service))
     kind = Trouble.ADDRESS
     if warnings:
         advice = "then fix what its controller reports"
