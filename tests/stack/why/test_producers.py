@@ -147,7 +147,7 @@ def test_an_owner_that_has_scaled_its_workload_down() -> None:
 def test_the_role_view() -> None:
     """Unreadable producers get notes, and a healthy stack stays up."""
     snapshot = twin("healthy")
-    snapshot.forbidden = {APPLICATIONS, CLUSTERS, "sealedsecrets.bitnami.com"}
+    snapshot.forbidden = {CLUSTERS, "sealedsecrets.bitnami.com"}
     answer = snapshot.answer()
     assert answer.verdict == "up"
     assert all(kind in str(answer.notes) for kind in snapshot.forbidden)
@@ -233,3 +233,24 @@ def test_a_status_that_repeats_a_secret(kind: str, leak: str) -> None:
     shown = "".join((*show.text(answer), *show.as_json(answer), *show.mermaid(answer)))
     assert "it went wrong" in shown
     assert "hunter2" not in shown
+
+
+@pytest.mark.parametrize(
+    ("stack", "verdict"), [("sync-by-annotation", "unknown"), ("sync-by-label", "up")]
+)
+def test_an_unreadable_application(stack: str, verdict: str) -> None:
+    """Only the annotation proves that there is one. Helm sets the label, too."""
+    snapshot = twin(stack)
+    snapshot.forbidden = {APPLICATIONS}
+    name = snapshot.manifest("Deployment", "")["metadata"]["name"]
+    assert snapshot.answer().verdict == snapshot.answer(name).verdict == verdict
+    assert APPLICATIONS in snapshot.text()
+
+
+@pytest.mark.parametrize(("namespace", "verdict"), [("argocd", "broken"), ("gitops", "unknown")])
+def test_applications_that_are_readable_only_in_some_places(namespace: str, verdict: str) -> None:
+    """The annotation does not tell in which namespace Argo CD runs."""
+    snapshot = twin("sync-by-annotation")
+    snapshot.manifest("Application", "")["metadata"]["namespace"] = namespace
+    snapshot.forbidden = {"--all-namespaces"}
+    assert snapshot.answer().verdict == verdict

@@ -36,7 +36,7 @@ class BlindSpot:
     """A list of objects that kubectl could not get.
 
     kinds: the argument of `kubectl get`.
-    namespace: "" for a kind without namespaces.
+    namespace: "" for the whole cluster.
     command: the command that has failed.
     """
 

@@ -125,9 +125,9 @@ class Requests:
             self._namespaces.setdefault(namespace, _basics(namespace))
             self.can_read(namespace)
 
-    def is_unreadable(self, kind: str, namespace: str) -> bool:
+    def is_unreadable(self, kind: str, namespace: str, *options: str) -> bool:
         """Return True if kubectl has failed to list a kind, although the cluster may have it."""
-        reply = self._replies.known.get(listing(kind, namespace), Reply())
+        reply = self._replies.known.get(listing(kind, namespace, *options), Reply())
         return bool(reply.error) and not reply.lacks_kind
 
     def is_forbidden(self, namespace: str) -> bool:

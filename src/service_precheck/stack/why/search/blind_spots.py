@@ -1,7 +1,7 @@
 """Find the objects that the answer "up" needs, but that kubectl could not list.
 
-Without a sign that Flux applies the objects in question, the user need not read Flux's objects.
-The role `view` does not cover Argo CD and most operators, so their objects get only a note.
+Without a sign that Flux or Argo CD applies the objects in question, the user need not read theirs.
+The role `view` does not cover most operators, so their objects get only a note.
 """
 
 from collections.abc import Iterable, Iterator
@@ -10,6 +10,7 @@ from typing import NamedTuple
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.operators.applications import tracked_by
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.routers import Ingress
 from service_precheck.stack.model.objects.templates import custom_owner_kind
@@ -17,7 +18,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import BlindSpot
 from service_precheck.stack.why.reading import releases
 from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.requests import KINDS
+from service_precheck.stack.why.reading.requests import APPLICATIONS, KINDS
 
 from .question import Topic
 
@@ -25,6 +26,7 @@ from .question import Topic
 class _Listing(NamedTuple):
     kinds: str
     namespace: str
+    options: tuple[str, ...] = ()
 
 
 def blind_spots(cluster: Cluster, topic: Topic, examined: list[Object]) -> list[BlindSpot]:
@@ -44,9 +46,9 @@ def blind_spots(cluster: Cluster, topic: Topic, examined: list[Object]) -> list[
     for resource in examined:
         needed += _needed_for(cluster, resource)
     return [
-        BlindSpot(kinds, namespace, cluster.command(namespace, f"get {kinds}"))
-        for kinds, namespace in dict.fromkeys(needed)
-        if cluster.requests.is_unreadable(kinds, namespace)
+        BlindSpot(kinds, namespace, cluster.command(namespace, " ".join(("get", kinds, *options))))
+        for kinds, namespace, options in dict.fromkeys(needed)
+        if cluster.requests.is_unreadable(kinds, namespace, *options)
     ]
 
 
@@ -65,6 +67,9 @@ def _needed_for(cluster: Cluster, resource: Object) -> Iterator[_Listing]:
     # As in `Producers.appliers`, the parent of a Kustomization does not count.
     if resource.applied_by and resource.kind != "Kustomization":
         yield from _not_found(cluster, [resource.applied_by])
+    tracker = tracked_by(resource)
+    if tracker and not any(cluster.producers.appliers(resource)):
+        yield _applications(cluster, tracker.namespace)
     if isinstance(resource, Workload) and resource.uses_config_maps:
         yield _Listing("configmaps", resource.namespace)
     if kind := custom_owner_kind(resource):
@@ -82,3 +87,10 @@ def _not_found(cluster: Cluster, references: Iterable[Reference]) -> Iterator[_L
     for reference in references:
         if not cluster.releases.find(reference):
             yield _Listing(releases.plural(reference), reference.namespace)
+
+
+def _applications(cluster: Cluster, likely_namespace: str) -> _Listing:
+    """Return where an unknown Application may be. Argo CD can run in any namespace."""
+    if cluster.requests.is_unreadable(APPLICATIONS, likely_namespace):
+        return _Listing(APPLICATIONS, likely_namespace)
+    return _Listing(APPLICATIONS, "", ("--all-namespaces",))
