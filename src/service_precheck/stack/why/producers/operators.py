@@ -4,7 +4,6 @@ The role `view` covers only some custom kinds. For the others, the `ownerReferen
 workloads still show the way.
 """
 
-from collections import defaultdict
 from dataclasses import replace
 
 from service_precheck.core.causes import Cause
@@ -39,29 +38,22 @@ def is_operated(reference: Reference) -> bool:
 def owned_by(cluster: Cluster, owner: Reference) -> list[Workload]:
     """Return the workloads and single pods that an object owns, also through other objects."""
     owned = []
-    for workload in cluster.stack.workloads:
-        if any(map(owner.means, cluster.producers.ancestors(workload))):
-            owned.append(workload)
+    for candidate, resources in cluster.producers.owned.items():
+        if owner.means(candidate):
+            owned += only(Workload, resources)
     # An old backup that has failed does not explain a server.
     return list(filter(should_be_up, owned)) or owned
 
 
-def owners_in(cluster: Cluster, namespace: str) -> list[Reference]:
-    """Return the operators' objects that own a namespace's servers and Services.
+def runs_servers(cluster: Cluster, owner: Reference) -> bool:
+    """Return True for an operator's object that owns servers, or only Services.
 
     The owners of mere tasks, or of workloads that are switched off, need not be ready.
     """
-    owned = defaultdict(list)
-    for resource in (*cluster.stack.workloads, *cluster.stack.services.values()):
-        if resource.namespace == namespace:
-            for owner in filter(is_operated, cluster.producers.ancestors(resource)):
-                owned[owner].append(resource)
-    found = []
-    for owner, resources in owned.items():
-        workloads = only(Workload, resources)
-        if not workloads or any(map(_is_server, workloads)):
-            found.append(owner)
-    return found
+    if not is_operated(owner):
+        return False
+    workloads = only(Workload, cluster.producers.owned[owner])
+    return not workloads or any(map(_is_server, workloads))
 
 
 def _is_server(workload: Workload) -> bool:
@@ -70,7 +62,10 @@ def _is_server(workload: Workload) -> bool:
 
 def at_home(cluster: Cluster) -> list[CustomResource]:
     """Return the readable operators' objects that a question about the namespace includes."""
-    found = list(map(cluster.producers.get, owners_in(cluster, cluster.home)))
+    found = []
+    for owner in cluster.producers.owned:
+        if owner.namespace == cluster.home and runs_servers(cluster, owner):
+            found.append(cluster.producers.get(owner))
     for kind in PRODUCER_KINDS:
         found += cluster.requests.readable(kind, cluster.home)
     return only(CustomResource, dict.fromkeys(found))

@@ -93,9 +93,8 @@ def cautious_advice(cluster: Cluster, products: tuple[Reference, ...]) -> str | 
     for product in products:
         if cluster.stack.get(product):
             continue
-        # Operators name their products after their own objects.
-        for owner in operators.owners_in(cluster, product.namespace):
-            if f"-{owner.name}-" in f"-{product.name.replace('.', '-')}-":
+        for owner in cluster.producers.owned:
+            if _is_named_after(product, owner) and operators.runs_servers(cluster, owner):
                 return f"it may come from {owner}; check its status and the name before you add it"
         for kind in kinds_for(product):
             if cluster.requests.is_unreadable(kind, product.namespace):
@@ -104,3 +103,10 @@ def cautious_advice(cluster: Cluster, products: tuple[Reference, ...]) -> str | 
                     "check those and the name before you add it"
                 )
     return None
+
+
+def _is_named_after(product: Reference, owner: Reference) -> bool:
+    """Operators name their products after their own objects."""
+    if owner.namespace != product.namespace:
+        return False
+    return f"-{owner.name}-" in f"-{product.name.replace('.', '-')}-"

@@ -1,7 +1,8 @@
 """Request the objects that the model's `producer` needs, and those that it returns."""
 
+from collections import defaultdict
 from collections.abc import Iterator
-from functools import cache
+from functools import cache, cached_property
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
@@ -92,6 +93,15 @@ class Producers:
         for resource in self._stack.objects:
             if resource.namespace == namespace:
                 yield from self.appliers(resource)
+
+    @cached_property
+    def owned(self) -> dict[Reference, list[Object]]:
+        """The workloads and Services of each owner, also through other objects."""
+        found = defaultdict[Reference, list[Object]](list)
+        for resource in (*self._stack.workloads, *self._stack.services.values()):
+            for owner in dict.fromkeys(self.ancestors(resource)):
+                found[owner].append(resource)
+        return dict(found)
 
     def ancestors(self, resource: Object, depth: int = MAX_OWNER_DEPTH) -> Iterator[Reference]:
         """Yield the owners of an object, and theirs as far as they are readable."""
