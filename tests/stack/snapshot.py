@@ -123,7 +123,7 @@ class Snapshot:
             )
         kinds = {word.partition(".")[0] for word in words[1].split(",")}
         for word in words[1].split(","):
-            if self._lacks_group(word.partition(".")[2]):
+            if self._lacks_kind(word):
                 return Reply(error=f'error: the server doesn\'t have a resource type "{word}"')
         kinds |= {kind.name for word in kinds if (kind := built_in(word))}
         kinds |= {f"{word[:-3]}y" for word in kinds if word.endswith("ies")}
@@ -140,10 +140,17 @@ class Snapshot:
         ]
         return Reply(json.dumps({"items": items}))
 
-    def _lacks_group(self, group: str) -> bool:
+    def _lacks_kind(self, word: str) -> bool:
+        kind, _, group = word.partition(".")
         if not group or not self.discovery:
             return False
-        return f"{group}/" not in self.discovery["api-versions"]
+        if f"{group}/" not in self.discovery["api-versions"]:
+            return True
+        # A test may have added an object of a further kind.
+        added = {resource["kind"].lower() for resource in self.objects}
+        if added & {kind, kind.removesuffix("s")}:
+            return False
+        return kind not in self.discovery.get("api-resources", kind)
 
     def answer(self, question: str = "", *, logs: bool = True) -> Answer:
         from service_precheck.stack.why.reading.cluster import Cluster

@@ -32,7 +32,7 @@ def causes(snapshot: Snapshot, question: str = "") -> list[str]:
     for cause in snapshot.answer(question).causes:
         assert not re.search(f"{CREATE_BY_HAND}|selector|scale", str(cause.advice))
         found.append(" ".join((cause.kind, *map(str, cause.objects))))
-    assert not any(request.startswith("get secret") for request in snapshot.requests)
+    assert not any(re.match(r"get secrets?\b", request) for request in snapshot.requests)
     return found
 
 
@@ -254,3 +254,31 @@ def test_applications_that_are_readable_only_in_some_places(namespace: str, verd
     snapshot.manifest("Application", "")["metadata"]["namespace"] = namespace
     snapshot.forbidden = {"--all-namespaces"}
     assert snapshot.answer().verdict == verdict
+
+
+@pytest.mark.parametrize("is_used", [True, False])
+@pytest.mark.parametrize(
+    ("stack", "kind", "field", "provider_kind"),
+    [
+        ("certificate", "Certificate", "issuerRef", "Issuer"),
+        ("certificate", "Certificate", "issuerRef", "ClusterIssuer"),
+        ("external-secret", "ExternalSecret", "secretStoreRef", "SecretStore"),
+    ],
+)
+def test_the_provider_of_a_secret(
+    stack: str, kind: str, field: str, provider_kind: str, is_used: bool
+) -> None:
+    """It is the cause if it has failed or is missing, but not if it is unreadable."""
+    snapshot = twin(stack)
+    producer = snapshot.manifest(kind, "")
+    producer["spec"][field] = {"kind": provider_kind, "name": "main"}
+    if not is_used:
+        snapshot.objects = [producer, *twin("harmless-policy").objects]
+    without_provider = causes(snapshot)
+    provider = operators.custom(kind, "main", {}, {"conditions": [condition("Ready", "False")]})
+    snapshot.objects.append(provider | {"kind": provider_kind})
+    assert f"dependency {provider_kind.lower()}/main" in causes(snapshot)
+    provider["metadata"]["name"] = "other"
+    assert f"missing {provider_kind.lower()}/main" in causes(snapshot)
+    snapshot.forbidden = {f"{provider_kind.lower()}.{operators.GROUPS[kind]}"}
+    assert causes(snapshot) == without_provider

@@ -1,6 +1,6 @@
 """The objects from which operators create Secrets.
 
-See the API references of the External Secrets Operator and of Sealed Secrets.
+See the API references of cert-manager, the External Secrets Operator and Sealed Secrets.
 """
 
 from __future__ import annotations
@@ -33,9 +33,25 @@ class ExternalKey(Fields, frozen=True):
     secret_key: str = ""
 
 
+class StoreRef(Fields, frozen=True):
+    """The store of an ExternalSecret."""
+
+    kind: str = "SecretStore"
+    name: str = ""
+
+
+class IssuerRef(Fields, frozen=True):
+    """The issuer of a Certificate."""
+
+    group: str = "cert-manager.io"
+    kind: str = "Issuer"
+    name: str = ""
+
+
 class ExternalSecretSpec(Fields, frozen=True):
     """The spec of an ExternalSecret."""
 
+    secret_store_ref: StoreRef = StoreRef()
     target: SecretTarget = SecretTarget()
     data: tuple[ExternalKey, ...] = ()
     data_from: tuple[Fields, ...] = ()

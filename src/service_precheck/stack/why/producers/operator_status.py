@@ -7,7 +7,10 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.operators.custom import CustomResource
 from service_precheck.stack.model.objects.operators.databases import CnpgCluster
-from service_precheck.stack.model.objects.operators.secret_producers import ExternalSecret
+from service_precheck.stack.model.objects.operators.secret_producers import (
+    ExternalSecret,
+    SecretProducer,
+)
 from service_precheck.stack.why.answer.steps import Diagnosis
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.pods.explainer import STUCK
@@ -36,6 +39,8 @@ def diagnose(cluster: Cluster, resource: Object, verdict: Verdict) -> Diagnosis:
             Trouble.OFF, f"{name} is hibernated", objects, command, advice, quotes=(quote,)
         )
     advice = "then read the log of its operator"
+    if isinstance(resource, SecretProducer) and resource.provider:
+        advice = f"then check its spec, {resource.provider} and the log of its operator"
     if isinstance(resource, CustomResource) and not resource.has_status:
         advice = "then check that its operator runs"
     sentence = f"{name} does not report that it is ready"

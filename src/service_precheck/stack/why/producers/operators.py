@@ -14,6 +14,7 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.custom import CustomResource
 from service_precheck.stack.model.objects.operators.releases import Release
+from service_precheck.stack.model.objects.operators.secret_producers import SecretProducer
 from service_precheck.stack.model.objects.parsing import class_for
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.kinds import PRODUCER_KINDS
@@ -24,7 +25,7 @@ from service_precheck.stack.why.reading.containers import should_be_up
 from service_precheck.stack.why.reading.producers import Applier
 from service_precheck.stack.why.reading.requests import only
 
-from . import argo_cd
+from . import argo_cd, providers
 from .operator_status import diagnose
 from .reports import quote_message
 
@@ -77,7 +78,11 @@ def namespace_steps(cluster: Cluster) -> list[Step]:
     for resource in at_home(cluster):
         if resource.has_clear_status and not resource.metadata.deletion_timestamp:
             found += steps(cluster, resource)
-    return [step for step in found if isinstance(step.to, Diagnosis)]
+    return [step for step in found if not _leads_to_workload(step)]
+
+
+def _leads_to_workload(step: Step) -> bool:
+    return isinstance(step.to, Subject) and isinstance(step.to.resource, Workload)
 
 
 def steps(cluster: Cluster, resource: Object) -> list[Step]:
@@ -127,4 +132,6 @@ def blockers(cluster: Cluster, resource: Object, spec: Spec | None = None) -> Bl
         return down
     if spec and verdict.hint:
         cause = replace(cause, advice=verdict.hint)
+    if isinstance(resource, SecretProducer):
+        return [providers.blocker_of(cluster, resource, cause)]
     return [cause]

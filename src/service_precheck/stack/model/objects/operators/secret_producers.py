@@ -4,16 +4,29 @@ from __future__ import annotations
 
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.api.secret_operators import ExternalSecretSpec, SealedSecretSpec
+from service_precheck.stack.model.api.secret_operators import (
+    ExternalSecretSpec,
+    IssuerRef,
+    SealedSecretSpec,
+)
 
 from .custom import CustomResource
 
 
 class SecretProducer(CustomResource):
-    """An object for the Secret `secret_name`. `keys` has all of its keys, or None if unknown."""
+    """An object for the Secret `secret_name`. `keys` has all of its keys, or None if unknown.
+
+    provider: the issuer or the store from which it gets the content. The reference has this
+        object's namespace, even if the provider belongs to the whole cluster.
+    """
 
     secret_name: str
     keys: list[str] | None = None
+    provider: Reference | None = None
+
+    def _set_provider(self, group: str, kind: str, name: str) -> None:
+        if group and kind and name:
+            self.provider = Reference(group, kind.lower(), self.namespace, name)
 
     @classmethod
     def may_produce(cls, product: Reference) -> bool:
@@ -37,6 +50,8 @@ class Certificate(SecretProducer):
     def __init__(self, document: Document) -> None:
         super().__init__(document)
         self.secret_name = self._read(str, "spec", "secretName")
+        issuer = self._read(IssuerRef, "spec", "issuerRef")
+        self._set_provider(issuer.group, issuer.kind, issuer.name)
 
 
 class SealedSecret(SecretProducer):
@@ -58,6 +73,8 @@ class ExternalSecret(SecretProducer):
         self.secret_name = spec.target.name or self.name
         self.keys = _external_keys(spec)
         self._policy = spec.target.creation_policy
+        store = spec.secret_store_ref
+        self._set_provider(self.reference.group, store.kind, store.name)
 
     @property
     def products(self) -> list[Reference]:
