@@ -282,3 +282,23 @@ def test_the_provider_of_a_secret(
     assert f"missing {provider_kind.lower()}/main" in causes(snapshot)
     snapshot.forbidden = {f"{provider_kind.lower()}.{operators.GROUPS[kind]}"}
     assert causes(snapshot) == without_provider
+
+
+@pytest.mark.parametrize("question", ["", "ingress/door", "bakery"])
+def test_the_certificate_of_an_ingress(question: str) -> None:
+    """One that is not ready is a cause. Without one, the Secret may still exist."""
+    snapshot = twin("healthy")
+    certificate = snapshot.manifest("Certificate", "")
+    metadata = {"name": "door", "annotations": {"cert-manager.io/issuer": "acme"}}
+    spec = {
+        "tls": [{"secretName": certificate["spec"]["secretName"]}],
+        "defaultBackend": {"service": {"name": "bakery", "port": {"number": 80}}},
+    }
+    head = {"apiVersion": "networking.k8s.io/v1", "kind": "Ingress"}
+    add(snapshot, {**head, "metadata": metadata, "spec": spec})
+    assert causes(snapshot, question) == []
+    certificate["status"] = {"conditions": [condition("Ready", "False", "Expired")]}
+    assert causes(snapshot, question) == ["dependency certificate/www"]
+    snapshot.objects.remove(certificate)
+    assert causes(snapshot, question) == []
+    assert "cert-manager" in str(snapshot.answer("ingress/door").notes)

@@ -78,12 +78,19 @@ class IngressRule(Fields, frozen=True):
     http: IngressPaths = IngressPaths()
 
 
+class IngressTls(Fields, frozen=True):
+    """The certificate for some hosts of an Ingress."""
+
+    secret_name: str = ""
+
+
 class IngressSpec(Fields, frozen=True):
     """The spec of an Ingress."""
 
     ingress_class_name: str = ""
     default_backend: IngressBackend = IngressBackend()
     rules: tuple[IngressRule, ...] = ()
+    tls: tuple[IngressTls, ...] = ()
 
 
 class PolicyPort(Fields, frozen=True):

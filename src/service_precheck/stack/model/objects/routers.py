@@ -63,6 +63,18 @@ class Ingress(Router):
                 self.forwardings += self._to_service(rule.host + path.path, path.backend)
         self.forwardings += self._to_service("unmatched requests", self.spec.default_backend)
 
+    @property
+    def tls_secrets(self) -> list[Reference]:
+        """The Secrets with its certificates."""
+        names = [entry.secret_name for entry in self.spec.tls if entry.secret_name]
+        return [Reference("", "secret", self.namespace, name) for name in names]
+
+    @property
+    def orders_certificates(self) -> bool:
+        """True if it asks cert-manager to create a Certificate for each of these Secrets."""
+        keys = {"cert-manager.io/issuer", "cert-manager.io/cluster-issuer"}
+        return not keys.isdisjoint(self.annotations)
+
     def _to_service(self, requests: str, backend: IngressBackend) -> Iterator[Forwarding]:
         if backend.service is None:
             return

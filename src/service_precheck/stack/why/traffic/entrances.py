@@ -3,6 +3,7 @@
 from itertools import chain
 
 from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.operators.secret_producers import Certificate
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selects, selects_a_role
 from service_precheck.stack.why.answer.steps import Blocker, Blockers, Diagnosis, Step, Subject
@@ -34,8 +35,8 @@ def faults(cluster: Cluster) -> list[Step]:
 
 
 def _is_news(cluster: Cluster, blocker: Blocker) -> bool:
-    """Return False for a subject that is switched off, or that the search examines anyway."""
-    if isinstance(blocker, Diagnosis):
+    """Return False for a workload that is switched off, or that the search examines anyway."""
+    if isinstance(blocker, Diagnosis) or isinstance(blocker.resource, Certificate):
         return True
     return blocker.resource.namespace != cluster.home and not blocker.is_inactive
 

@@ -13,7 +13,7 @@ from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
 
-from . import gateways, services
+from . import certificates, gateways, services
 from .missing import no_object
 from .ports import no_port
 
@@ -31,6 +31,7 @@ def faults(cluster: Cluster, router: Router) -> list[Step]:
     found = []
     if isinstance(router, Ingress):
         found += _missing_class(cluster, router)
+        found += certificates.faults(cluster, router)
     if isinstance(router, GatewayRoute):
         # A controller also objects to the idle backends.
         is_known = any(_blockers(cluster, router, backend) for backend in router.forwardings)
@@ -114,6 +115,8 @@ def notes(cluster: Cluster, routers: list[Router]) -> Iterator[str]:
         yield f"Switched off behind an ingress or a route: {listed(switched_off)}."
     for router in routers:
         yield from _backend_notes(cluster, router)
+    for ingress in only(Ingress, routers):
+        yield from certificates.notes(cluster, ingress)
 
 
 def _switched_off(cluster: Cluster, routers: list[Router]) -> Iterator[Named]:
