@@ -147,10 +147,11 @@ def test_a_missing_gateway() -> None:
     assert causes(snapshot) == [("missing", ROUTE)]
 
 
-def test_a_broken_gateway() -> None:
+@pytest.mark.parametrize("name", ["Accepted", "Programmed"])
+def test_a_broken_gateway(name: str) -> None:
     """It accepts routes although it has no address."""
     snapshot = bakery()
-    failure = condition("Programmed", "False", "AddressNotAssigned")
+    failure = condition(name, "False", "AddressNotAssigned")
     snapshot.manifest("Gateway", "edge")["status"] = {"conditions": [failure]}
     assert causes(snapshot) == [("route", "gateway/edge")]
 

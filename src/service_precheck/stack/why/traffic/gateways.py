@@ -95,7 +95,7 @@ def _gateway_fault(
         return None
     for gateway in gateways:
         if gateway.name == parent.name:
-            return _not_programmed(cluster, gateway)
+            return _not_ready(cluster, gateway)
     if attachment.conditions:
         # A controller serves this parent, so its own report counts.
         return None
@@ -109,17 +109,19 @@ def _gateway_fault(
     )
 
 
-def _not_programmed(cluster: Cluster, gateway: Object) -> Diagnosis | None:
-    programmed = gateway.condition("Programmed")
-    if not programmed.is_false:
+def _not_ready(cluster: Cluster, gateway: Object) -> Diagnosis | None:
+    condition = gateway.condition("Accepted")
+    if not condition.is_false:
+        condition = gateway.condition("Programmed")
+    if not condition.is_false:
         return None
-    is_recent = cluster.now - programmed.last_transition_time < STUCK
+    is_recent = cluster.now - condition.last_transition_time < STUCK
     return Diagnosis(
         Trouble.STARTING if is_recent else Trouble.ROUTE,
         f"the {_name(cluster, gateway.reference)} is not ready",
         (gateway.reference,),
         cluster.command(gateway.namespace, f"describe {_GATEWAYS} {gateway.name}"),
-        quotes=(_quote(programmed),),
+        quotes=(_quote(condition),),
     )
 
 
