@@ -71,3 +71,20 @@ def test_a_namesake_in_another_namespace() -> None:
     container["env"] = [{"name": "REDIS_URL", "value": "redis://redis.elsewhere:6379"}]
     (explanation,) = snapshot.answer("cart").explanations
     assert "redis.elsewhere.svc" in str(explanation.cause.advice)
+
+
+def test_a_target_port_that_a_setting_mentions() -> None:
+    """The pods may listen there, but the Service is still named."""
+    snapshot = recorded(stacks.target_port)
+    (container,) = snapshot.manifest("Pod", "hotel")["spec"]["containers"]
+    container["env"] = [{"name": "TIMEOUT", "value": "8000"}]
+    assert is_up_with_note(snapshot, "hotel", "8000", "8080")
+
+
+def test_a_headless_service_without_a_declared_port() -> None:
+    """Its clients may use any port, but it is still named."""
+    snapshot = recorded(stacks.target_port)
+    snapshot.manifest("Service", "hotel")["spec"]["clusterIP"] = "None"
+    assert is_up_with_note(snapshot, "hotel", "8080")
+    snapshot.manifest("Service", "hotel")["spec"]["ports"][0]["targetPort"] = 8080
+    assert snapshot.answer().notes == ()

@@ -21,7 +21,7 @@ from service_precheck.stack.model.routing.faults import (
     OtherServiceName,
     UnknownPortName,
 )
-from service_precheck.stack.model.routing.ports import dead_end
+from service_precheck.stack.model.routing.ports import unmatched_ports
 from service_precheck.stack.model.routing.route import Outside, Route
 from service_precheck.stack.model.routing.selectors import as_selector, labels_for
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Subject
@@ -73,8 +73,7 @@ def likely_blockers(
 def notes(cluster: Cluster, examined: list[Service]) -> Iterator[str]:
     """Yield a sentence for each dead end that is too doubtful to be a cause."""
     for service in examined:
-        suspicion = dead_end(service, cluster.stack)
-        if suspicion:
+        for suspicion in unmatched_ports(service, cluster.stack)[:1]:
             sentence = wrong_port(cluster, suspicion, service).sentence
             yield f"Check that something listens on port {suspicion.target}: {sentence}."
 
