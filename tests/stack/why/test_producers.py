@@ -176,11 +176,12 @@ def test_the_template_of_a_rollout() -> None:
             {"operationState": {}, "resources": [], "conditions": [{"type": "ComparisonError"}]},
             True,
         ),
+        ({"operationState": {}, "conditions": [{"type": "SyncError"}]}, True),
         ({"operationState": {"phase": "Running"}}, False),
         ({"operationState": {"phase": "Succeeded"}}, False),
         ({"sync": {"status": "Synced"}}, False),
     ],
-    ids=["retrying", "unreadable source", "syncing", "manual sync", "reverted"],
+    ids=["retrying", "unreadable source", "refused", "syncing", "manual sync", "reverted"],
 )
 def test_the_states_of_an_application(stack: str, change: Json, is_blocked: bool) -> None:
     """Only a present failure counts. Anything else that is not ready gets a note."""
@@ -302,3 +303,13 @@ def test_the_certificate_of_an_ingress(question: str) -> None:
     snapshot.objects.remove(certificate)
     assert causes(snapshot, question) == []
     assert "cert-manager" in str(snapshot.answer("ingress/door").notes)
+
+
+@pytest.mark.parametrize(("namespace", "expected"), [(HOME, DIARY), ("other", []), ("", DIARY)])
+def test_a_degraded_application(namespace: str, expected: list[str]) -> None:
+    """It counts unless the degraded object is in another namespace."""
+    snapshot = twin("sync-by-annotation")
+    degraded = {"health": {"status": "Degraded"}}
+    topic = {"kind": "KafkaTopic", "namespace": namespace, "name": "news", **degraded}
+    snapshot.manifest("Application", "")["status"] = {**degraded, "resources": [topic]}
+    assert causes(snapshot) == expected

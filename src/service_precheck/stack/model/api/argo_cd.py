@@ -18,6 +18,7 @@ class Assessment(Fields, frozen=True):
     """A word such as Synced, Healthy or Missing."""
 
     status: str = ""
+    message: str = ""
 
 
 class SyncOperation(Fields, frozen=True):
@@ -49,6 +50,7 @@ class ManagedResource(Fields, frozen=True):
 class ApplicationStatus(Fields, frozen=True):
     """The status of an Application, besides its conditions."""
 
+    health: Assessment = Assessment()
     sync: Assessment = Assessment()
     operation_state: SyncOperation = SyncOperation()
     resources: tuple[ManagedResource, ...] = ()

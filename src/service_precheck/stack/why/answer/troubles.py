@@ -88,7 +88,7 @@ TROUBLES = {
         "login fails; or an operator's object is not ready"
     ),
     Trouble.FLUX: "Flux cannot fetch a source, or cannot build, apply or install a release",
-    Trouble.ARGO_CD: "Argo CD cannot read a source, cannot sync, or has not created an object",
+    Trouble.ARGO_CD: "Argo CD cannot read a source or sync, or an object is missing or degraded",
     Trouble.OUTSIDE: "The host is outside the cluster, or in a namespace that you may not read",
     Trouble.UNKNOWN: "A pod is stuck, and neither its log nor the cluster shows why",
     Trouble.STARTING: "Nothing is broken, it only takes time or the promotion of a Rollout",

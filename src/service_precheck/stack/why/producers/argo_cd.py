@@ -17,6 +17,8 @@ from service_precheck.stack.why.reading.requests import only
 from .absence import is_gone
 from .reports import PATIENCE, report
 
+_FAILED_PHASES = ("Failed", "Error")
+
 
 def applications_for(cluster: Cluster, namespace: str) -> list[Application]:
     """Return the Applications that are in a namespace, or apply objects to it."""
@@ -39,13 +41,51 @@ def blockage(cluster: Cluster, application: Application) -> list[Step]:
         advice = "then correct its source, or Argo CD's access to it"
     elif operation.phase == "Running" and operation.retry_count:
         state = "has failed to sync, and is retrying"
-    # After a revert in Git, nothing needs a sync, and the old failure stays in the status.
-    elif operation.phase in ("Failed", "Error") and application.status.sync.status != "Synced":
+    elif _has_failed_to_sync(application):
+        if operation.phase not in _FAILED_PHASES:
+            messages = [application.condition("SyncError").message]
         state = "has failed to sync"
         advice += f", or retry with argocd app sync {application.name}"
     else:
         return []
     return [report(cluster, application, Trouble.ARGO_CD, state, *messages, advice=advice)]
+
+
+def _has_failed_to_sync(application: Application) -> bool:
+    phase = application.status.operation_state.phase
+    # After a revert in Git, nothing needs a sync, and the old failure stays in the status.
+    if application.status.sync.status == "Synced" or phase == "Running":
+        return False
+    return phase in _FAILED_PHASES or application.condition("SyncError").is_present
+
+
+def health_steps(cluster: Cluster) -> list[Step]:
+    """Return a step for each Application with degraded objects in the question's namespace."""
+    found = []
+    advice = "then check its degraded objects, which argocd app get lists"
+    for application in applications_for(cluster, cluster.home):
+        messages = _degradations(application, cluster.home)
+        if messages:
+            found.append(
+                report(
+                    cluster, application, Trouble.ARGO_CD, "is degraded", *messages, advice=advice
+                )
+            )
+    return found
+
+
+def _degradations(application: Application, namespace: str) -> list[str]:
+    """Return a message, which may be empty, for each degraded part in a namespace."""
+    health = application.status.health
+    if health.status != "Degraded" or not application.is_local:
+        return []
+    messages = []
+    if application.namespaces == {namespace}:
+        messages.append(health.message)
+    for member in application.members:
+        if member.namespace == namespace and member.health.status == "Degraded":
+            messages.append(f"{member.reference} {member.health.message}")
+    return messages
 
 
 def steps(cluster: Cluster, application: Application, namespace: str) -> list[Step]:

@@ -7,6 +7,7 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Answer, Explanation
 from service_precheck.stack.why.answer.steps import Named, is_job
+from service_precheck.stack.why.producers import argo_cd
 from service_precheck.stack.why.producers.supply import Supply
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
@@ -28,6 +29,9 @@ def why(cluster: Cluster, question: str) -> Answer:
 def _about_namespace(cluster: Cluster) -> Answer:
     workloads = active(cluster)
     explanations = find_causes(cluster, Walk.from_namespace)
+    if not explanations:
+        # Argo CD also judges kinds that we do not read. Otherwise it only repeats our causes.
+        explanations = find_causes(cluster, lambda _: argo_cd.health_steps(cluster))
     if not explanations and not workloads:
         namespace = empty_namespace(cluster)
         explanations = find_causes(cluster, lambda walk: walk.from_topic(namespace))
