@@ -313,3 +313,25 @@ def test_a_degraded_application(namespace: str, expected: list[str]) -> None:
     topic = {"kind": "KafkaTopic", "namespace": namespace, "name": "news", **degraded}
     snapshot.manifest("Application", "")["status"] = {**degraded, "resources": [topic]}
     assert causes(snapshot) == expected
+
+
+@pytest.mark.parametrize(
+    ("replicas", "conditions", "verdict"),
+    [
+        (1, [condition("Ready", "True"), condition("CronJobAvailable", "False")], "up"),
+        (1, [condition("Ready", "True"), condition("Degraded", "True")], "broken"),
+        (1, [condition("Ready", "False")], "broken"),
+        (0, [condition("Ready", "False")], "up"),
+    ],
+)
+def test_an_owner_that_nobody_waits_for(
+    replicas: int, conditions: list[Json], verdict: str
+) -> None:
+    """It gets only a note if it lacks a mere feature, or if its workload is switched off."""
+    snapshot = twin("healthy")
+    owner = operators.custom("Spooler", "guests", {}, {"conditions": conditions})
+    add(snapshot, owner)
+    operators.owned(owner, snapshot.manifest("Service", "hotel"))
+    operators.owned(owner, snapshot.manifest("Deployment", "hotel"))["spec"]["replicas"] = replicas
+    assert snapshot.answer().verdict == verdict
+    assert "spooler/guests" in snapshot.text()

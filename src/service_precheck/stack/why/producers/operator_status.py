@@ -24,7 +24,7 @@ _WORK = re.compile(
     r"|starting|updating|upgrading|waiting",
     re.IGNORECASE,
 )
-_FAILURE = re.compile(r"denied|error|fail|invalid|stalled", re.IGNORECASE)
+_FAILURE = re.compile(r"degraded|denied|error|fail|invalid|stalled", re.IGNORECASE)
 
 
 def diagnose(cluster: Cluster, resource: Object, verdict: Verdict) -> Diagnosis:
@@ -67,13 +67,21 @@ def _needs_time(cluster: Cluster, resource: CustomResource) -> bool:
     """Return True if an operator has recently begun to work on an object, and has not failed."""
     if not resource.has_status:
         return cluster.now - resource.created < STUCK
+    if reports_failure(resource):
+        return False
+    times = [resource.created, *(item.last_transition_time for item in resource.conditions)]
+    return any(map(_WORK.search, _keywords(resource))) and cluster.now - max(times) < PATIENCE
+
+
+def reports_failure(resource: CustomResource) -> bool:
+    """Return True if the phase or a condition of an object names a failure."""
+    return any(map(_FAILURE.search, _keywords(resource)))
+
+
+def _keywords(resource: CustomResource) -> list[str]:
     words = [resource.phase]
-    times = [resource.created]
     for condition in resource.conditions:
         words.append(condition.reason)
-        times.append(condition.last_transition_time)
         if condition.is_true:
             words.append(condition.type)
-    if any(map(_FAILURE.search, words)):
-        return False
-    return any(map(_WORK.search, words)) and cluster.now - max(times) < PATIENCE
+    return words

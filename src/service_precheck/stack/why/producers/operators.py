@@ -11,6 +11,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.custom import CustomResource
 from service_precheck.stack.model.objects.operators.releases import Release
@@ -26,7 +27,7 @@ from service_precheck.stack.why.reading.producers import Applier
 from service_precheck.stack.why.reading.requests import only
 
 from . import argo_cd, providers
-from .operator_status import diagnose
+from .operator_status import diagnose, reports_failure
 from .reports import quote_message
 
 
@@ -76,9 +77,32 @@ def namespace_steps(cluster: Cluster) -> list[Step]:
     """Return the faults that these objects clearly report, and that no workload explains."""
     found = []
     for resource in at_home(cluster):
-        if resource.has_clear_status and not resource.metadata.deletion_timestamp:
+        if _is_clearly_broken(cluster, resource):
             found += steps(cluster, resource)
     return [step for step in found if not _leads_to_workload(step)]
+
+
+def _is_clearly_broken(cluster: Cluster, resource: CustomResource) -> bool:
+    if not resource.has_clear_status or resource.metadata.deletion_timestamp:
+        return False
+    if resource.verdict.ready:
+        return False
+    if not resource.condition("Ready").is_true or reports_failure(resource):
+        return True
+    # The gate distrusts Ready=True if another condition is false, even one of an unused feature.
+    return not any(map(_is_server, owned_by(cluster, resource.reference)))
+
+
+def unready_owners(cluster: Cluster) -> list[CustomResource]:
+    """Return the owners of the namespace's servers and Services whose status objects."""
+    owners = []
+    for owner, resources in cluster.producers.owned.items():
+        if owner.namespace != cluster.home or not is_operated(owner):
+            continue
+        if only(Service, resources) or runs_servers(cluster, owner):
+            owners.append(cluster.producers.get(owner))
+    readable = only(CustomResource, owners)
+    return [item for item in readable if item.has_clear_status and not item.verdict.ready]
 
 
 def _leads_to_workload(step: Step) -> bool:

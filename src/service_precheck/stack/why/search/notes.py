@@ -100,6 +100,12 @@ def unclear_statuses(cluster: Cluster, shown: list[Explanation]) -> list[str]:
     return _note(title, sorted(map(str, unclear)))
 
 
+def unready_owners(cluster: Cluster) -> list[str]:
+    """Return a sentence about the operators' objects that cast doubt on the answer "up", if any."""
+    sentences = [f"{item} {item.verdict.seen}" for item in operators.unready_owners(cluster)]
+    return _note("According to their operators", sorted(sentences))
+
+
 def _unread_callees(cluster: Cluster, workloads: list[Workload]) -> list[str]:
     hosts: set[str] = set()
     for workload in workloads:

@@ -41,6 +41,8 @@ def _about_namespace(cluster: Cluster) -> Answer:
     examined += Supply(cluster).of_namespace()
     others = notes.unplaced_causes(cluster, explanations)
     others += notes.unclear_statuses(cluster, explanations)
+    if not explanations:
+        others += notes.unready_owners(cluster)
     down = _down(cluster, workloads, explanations)
     answer = _answer(cluster, workloads, down, explanations, examined)
     return replace(answer, notes=(*answer.notes, *others, *lacks))
