@@ -335,3 +335,10 @@ def test_an_owner_that_nobody_waits_for(
     operators.owned(owner, snapshot.manifest("Deployment", "hotel"))["spec"]["replicas"] = replicas
     assert snapshot.answer().verdict == verdict
     assert "spooler/guests" in snapshot.text()
+
+
+def test_the_message_of_an_unknown_phase() -> None:
+    """The reader may understand it, although we do not."""
+    snapshot = twin("unknown-operator")
+    snapshot.manifest("Spooler", "")["status"] = {"phase": "Napping", "message": "until Monday"}
+    assert "until Monday" in snapshot.text()

@@ -54,6 +54,10 @@ def diagnose(cluster: Cluster, resource: Object, verdict: Verdict) -> Diagnosis:
 
 def _messages(cluster: Cluster, resource: Object, verdict: Verdict) -> list[str]:
     messages = [f"it {verdict.seen}"]
+    if isinstance(resource, CustomResource) and not resource.has_clear_status:
+        # The verdict has only the names of fields and conditions.
+        unmet = [condition.message for condition in resource.conditions if not condition.is_true]
+        messages += filter(None, (resource.message, *unmet))
     # A Certificate has the reason for a failure only here, and an ExternalSecret only in events.
     issuing = resource.condition("Issuing")
     if issuing.is_false:

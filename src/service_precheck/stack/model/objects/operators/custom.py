@@ -36,6 +36,11 @@ class CustomResource(Object):
         return self._try_to_read(str, "status", "phase")
 
     @property
+    def message(self) -> str:
+        """The field `status.message`, or ""."""
+        return self._try_to_read(str, "status", "message")
+
+    @property
     def target_namespace(self) -> str:
         """The namespace in which it probably creates objects."""
         for path in (("targetNamespace",), ("destination", "namespace")):
