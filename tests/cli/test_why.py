@@ -38,9 +38,9 @@ def test_exit_status(tmp_path: Path, stack: str, status: int) -> None:
 def test_spellings(tmp_path: Path, words: str) -> None:
     """`why` accepts the spellings of kubectl."""
     install_kubectl(tmp_path, "04")
-    assert why(tmp_path, *words.split()).stdout.startswith(
-        "web is not up: there is no secret api-database.\n"
-    )
+    headline = why(tmp_path, *words.split()).stdout.splitlines()[0]
+    assert headline.startswith("web ")
+    assert "api-database" in headline
 
 
 def test_options_reach_kubectl(tmp_path: Path) -> None:

@@ -9,7 +9,6 @@ of the GitRepository.
 
 from __future__ import annotations
 
-import re
 import time
 from collections.abc import Iterator
 
@@ -30,8 +29,7 @@ from tests.cluster.bed import (
 from tests.cluster.suggested import example, repository
 from tests.cluster.test_describe import wait_for_output
 from tests.cluster.test_kube import workload
-from tests.cluster.test_why import User
-from tests.cluster.test_why_not_up import server, why
+from tests.cluster.test_why_not_up import server, why, why_as_viewer
 from tools.cluster.flux import Flux, missing
 
 pytestmark = [pytest.mark.timeout(900)]
@@ -277,11 +275,14 @@ def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
     central, home = shop.namespace, Namespace(shop.namespace.cluster, "flux-app")
     request.addfinalizer(home.delete)
 
-    def wait_for(question: str, *phrases: str) -> None:
-        def answer() -> str:
-            return why(home, *question.split())
+    def wait_for(question: str, trouble: str, *facts: str) -> None:
+        def causes() -> list[Object]:
+            return list(why(home, *question.split())["causes"])
 
-        until(lambda: all(map(answer().__contains__, phrases)), answer)
+        def is_expected(cause: Object) -> bool:
+            return cause["kind"] == trouble and all(fact in str(cause) for fact in facts)
+
+        until(lambda: any(map(is_expected, causes())), lambda: str(causes()))
 
     shop.create(targetNamespace=home.name, path="./base", timeout="30s")
     spec = central.get("kustomization", "shop")["spec"] | {"dependsOn": [{"name": "shop"}]}
@@ -293,23 +294,22 @@ def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
             spec=spec | {"path": "./apps"},
         )
     )
-    wait_for("", "waits for gitrepository/shop")
+    until(lambda: "gitrepository/shop" in str(why(home)["causes"]), shop.problems)
     shop.push(1, {"other/cache.yaml": yaml.safe_dump(CACHE)})
-    wait_for("ks/apps", "waits for kustomization/shop", "path not found")
+    wait_for("ks/apps", "flux", "kustomization/shop", "path not found")
     shop.push(2, {"base/kustomization.yaml": "resources: [absent.yaml]"})
-    wait_for("cache", "cannot be built", "absent.yaml")
+    wait_for("cache", "flux", "kustomization/shop", "absent.yaml")
 
     home.create()
     teller = WAITING.replace("shop", "teller").replace(".namespace.svc", "")
     home.apply(yaml.safe_load(teller.replace("service-precheck", IMAGES["service-precheck"])))
     shop.push(3, {"base/widget.yaml": yaml.safe_dump(new("Widget", "one", "a.test/v1"))})
-    wait_for("teller", "there is no service cache", 'no matches for kind "Widget"')
-    viewer = User.viewer(home, everywhere=False)
-    assert re.search("You may not read .*kustomizations", viewer.why().stdout)
+    wait_for("teller", "flux", "deployment/teller", "cache", 'no matches for kind "Widget"')
+    assert "kustomizations" in str(why_as_viewer(home)["notes"])
 
     cache = workload("Deployment", "cache", server(image="absent", imagePullPolicy="Never"))
     shop.push(4, {"base/cache.yaml": yaml.safe_dump(cache)})
-    wait_for("ks/apps", "waits for deployment/cache", "the image absent cannot be pulled")
+    wait_for("ks/apps", "image", "kustomization/shop", "deployment/cache", "absent")
     # This ends the health check, which would delay the deletion.
     home.kubectl("scale", "deployment/cache", "--replicas=0")
 

@@ -185,12 +185,13 @@ def test_where_permissions_end(stacks: dict[str, Running]) -> None:
     """Somebody who may read only one namespace gets the host in the other, and the gate's last
     cause."""
     running = stacks["50"]
-    done = User.viewer(running.namespace, everywhere=False).why("shop")
+    done = User.viewer(running.namespace, everywhere=False).why("shop", "-o", "json")
     host = f"db.{running.elsewhere}.svc:5432"
     assert done.status == 1
-    assert re.match(
-        rf"shop is not up: {host} .*, and you may not read its namespace\.\n", done.stdout
-    )
+    (cause,) = json.loads(done.stdout)["causes"]
+    assert cause["kind"] == "outside"
+    assert host in cause["text"]
+    assert "namespace" in cause["text"]
     assert re.search(r"\[(refused|connect-timeout)\]", done.stdout)
 
 

@@ -25,11 +25,24 @@ def server(script: str = "true", **fields: object) -> Object:
     return {"name": "main", "image": BUSYBOX, "command": command, "readinessProbe": PROBE, **fields}
 
 
-def why(namespace: Namespace, *words: str, status: int = 1) -> str:
+def why(namespace: Namespace, *words: str, status: int = 1) -> Object:
     """Return the answer that an administrator gets, after checking the exit status."""
-    done = User(namespace.cluster, kubeconfig("admin")).why(*words, "-n", namespace.name)
+    admin = User(namespace.cluster, kubeconfig("admin"))
+    done = admin.why(*words, "-n", namespace.name, "-o", "json")
     assert done.status == status, done
-    return done.stdout
+    document: Object = json.loads(done.stdout)
+    return document
+
+
+def why_as_viewer(namespace: Namespace, *words: str) -> Object:
+    """Return the answer for a new user who may view only this namespace."""
+    done = User.viewer(namespace, everywhere=False).why(*words, "-o", "json")
+    document: Object = json.loads(done.stdout)
+    return document
+
+
+def troubles(answer: Object) -> list[str]:
+    return [cause["kind"] for cause in answer["causes"]]
 
 
 def test_a_pod_that_is_ready_between_restarts(namespace: Namespace) -> None:
@@ -38,9 +51,10 @@ def test_a_pod_that_is_ready_between_restarts(namespace: Namespace) -> None:
     namespace.apply(workload("Deployment", "kiosk", server("echo open", livenessProbe=liveness)))
     until(lambda: max(namespace.restarts().values(), default=0) >= 2, namespace.problems)
     namespace.wait_ready()
-    answer = why(namespace)
-    assert "the probe uses port 9000, but the pod declares only 8000" in answer
-    assert "its log: open" in answer
+    (cause,) = why(namespace)["causes"]
+    assert (cause["kind"], cause["objects"]) == ("probe", ["deployment/kiosk"])
+    assert re.findall(r"\d{4}", cause["text"]) == ["9000", "8000"]
+    assert cause["steps"][-1]["quotes"][-1].endswith("open")
 
 
 @pytest.mark.parametrize("policy", ["Never", "OnFailure"])
@@ -58,12 +72,12 @@ def test_the_second_attempt_of_a_job(namespace: Namespace, policy: str) -> None:
         return attempts == number and any(status["ready"] for status in statuses)
 
     until(lambda: is_in_attempt(1), namespace.problems)
-    assert "failed" not in why(namespace)
+    assert troubles(why(namespace)) == ["starting"]
     namespace.kubectl("exec", "job/tally", "--", "touch", "/fail", check=False)
     until(lambda: is_in_attempt(2), namespace.problems)
     answer = why(namespace)
-    assert "the job tally has already failed once" in answer
-    assert "error: bad row" in answer
+    assert troubles(answer) == ["job"]
+    assert "error: bad row" in str(answer["causes"])
 
 
 def test_the_class_of_an_ingress(namespace: Namespace) -> None:
@@ -77,11 +91,13 @@ def test_the_class_of_an_ingress(namespace: Namespace) -> None:
         new("Ingress", "front", version, spec=spec),
     )
     namespace.wait_ready()
-    assert f'there is no ingress class "{namespace.name}"' in why(namespace)
-    viewer = User.viewer(namespace, everywhere=False)
-    assert re.search("You may not read .*ingressclasses", viewer.why("ingress/front").stdout)
+    (cause,) = why(namespace)["causes"]
+    assert cause["kind"] == "missing"
+    assert namespace.name in cause["text"]
+    assert "ingressclass" in cause["command"]
+    assert "ingressclasses" in str(why_as_viewer(namespace, "ingress/front")["notes"])
     namespace.apply(new("IngressClass", namespace.name, version, spec={"controller": "a.test/b"}))
-    assert "1 ingress" in why(namespace, status=0)
+    assert "ingress" in str(why(namespace, status=0)["checked"])
     namespace.kubectl("delete", "ingressclass", namespace.name)
 
 
@@ -109,13 +125,14 @@ def test_a_wait_for_an_operator(namespace: Namespace, custom: Callable[[str, str
     namespace.kubectl("create", "rolebinding", "gate", "--clusterrole=cluster-admin", account)
     namespace.apply(members, shop)
 
-    until(lambda: "the image absent cannot be pulled" in why(namespace, "shop"), namespace.problems)
-    viewer = User.viewer(namespace, everywhere=False)
-    for answer in (viewer.why("shop").stdout, why(namespace, "broker/one")):
-        assert "correct the image or imagePullSecrets in broker/one" in answer
+    until(lambda: "image" in troubles(why(namespace, "shop")), namespace.problems)
+    for answer in (why_as_viewer(namespace, "shop"), why(namespace, "broker/one")):
+        (cause,) = (cause for cause in answer["causes"] if cause["kind"] == "image")
+        assert "absent" in cause["text"]
+        assert "broker/one" in cause["advice"]
 
     namespace.kubectl("delete", "statefulset", "members", "--cascade=foreground")
-    assert "MembersReady is False (counted by the test)" in why(namespace, "shop", "--no-logs")
+    assert re.search("MembersReady.*counted by the test", str(why(namespace, "shop", "--no-logs")))
     report("True")
     namespace.wait_ready()
-    assert why(namespace, "broker/one", status=0).startswith("one is up.")
+    assert why(namespace, "broker/one", status=0)["verdict"] == "up"

@@ -39,6 +39,9 @@ class Broken:
         found = []
         if document["verdict"] != self.line("verdict"):
             found.append(f"the verdict is {document['verdict']}")
+        troubles = sorted(cause["kind"] for cause in document["causes"])
+        if troubles != sorted(self.line("trouble").split()):
+            found.append(f"the troubles are {troubles}")
         roots = {_short(resource) for cause in document["causes"] for resource in cause["objects"]}
         if roots != {_short(root) for root in self.line("root").split(", ") if root}:
             found.append(f"the objects to correct are {sorted(roots)}")
@@ -55,11 +58,6 @@ class Broken:
 
         found += (f"it lacks {words!r}" for words in self.lines("says") if not count(words))
         found += (f"it contains {words!r}" for words in self.lines("never") if count(words))
-        found += (
-            f"it has {words!r} {count(words)} times"
-            for words in self.lines("once")
-            if count(words) != 1
-        )
         return found
 
 

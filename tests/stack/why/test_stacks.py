@@ -9,19 +9,13 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from service_precheck.stack.why.answer import show
 from service_precheck.stack.why.answer.troubles import TROUBLES
 from tests.stack.broken import IN_CLUSTER, Broken
 from tests.stack.snapshot import Snapshot
+from tests.stack.why.asking import Words, ask
 
 ROOT = Path(__file__).parents[3]
 SCHEMA = json.loads((ROOT / "docs/schemas/why-v1.json").read_text())
-EXAMPLE = re.compile(r"<!-- why:(\d+) ?(\S*) -->\n```console\n\$ (.*)\n((?:(?!```).*\n)*)```")
-EXAMPLES = [
-    example
-    for page in ("README.md", "docs/guides/why.md")
-    for example in EXAMPLE.findall((ROOT / page).read_text())
-]
 # Only logs show what these stacks wait for, or why.
 NEED_LOGS = ("23", "53", "67", "81", "83", "93", "94")
 
@@ -37,7 +31,9 @@ def test_answer(stack: Broken) -> None:
     jsonschema.validate(document, SCHEMA)
     assert document["answer"] == text.partition("\n")[0]
     assert {cause["kind"] for cause in document["causes"]} <= TROUBLES.keys()
-    assert text.count("\nNext: ") == len(document["causes"])
+    for cause in document["causes"]:
+        assert cause["command"] in text
+        assert cause["advice"] in text
 
 
 @every_stack
@@ -48,10 +44,17 @@ def test_the_next_command_only_reads(stack: Broken) -> None:
         assert re.match(reads, explanation.cause.command)
 
 
+def test_a_backend_with_a_similar_name() -> None:
+    """The answer names the Service that the Ingress may mean."""
+    sentence = Words(Snapshot.of("96").answer("ingress/front").causes[0].sentence)
+    assert "carts" in sentence
+    assert "cart" in sentence
+
+
 def test_the_command_that_resumes_a_job() -> None:
     """The advice contains the whole command."""
-    patch = """run kubectl patch job migrate -p '{"spec":{"suspend":false}}'\n"""
-    assert Snapshot.of("68").text("shop").endswith(patch)
+    patch = """kubectl patch job migrate -p '{"spec":{"suspend":false}}'"""
+    assert patch in ask(Snapshot.of("68"), "shop").advice
 
 
 @every_stack
@@ -87,35 +90,9 @@ def test_the_check_notices_wrong_answers() -> None:
     first, second = IN_CLUSTER[:2]
     snapshot = Snapshot.of(str(first))
     assert second.problems(snapshot.text(), snapshot.document()) == [
+        "the troubles are ['storage']",
         "the objects to correct are ['persistentvolumeclaim/data-mysql-0']",
         "the path lacks Deployment/web",
         "the path lacks Deployment/api",
         "it lacks 'api-database'",
-    ]
-
-
-@pytest.mark.parametrize(("stack", "question", "command", "output"), EXAMPLES)
-def test_the_documentation(stack: str, question: str, command: str, output: str) -> None:
-    """The documentation shows real answers. Only the times differ between snapshots."""
-    assert command == f"kubectl precheck why {question}".strip()
-    shown, real = (
-        re.sub(r"\d+ (s|min)\b", "TIME", text)
-        for text in (output, Snapshot.of(stack).text(question))
-    )
-    assert shown == real
-
-
-def test_diagram() -> None:
-    """The diagram shows who waits for whom, and marks the cause."""
-    lines = [
-        re.sub(r"\d+ s\b", "1 s", line) for line in show.mermaid(Snapshot.of("04").answer("web"))
-    ]
-    assert lines == [
-        "flowchart LR",
-        '    n0["there is no secret api-database"]',
-        "    style n0 stroke:red,stroke-width:4px",
-        '    n1["deployment/web"]',
-        '    n2["deployment/api"]',
-        '    n1 -->|"has waited 1 s for api:80"| n2',
-        '    n2 -->|"cannot start"| n0',
     ]

@@ -6,7 +6,8 @@ import pytest
 
 from tests.stack.builders import service
 from tests.stack.snapshot import Json, Snapshot
-from tests.stack.why.test_flux import apply, causes, kustomization
+from tests.stack.why.asking import ask, causes
+from tests.stack.why.releases import apply, kustomization
 
 
 def calling(name: str, value: str) -> Snapshot:
@@ -25,7 +26,10 @@ def test_a_broken_service(question: str) -> None:
     assert causes(snapshot, question) == []
     snapshot.manifest("Service", "orders")["spec"]["selector"] = {"app": "order"}
     assert causes(snapshot, question) == ["selector service/orders"]
-    assert "shop  cannot reach orders:80 (variable ORDERS_URL)" in snapshot.text(question)
+    found = ask(snapshot, question)
+    assert "shop" in found.chain
+    assert "orders:80" in found.steps
+    assert "ORDERS_URL" in found.steps
     assert "hunter2" not in snapshot.text(question)
 
 
@@ -51,7 +55,7 @@ def test_an_address_in_a_config_map(use: Json) -> None:
     assert causes(snapshot, "shop") == ["selector service/orders"]
     assert "hunter2" not in str(snapshot.document("shop"))
     snapshot.forbidden = {"configmaps"}
-    assert "You may not read configmaps," in snapshot.text("shop")
+    assert "configmaps" in ask(snapshot, "shop").notes
     assert snapshot.answer("shop").verdict == "unknown"
 
 

@@ -7,8 +7,10 @@ import copy
 import pytest
 
 from service_precheck.core.errors import OperatorError
+from service_precheck.stack.why.answer.troubles import Trouble
 from tests.stack.snapshot import Json, Snapshot
-from tests.stack.why.test_situations import ago, first_line
+from tests.stack.why.asking import Fault, ask, causes, expect
+from tests.stack.why.situations import ago
 
 
 def add_custom(snapshot: Snapshot, kind: str, name: str, **status: object) -> Json:
@@ -48,22 +50,25 @@ def test_restarts(restarts: int, runs: int, verdict: str, has_note: bool) -> Non
     snapshot.logs[f"shop/{pod['metadata']['name']}/orders --previous"] = "panic: nil map\n"
     assert snapshot.answer().verdict == verdict
     assert ("panic: nil map" in snapshot.text()) == (verdict == "broken")
-    assert ("Restarted recently" in snapshot.text()) == has_note
+    assert (pod["metadata"]["name"] in ask(snapshot).notes) == has_note
 
 
-@pytest.mark.parametrize(("stack", "name"), [("95", "prices"), ("96", "cart")])
-def test_a_workload_behind_a_broken_route(stack: str, name: str) -> None:
+@pytest.mark.parametrize(
+    ("stack", "name", "cause"),
+    [("95", "prices", "selector service/prices-api"), ("96", "cart", "port ingress/front")],
+)
+def test_a_workload_behind_a_broken_route(stack: str, name: str, cause: str) -> None:
     """A Service or an Ingress that is meant for a workload belongs to the answer about it."""
-    assert "is ready, but others cannot use it" in first_line(Snapshot.of(stack), name)
+    snapshot = Snapshot.of(stack)
+    assert set(causes(snapshot, name)) == {cause}
+    assert snapshot.answer(name).down == ()
 
 
 def test_a_broken_route_without_workloads() -> None:
     """A namespace with only a Service still gets an answer."""
     snapshot = Snapshot.of("95")
     snapshot.objects = [snapshot.manifest("Service", "prices")]
-    assert [explanation.cause.kind for explanation in snapshot.answer().explanations] == [
-        "selector"
-    ]
+    assert causes(snapshot) == ["selector service/prices-api"]
 
 
 def test_a_route_to_a_workload_that_is_switched_off() -> None:
@@ -75,7 +80,7 @@ def test_a_route_to_a_workload_that_is_switched_off() -> None:
     snapshot.objects += [service, ingress]
     assert snapshot.answer().verdict == "up"
     assert "deployment/spare" in " ".join(snapshot.answer().notes)
-    assert "spare is scaled to 0" in first_line(snapshot, "ingress/front")
+    expect(snapshot, "ingress/front", Fault(Trouble.OFF, "deployment/spare", "0"))
 
 
 @pytest.mark.parametrize("sign", ["label", "owner"])
@@ -119,7 +124,7 @@ def test_ingresses_that_the_user_may_not_read() -> None:
     """The answer says so, and does not claim to have checked them."""
     snapshot = Snapshot.of("96")
     snapshot.forbidden.add("ingresses")
-    assert "You may not read ingresses" in snapshot.text()
+    assert "ingresses" in ask(snapshot).notes
     assert "ingress" not in str(snapshot.document()["checked"])
 
 
@@ -132,7 +137,10 @@ def test_a_chain_of_owners(path: str) -> None:
     pool = add_custom(snapshot, "Pool", "small")
     own(add_custom(snapshot, "Broker", "bus", phase="Pending"), pool)
     own(pool, snapshot.manifest("Deployment", "api"))
-    assert first_line(snapshot, "web") == "web is not up: there is no secret api-database."
+    assert expect(snapshot, "web", Fault(Trouble.MISSING, "secret/api-database")).chain == [
+        "web",
+        "api",
+    ]
 
 
 @pytest.mark.parametrize(
@@ -147,9 +155,9 @@ def test_an_operators_object_with_ready_pods(phase: str, verdict: str) -> None:
     )
     assert snapshot.answer("broker/bus").verdict == verdict
     snapshot.manifest("Broker", "bus")["metadata"]["deletionTimestamp"] = ago(snapshot, 1)
-    assert "is being deleted" in snapshot.text("broker/bus")
+    assert "deleted" in expect(snapshot, "broker/bus", Fault(Trouble.DEPENDENCY, "broker/bus")).text
     snapshot.forbidden.add("broker")
-    with pytest.raises(OperatorError, match="cannot read its status"):
+    with pytest.raises(OperatorError, match="status"):
         snapshot.answer("broker/bus")
 
 
@@ -182,4 +190,5 @@ def test_a_quota_names_each_shortage() -> None:
         for condition in resource.get("status", {}).get("conditions", ()):
             if condition["type"] == "ReplicaFailure":
                 condition["message"] = "exceeded quota: small, limited: limits.cpu=1,pods=2"
-    assert "limits.cpu and pods" in first_line(snapshot)
+    expect(snapshot, "", Fault(Trouble.REJECTED, "resourcequota/small", "limits.cpu"))
+    assert "pods" in ask(snapshot).cause.sentence.partition("limits.cpu")[2]

@@ -7,7 +7,7 @@ import pytest
 from service_precheck.stack.inputs.kubectl import Reply
 from service_precheck.stack.why.answer.troubles import Trouble
 from tests.stack.snapshot import Json, Snapshot
-from tests.stack.why.test_situations import waiting_for_api
+from tests.stack.why.situations import waiting_for_api
 
 ROLLOUTS = "rollouts.argoproj.io"
 

@@ -11,13 +11,16 @@ import pytest
 
 from service_precheck.core.causes import Cause
 from service_precheck.report.plain import Plain
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.clients.causes import meaning
 from service_precheck.stack.why.logs import gate_log
 from service_precheck.stack.why.logs.gate_log import GateLine
 from tests.bed.ports import free_port
 from tests.bed.sockets import Server, hang
 from tests.report import states
 from tests.report.test_plain import written
-from tests.stack.why.test_situations import first_line, waiting_for_api, with_log
+from tests.stack.why.asking import Fault, expect
+from tests.stack.why.situations import API_REFUSES, waiting_for_api, with_log
 
 TIME = "2026-12-25T03:00:00Z"
 FORGED = "other:1 [starting]; db:1: x [starting] {name=db:1 host=other:1 ip=10.0.0.1}"
@@ -89,9 +92,9 @@ def test_names_and_servers_forge_nothing(name: str, seen: str, host: str) -> Non
 
 def test_a_newer_gate() -> None:
     """An unknown cause means "not ready", and an unknown field means nothing."""
-    answer = waiting_for_api("api:80: is odd [brand-new] {zone=a x2=}").text("web")
-    assert answer.startswith("web is not up: api:80 is not ready.")
-    assert "is odd [brand-new]" in answer
+    snapshot = waiting_for_api("api:80: is odd [brand-new] {zone=a x2=}")
+    fault = Fault(Trouble.DEPENDENCY, "deployment/api", "api:80", meaning(Cause.NOT_READY))
+    assert "is odd [brand-new]" in expect(snapshot, "web", fault).text
 
 
 @pytest.mark.parametrize("start", ["waiting:", "still waiting after 2 h: a: no answer yet;"])
@@ -99,18 +102,21 @@ def test_a_gate_without_fields(start: str) -> None:
     """For version 0.2.0, the host comes from the pod's arguments, and not from the sentence."""
     snapshot = waiting_for_api("api:80#name=stock")
     with_log(snapshot, "web", f"{TIME} {start} stock: 10.9.9.9:80 other:1 [refused]")
-    assert "api runs, but refuses connections" in first_line(snapshot, "web")
+    expect(snapshot, "web", API_REFUSES)
 
 
 @pytest.mark.parametrize(
-    ("fields", "reason"),
-    [(" {host=gone:80}", "there is no service gone"), ("", "stock does not resolve")],
+    ("fields", "fault"),
+    [
+        (" {host=gone:80}", Fault(Trouble.MISSING, "deployment/web", "gone")),
+        ("", Fault(Trouble.DEPENDENCY, "deployment/web", "stock", command="name-not-found")),
+    ],
 )
-def test_a_named_target_from_a_secret(fields: str, reason: str) -> None:
+def test_a_named_target_from_a_secret(fields: str, fault: Fault) -> None:
     """Only the field leads to a host that the pod's spec does not show."""
     snapshot = waiting_for_api("$(STOCK)")
     log = f"{TIME} waiting: stock: no such name: other [name-not-found]{fields}"
-    assert first_line(with_log(snapshot, "web", log), "web") == f"web is not up: {reason}."
+    expect(with_log(snapshot, "web", log), "web", fault)
 
 
 def test_the_documented_lines() -> None:
@@ -118,7 +124,7 @@ def test_the_documented_lines() -> None:
 
     After a long time, only the reminders are left in the log's tail.
     """
-    page = (Path(__file__).parents[3] / "docs/reference/output.md").read_text()
+    page = (Path(__file__).parents[4] / "docs/reference/output.md").read_text()
     lines = page.partition("## Plain lines\n\n```text\n")[2].partition("```")[0].splitlines()
     causes = {line.name: line.cause for line in gate_log.read("\n".join(lines))}
     assert (causes["db.shop.example"], causes["cache"]) == (None, "too-few")

@@ -10,74 +10,14 @@ import re
 import pytest
 
 from service_precheck.core.errors import OperatorError
-from service_precheck.stack.model.objects.base import RELEASES
+from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.requests import FLUX_KINDS
 from tests.stack.snapshot import Json, Snapshot
-from tests.stack.why.test_situations import ago
-from tests.stack.why.test_stacks import ROOT
+from tests.stack.why.asking import Fault, Words, ask, causes, expect
+from tests.stack.why.releases import REJECTED, add, apply, chain, kustomization, report
+from tests.stack.why.situations import ago
 
-REJECTED = 'Widget/one dry-run failed: no matches for kind "Widget" in version "a.test/v1"'
 UPGRADE = "Helm upgrade failed for release shop/api with chart api@2.0.0: context deadline exceeded"
-GIT = {"kind": "GitRepository", "name": "fleet"}
-
-
-def report(resource: Json, reason: str, message: str = "", name: str = "Ready") -> Json:
-    """Set a condition. Its reason decides its status."""
-    status = {"Succeeded": "True", "Progressing": "Unknown"}.get(reason, "False")
-    status = "True" if name in ("Remediated", "Stalled") else status
-    new = {"type": name, "status": status, "reason": reason, "message": message}
-    others = [item for item in resource["status"].get("conditions", ()) if item["type"] != name]
-    resource["status"]["conditions"] = [*others, new | {"observedGeneration": 1}]
-    return resource
-
-
-def add(snapshot: Snapshot, kind: str, name: str, /, **spec: object) -> Json:
-    """Add a ready object of Flux to the namespace flux-system."""
-    version = f"{RELEASES.get(kind, 'source.toolkit.fluxcd.io')}/v1"
-    metadata = {"name": name, "namespace": "flux-system", "generation": 1}
-    metadata["creationTimestamp"] = ago(snapshot, 600)
-    status = {} if kind in RELEASES else {"artifact": {"revision": "new"}}
-    spec = {"targetNamespace": "shop", **spec} if kind in RELEASES else spec
-    snapshot.objects.append(
-        {"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec, "status": status}
-    )
-    return report(snapshot.objects[-1], "Succeeded")
-
-
-def kustomization(snapshot: Snapshot, name: str, after: str = "", **spec: object) -> Json:
-    """Add a Kustomization that is ready, or waits for the one named `after`."""
-    if not any(resource["kind"] == "GitRepository" for resource in snapshot.objects):
-        add(snapshot, "GitRepository", "fleet")
-    spec = {"sourceRef": GIT, "wait": True, "dependsOn": [{"name": after}] * bool(after), **spec}
-    release = add(snapshot, "Kustomization", name, **spec)
-    message = f"dependency 'flux-system/{after}' is not ready"
-    return report(release, "DependencyNotReady", message) if after else release
-
-
-def apply(release: Json, resource: Json) -> Json:
-    """Record that a release has applied an object, and return the release."""
-    group, metadata = RELEASES[release["kind"]], resource["metadata"]
-    metadata["labels"] = {
-        f"{group}/{key}": release["metadata"][key] for key in ("name", "namespace")
-    }
-    api = resource["apiVersion"].rpartition("/")[0]
-    entry = {"id": f"{metadata['namespace']}_{metadata['name']}_{api}_{resource['kind']}"}
-    release["status"].setdefault("inventory", {"entries": []})["entries"].append(entry)
-    return release
-
-
-def chain(snapshot: Snapshot, target: str = "shop") -> Json:
-    """Add apps, which waits for base, which fails. Return apps."""
-    report(
-        kustomization(snapshot, "base", targetNamespace="infra"), "ReconciliationFailed", REJECTED
-    )
-    return kustomization(snapshot, "apps", "base", targetNamespace=target)
-
-
-def causes(snapshot: Snapshot, question: str = "") -> list[str]:
-    """Return the kind and the objects of each cause."""
-    found = (explanation.cause for explanation in snapshot.answer(question).explanations)
-    return [" ".join((cause.kind, *sorted(map(str, cause.objects)))) for cause in found]
 
 
 @pytest.mark.parametrize("question", ["", "orders", "ks/apps", "kustomization/apps", "apps", "new"])
@@ -87,7 +27,6 @@ def test_the_first_failure(question: str) -> None:
     apply(chain(snapshot, target=""), snapshot.manifest("Deployment", "orders"))
     assert causes(snapshot, question) == ["flux kustomization/base"]
     assert REJECTED in snapshot.text(question)
-    assert snapshot.text("orders") in (ROOT / "docs/guides/why.md").read_text()
     assert not any("get secret" in request for request in snapshot.requests)
 
 
@@ -114,11 +53,14 @@ def test_the_failure_of_another_team(target: str) -> None:
 def test_no_advice_to_create(stack: str, target: str) -> None:
     """A missing object may be in the revision that Flux cannot apply."""
     snapshot = Snapshot.of(stack)
-    assert "then create" in snapshot.text()
+    to_create = snapshot.answer().causes[0]
+    assert to_create.missing_in
     chain(snapshot, target)
     assert ("flux kustomization/base" in causes(snapshot)) == bool(target)
-    assert "then create" not in snapshot.text()
-    assert "Kustomization base" in snapshot.text()
+    text = snapshot.text()
+    assert str(to_create.advice) not in text
+    assert "kustomization/apps" in text
+    assert "base" in Words(text)
 
 
 @pytest.mark.parametrize("kind", ["GitRepository", "OCIRepository", "Bucket"])
@@ -218,7 +160,7 @@ def test_a_change_that_flux_has_not_applied(section: str, change: Json) -> None:
     snapshot = Snapshot.of("48")
     release = kustomization(snapshot, "apps", suspend=True)
     assert causes(snapshot) == []
-    assert "suspended" in snapshot.text()
+    assert "kustomization/apps" in ask(snapshot).notes
     release[section].update(change)
     assert causes(snapshot) == ["off kustomization/apps"]
     release["spec"]["suspend"] = False
@@ -241,7 +183,9 @@ def test_a_workload_below_ready_releases() -> None:
     root = apply(kustomization(snapshot, "root", wait=False), child)
     apply(root, root)
     assert causes(snapshot, "ks/root") == ["missing secret/api-database"]
-    assert "Still starting" not in snapshot.text("ks/root")
+    found = ask(snapshot, "ks/root")
+    # No remark follows that would call the root slow.
+    assert found.cause.command in found.text.splitlines()[-1]
 
 
 @pytest.mark.parametrize("question", ["", "cart", "ks/apps"])
@@ -261,7 +205,7 @@ def test_a_dependency_in_another_namespace() -> None:
     snapshot = Snapshot.of("48")
     kustomization(snapshot, "base")["metadata"]["namespace"] = "platform"
     kustomization(snapshot, "apps", "base")
-    assert "it is in platform" in snapshot.text()
+    assert "platform" in ask(snapshot, "ks/apps").advice
 
 
 def test_a_later_release_of_an_unknown_namespace() -> None:
@@ -270,7 +214,8 @@ def test_a_later_release_of_an_unknown_namespace() -> None:
     base = report(kustomization(snapshot, "base"), "HealthCheckFailed")
     apply(base, snapshot.manifest("Deployment", "api"))
     kustomization(snapshot, "apps", "base", targetNamespace="")
-    assert "add it to the source of kustomization/base" in snapshot.text()
+    advice = expect(snapshot, "", Fault(Trouble.MISSING, "secret/api-database")).advice.text
+    assert re.findall(r"kustomization/(\w+)", advice) == ["base", "apps"]
 
 
 def test_a_retry() -> None:
@@ -291,10 +236,11 @@ def test_permissions() -> None:
     chain(snapshot)
     snapshot.forbidden = {"--all-namespaces", "gitrepositories.source.toolkit.fluxcd.io"}
     assert causes(snapshot) == ["flux kustomization/base"]
-    assert re.search("You may not read .*gitrepositories", snapshot.text())
+    assert "gitrepositories" in ask(snapshot).notes
     snapshot.forbidden.add("--namespace=flux-system")
-    assert f"{FLUX_KINDS[0]} in other namespaces" in snapshot.text()
-    with pytest.raises(OperatorError, match=r"You may not read .*kustomizations"):
+    assert FLUX_KINDS[0] in ask(snapshot).notes
+    assert "namespaces" in ask(snapshot).notes
+    with pytest.raises(OperatorError, match=FLUX_KINDS[0]):
         snapshot.answer("ks/apps")
 
 

@@ -5,12 +5,16 @@ from __future__ import annotations
 
 import pytest
 
+from service_precheck.stack.why.answer.troubles import Trouble
 from tests.stack.snapshot import Json, Snapshot
-from tests.stack.why.test_situations import (
+from tests.stack.why.asking import UP, Fault, ask, expect, troubles
+from tests.stack.why.situations import (
+    API_FAILS_ITS_PROBE,
+    RABBITMQ_LACKS_ITS_IMAGE,
+    WORKER_CRASHES,
     ago,
     condition,
     crashing_with,
-    first_line,
     waiting_for_api,
     with_log,
 )
@@ -80,8 +84,7 @@ TIMEOUTS = {
     "libpq": 'connection to server at "mq" (ADDRESS), port 5672 failed: timeout expired',
     "MySQL": "ERROR 2003 (HY000): Can't connect to MySQL server on 'mq:5672' (110)",
 }
-CRASH = "worker is not up: it keeps crashing with exit status 1."
-DEAF = "worker is not up: rabbitmq runs, but refuses connections to its port 5672."
+RABBITMQ_REFUSES = Fault(Trouble.PORT, "deployment/rabbitmq", "5672")
 
 
 def with_ready_server(log: str, seconds: int = 900) -> Snapshot:
@@ -104,23 +107,23 @@ def test_refusals(client: str, end: str) -> None:
     """Each client's message leads to a server that is down, to one that does not listen, and to a
     wrong targetPort."""
     log = REFUSALS[client] + end
-    assert "cannot be pulled" in first_line(crashing_with(log, "mq"), "worker")
+    expect(crashing_with(log, "mq"), "worker", RABBITMQ_LACKS_ITS_IMAGE)
     snapshot = with_ready_server(log)
-    assert first_line(snapshot, "worker") == DEAF
-    assert "because it cannot reach mq:5672:" in snapshot.text("worker")
+    assert "mq:5672" in expect(snapshot, "worker", RABBITMQ_REFUSES).steps
     for port in ("amqp", 5673):
         snapshot.manifest("Service", "mq")["spec"]["ports"][0]["targetPort"] = port
-        assert f"mq has the targetPort {port}" in first_line(snapshot, "worker")
+        expect(snapshot, "worker", Fault(Trouble.PORT, "service/mq", "targetPort", str(port)))
 
 
 @pytest.mark.parametrize("client", TIMEOUTS)
 def test_timeouts(client: str) -> None:
     """After a timeout, the answer names a policy. Without one, the crash remains the cause."""
     snapshot = with_ready_server(TIMEOUTS[client])
-    assert first_line(snapshot, "worker") == CRASH
+    expect(snapshot, "worker", WORKER_CRASHES)
     snapshot.manifest("Service", "mq")["spec"]["internalTrafficPolicy"] = "Local"
-    assert "mq has internalTrafficPolicy: Local" in first_line(snapshot, "worker")
-    assert first_line(snapshot, "service/mq").startswith("mq is ready, but others cannot use it")
+    fault = Fault(Trouble.POLICY, "service/mq", "internalTrafficPolicy: Local")
+    expect(snapshot, "worker", fault)
+    expect(snapshot, "service/mq", fault, is_ready=True)
 
 
 def test_host_aliases() -> None:
@@ -129,7 +132,11 @@ def test_host_aliases() -> None:
     snapshot.manifest("Pod", "worker")["spec"]["hostAliases"] = [
         {"ip": "10.1.2.3", "hostnames": ["mq"]}
     ]
-    assert "worker maps mq to 10.1.2.3 in its hostAliases" in first_line(snapshot, "worker")
+    expect(
+        snapshot,
+        "worker",
+        Fault(Trouble.LOOKUP, "deployment/worker", "mq", "10.1.2.3", "hostAliases"),
+    )
 
 
 @pytest.mark.parametrize(
@@ -146,48 +153,45 @@ def test_host_aliases() -> None:
 def test_an_unrelated_later_error(line: str) -> None:
     """The application has got past the connection, so it has another problem."""
     log = f"ERROR: dial tcp mq:5672: connect: connection refused\n{line}"
-    assert first_line(crashing_with(log, "mq"), "worker") == CRASH
+    expect(crashing_with(log, "mq"), "worker", WORKER_CRASHES)
 
 
 def test_a_refusal_from_before_the_server_was_ready() -> None:
     """Only a refusal by a ready pod shows that nothing listens."""
-    assert "gave up before mq was ready" in first_line(with_ready_server(NC, 1), "worker")
+    expect(with_ready_server(NC, 1), "worker", Fault(Trouble.BACK_OFF, "deployment/worker", "mq"))
     snapshot = with_ready_server(NC, 60)
     state = {"running": {"startedAt": ago(snapshot, 900)}}
     snapshot.manifest("Pod", "worker")["status"]["containerStatuses"][0].update(
         state=state, lastState={}
     )
-    assert first_line(snapshot, "worker").startswith(DEAF[:-1])
+    expect(snapshot, "worker", RABBITMQ_REFUSES)
     snapshot.logs |= {f"{key} --since-time": "" for key in snapshot.logs}
-    assert "the readiness probe of worker fails" in first_line(snapshot, "worker")
+    expect(snapshot, "worker", Fault(Trouble.PROBE, "deployment/worker", "readiness"))
 
 
 def test_other_causes_after_an_unexplained_crash() -> None:
     """A log may name no host, although the application needs a workload that is broken."""
-    also = (
-        "Also broken in this namespace: the image registry.invalid/rabbitmq:4.0 cannot be pulled.\n"
-    )
     snapshot = crashing_with("TimeoutException: Timed out waiting for connection")
-    assert snapshot.text("worker").endswith(f"\n\n{also}")
-    assert "Also" not in snapshot.text("rabbitmq") + snapshot.text()
-    assert "Also" not in Snapshot.of("09").text("web")
+    other = expect(snapshot, "rabbitmq", RABBITMQ_LACKS_ITS_IMAGE)
+    assert other.cause.sentence in expect(snapshot, "worker", WORKER_CRASHES).notes
+    assert other.answer.notes == snapshot.answer().notes == ()
+    assert Snapshot.of("09").answer("web").notes == ()
 
 
 @pytest.mark.parametrize(
-    ("log", "answer"),
+    ("log", "fault"),
     [
-        ("dial tcp: lookup db: no such host", "there is no service db"),
-        ("WARN dial tcp: lookup db: no such host", "the readiness probe of api fails at /healthz"),
+        ("dial tcp: lookup db: no such host", Fault(Trouble.MISSING, "deployment/api", "db")),
+        ("WARN dial tcp: lookup db: no such host", API_FAILS_ITS_PROBE),
     ],
 )
-def test_a_404_with_a_failed_connection(log: str, answer: str) -> None:
+def test_a_404_with_a_failed_connection(log: str, fault: Fault) -> None:
     """An application may serve its page only after it has connected.
 
     The answer shows the 404 in both cases.
     """
-    text = with_log(Snapshot.of("65"), "api", log).text("api")
-    assert text.startswith(f"api is not up: {answer}.\n")
-    assert "statuscode: 404" in text
+    snapshot = with_log(Snapshot.of("65"), "api", log)
+    assert "statuscode: 404" in expect(snapshot, "api", fault).text
 
 
 @pytest.mark.parametrize(
@@ -206,14 +210,14 @@ def test_any_failure_with_the_address_of_a_service_that_is_down(log: str) -> Non
     If it is ready, such a line shows no wait.
     """
     snapshot = crashing_with(log, "mq")
-    assert "cannot be pulled" in first_line(snapshot, "worker")
+    expect(snapshot, "worker", RABBITMQ_LACKS_ITS_IMAGE)
     state = {"running": {"startedAt": ago(snapshot, 900)}}
     snapshot.manifest("Pod", "worker")["status"]["containerStatuses"][0].update(
         state=state, lastState={}
     )
-    assert "cannot be pulled" in first_line(snapshot, "worker")
-    assert first_line(with_ready_server(log), "worker") == CRASH
-    assert first_line(with_ready_server(log, 1), "worker") == CRASH
+    expect(snapshot, "worker", RABBITMQ_LACKS_ITS_IMAGE)
+    expect(with_ready_server(log), "worker", WORKER_CRASHES)
+    expect(with_ready_server(log, 1), "worker", WORKER_CRASHES)
 
 
 @pytest.mark.parametrize(
@@ -229,35 +233,35 @@ def test_any_failure_with_the_address_of_a_service_that_is_down(log: str) -> Non
 )
 def test_other_lines_about_a_service_that_is_down(log: str) -> None:
     """A line needs a failure and an address, and the application must not have gone on."""
-    assert first_line(crashing_with(log, "mq"), "worker") == CRASH
+    expect(crashing_with(log, "mq"), "worker", WORKER_CRASHES)
 
 
 def test_an_application_in_back_off() -> None:
     """Deleting the pod ends the wait. It may hold files, so the command itself still only reads."""
     (explanation,) = with_ready_server(NC, 1).answer("worker").explanations
     assert explanation.cause.command.startswith("kubectl get pod --watch worker-")
-    assert str(explanation.cause.advice).startswith("kubectl delete pod worker-")
+    assert "kubectl delete pod worker-" in str(explanation.cause.advice)
 
 
 @pytest.mark.parametrize(
-    ("probe", "answer"),
+    ("probe", "fault"),
     [
-        ({"tcpSocket": {"port": 5672}}, CRASH),
-        ({"httpGet": {"port": "main"}}, CRASH),
-        ({"grpc": {"port": 5672}}, CRASH),
-        ({"tcpSocket": {"port": 15672}}, DEAF),
-        ({"tcpSocket": {"port": 5672, "host": "127.0.0.1"}}, DEAF),
-        ({"exec": {"command": ["nc", "127.0.0.1", "5672"]}}, DEAF),
+        ({"tcpSocket": {"port": 5672}}, WORKER_CRASHES),
+        ({"httpGet": {"port": "main"}}, WORKER_CRASHES),
+        ({"grpc": {"port": 5672}}, WORKER_CRASHES),
+        ({"tcpSocket": {"port": 15672}}, RABBITMQ_REFUSES),
+        ({"tcpSocket": {"port": 5672, "host": "127.0.0.1"}}, RABBITMQ_REFUSES),
+        ({"exec": {"command": ["nc", "127.0.0.1", "5672"]}}, RABBITMQ_REFUSES),
     ],
 )
-def test_a_refusal_that_a_probe_contradicts(probe: Json, answer: str) -> None:
+def test_a_refusal_that_a_probe_contradicts(probe: Json, fault: Fault) -> None:
     """If the kubelet reaches the same port at the pod's address, something listens there."""
     snapshot = with_ready_server(NC)
     ports = [{"name": "main", "containerPort": 5672}]
     snapshot.manifest("Pod", "rabbitmq")["spec"]["containers"][0].update(
         readinessProbe=probe, ports=ports
     )
-    assert first_line(snapshot, "worker").startswith(answer[:-1])
+    expect(snapshot, "worker", fault)
 
 
 @pytest.mark.parametrize(("delay", "kind"), [(6, "back-off"), (30, "port")])
@@ -272,9 +276,7 @@ def test_a_refusal_just_after_the_server_became_ready(delay: int, kind: str) -> 
     snapshot.manifest("Pod", "worker")["status"]["containerStatuses"][0].update(
         state={"waiting": {"reason": "CrashLoopBackOff"}}, lastState={"terminated": end}
     )
-    assert [explanation.cause.kind for explanation in snapshot.answer("worker").explanations] == [
-        kind
-    ]
+    assert troubles(snapshot, "worker") == [kind]
 
 
 @pytest.mark.parametrize("is_ready", [False, True])
@@ -307,9 +309,7 @@ def test_a_probe_just_after_the_server_became_ready(log: str, seconds: int, kind
     pod["status"]["containerStatuses"][0].update(
         state={"running": {"startedAt": ago(snapshot, 900)}}, lastState={}, started=True
     )
-    assert [explanation.cause.kind for explanation in snapshot.answer("worker").explanations] == [
-        kind
-    ]
+    assert troubles(snapshot, "worker") == [kind]
 
 
 @pytest.mark.parametrize(
@@ -378,11 +378,12 @@ def probing(output: str, *, kind: str = "readiness", age: int = 5, ready: int = 
 def test_a_probe_that_a_wrong_target_port_refuses(client: str, kind: str) -> None:
     """A refusal in a probe's output leads to the Service, whichever side the question names."""
     snapshot = probing(REFUSALS[client], kind=kind)
-    for question in ("worker", "rabbitmq", "service/mq"):
-        assert "mq has the targetPort 8000, but its pods have 5672" in first_line(
-            snapshot, question
-        )
-    assert f"because its {kind} probe cannot reach mq:5672" in snapshot.text("worker")
+    fault = Fault(Trouble.PORT, "service/mq", "targetPort", "8000", "5672")
+    found = expect(snapshot, "worker", fault)
+    assert found.targets == ["mq:5672"]
+    assert kind in found.steps
+    for question in ("rabbitmq", "service/mq"):
+        expect(snapshot, question, fault, is_ready=True)
 
 
 @pytest.mark.parametrize(
@@ -402,18 +403,16 @@ def test_a_port_that_is_only_undeclared(output: str, age: int, ready: int) -> No
     """A container may listen on a port that it does not declare, so only a current refusal counts
     against it."""
     snapshot = probing(output, age=age, ready=ready)
-    assert [explanation.cause.kind for explanation in snapshot.answer("worker").explanations] == [
-        "probe"
-    ]
-    assert first_line(snapshot, "service/mq") == "mq is up."
+    expect(snapshot, "worker", Fault(Trouble.PROBE, "deployment/worker"))
+    expect(snapshot, "service/mq", UP)
 
 
 def test_a_failing_probe_blames_nobody() -> None:
     """A failing probe does not prove that the application or the probe needs a change."""
-    advice = Snapshot.of("65").answer("web").explanations[0].cause.advice
-    assert str(advice).startswith(
-        "look for the reason there; if the application works, check the probe"
-    )
+    found = expect(Snapshot.of("65"), "web", API_FAILS_ITS_PROBE)
+    assert found.cause.command.startswith("kubectl logs api-")
+    assert "application" in found.advice
+    assert "probe" in found.advice
 
 
 @pytest.mark.parametrize("is_over", [False, True])
@@ -422,48 +421,9 @@ def test_a_full_disk(is_over: bool) -> None:
     snapshot = Snapshot.of("65")
     log = "error writing '/data/wal': No space left on device\n" + "listening\n" * is_over
     with_log(snapshot, "api", log)
-    assert ("No space left on device" in first_line(snapshot, "web")) != is_over
-    assert ("a disk may be full" in snapshot.text("web")) != is_over
-
-
-@pytest.mark.parametrize(
-    ("option", "was_ready", "end", "is_cause"),
-    [
-        ("", False, "", True),
-        ("", False, "2026-12-25T03:00:09Z up: stock: GET / returned 200\n", False),
-        ("#optional", False, "", False),
-        ("", True, "", False),
-        ("#on-lost=leave", True, "", True),
-    ],
-)
-def test_a_monitor_whose_login_fails(
-    option: str, was_ready: bool, end: str, is_cause: bool
-) -> None:
-    """The monitor's latest line about a dependency is the cause, if this dependency can fail its
-    probe."""
-    snapshot = waiting_for_api("api:80: unused")
-    pod = snapshot.manifest("Pod", "web")
-    pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
-    spec, status = pod["spec"]["containers"][0], pod["status"]["containerStatuses"][0]
-    spec.update(
-        command=["precheck", "monitor"],
-        args=["127.0.0.1:80#name=self", f"http://api:80/#name=stock{option}"],
-        readinessProbe={"httpGet": {"path": "/readyz", "port": 8081}},
-    )
-    status.update(started=True, state={"running": {"startedAt": ago(snapshot, 200)}})
-    condition(pod, "Initialized")["status"] = "True"
-    condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 100 if was_ready else 201)
-    snapshot.logs[f"shop/{pod['metadata']['name']}/{spec['name']}"] = (
-        "2026-12-25T03:00:00Z down: self: 127.0.0.1:80 refused the connection [refused]\n"
-        "2026-12-25T03:00:00Z down: stock: 10.0.0.1:80 refused the connection [refused]\n"
-        f"2026-12-25T03:00:05Z down: stock: GET / returned 401 [auth-refused]\n{end}"
-    )
-    reason = (
-        "stock refuses the login of web"
-        if is_cause
-        else "the readiness probe of web fails at /readyz"
-    )
-    assert first_line(snapshot, "web") == f"web is not up: {reason}."
+    found = expect(snapshot, "web", API_FAILS_ITS_PROBE)
+    assert ("No space left on device" in found.sentence) != is_over
+    assert ("disk" in found.advice) != is_over
 
 
 def test_a_ready_workload_with_broken_neighbours() -> None:
@@ -478,135 +438,7 @@ def test_a_ready_workload_with_broken_neighbours() -> None:
         for resource in Snapshot.of("09").objects
         if "search" in resource["metadata"]["name"]
     ]
-    assert first_line(snapshot, "orders") == "orders is up."
-    assert "\n\nBroken in this namespace: search " in snapshot.text("orders")
-    assert snapshot.answer("orders").verdict == "up"
-
-
-def monitoring(log: str, *args: str, listed: str = "") -> Snapshot:
-    """Return a stack in which `web` is a monitor that has been ready.
-
-    It also gets variables from a Secret.
-    """
-    snapshot = waiting_for_api("api:80: unused")
-    pod = snapshot.manifest("Pod", "web")
-    pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
-    spec, status = pod["spec"]["containers"][0], pod["status"]["containerStatuses"][0]
-    spec.update(
-        command=["precheck", "monitor"],
-        args=list(args),
-        env=[{"name": "PRECHECK_TARGETS", "value": listed}] if listed else [],
-        envFrom=[{"secretRef": {"name": "needs"}}],
-        readinessProbe={"httpGet": {"path": "/readyz", "port": 8081}},
-    )
-    status.update(started=True, state={"running": {"startedAt": ago(snapshot, 200)}})
-    condition(pod, "Initialized")["status"] = "True"
-    condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 100)
-    snapshot.logs[f"shop/{pod['metadata']['name']}/{spec['name']}"] = "".join(
-        f"2026-12-25T03:00:00Z down: {line}\n" for line in log.splitlines()
-    )
-    return snapshot
-
-
-STOCK = "api:80/#name=stock#on-lost=leave"
-REFUSED_LOGIN = "stock: GET / returned 401 [auth-refused]"
-
-
-@pytest.mark.parametrize(
-    ("args", "listed"),
-    [
-        ([f"http://web:env(TOKEN)@{STOCK}"], ""),
-        (["--every", "5s", "--port=8081", f"http://web:$(TOKEN)@{STOCK}"], ""),
-        ([], f"http://{STOCK}"),
-    ],
-)
-def test_a_monitor_with_variables(args: list[str], listed: str) -> None:
-    """The spec shows the host and the options, so a target from a Secret does not get the blame."""
-    log = f"{REFUSED_LOGIN}\nmail: GET / returned 500 [unexpected-status]"
-    snapshot = monitoring(log, *args, listed=listed)
-    assert first_line(snapshot, "web") == "web is not up: stock refuses the login of web."
-
-
-@pytest.mark.parametrize("args", [[], ["--from", "/etc/needs"], ["$(STOCK)"]])
-def test_a_monitor_whose_targets_only_its_log_shows(args: list[str]) -> None:
-    """Targets from Secrets and files count, too."""
-    snapshot = monitoring(REFUSED_LOGIN, *args)
-    assert first_line(snapshot, "web") == "web is not up: stock refuses the login of web."
-
-
-@pytest.mark.parametrize("args", [[], ["127.0.0.1:80#name=self#on-lost=leave"]])
-def test_a_monitor_whose_application_is_down(args: list[str]) -> None:
-    """The application explains the failing probe, so a shared dependency does not get the blame."""
-    log = f"{REFUSED_LOGIN}\nself: refused the connection [refused] {{host=127.0.0.1:80}}"
-    assert "readiness probe of web fails" in first_line(monitoring(log, *args), "web")
-
-
-def beside_a_monitor(line: str, *, ready: bool = True) -> Snapshot:
-    """Return a stack in which a monitor reports this line about `app`, a container without a probe
-    in its pod."""
-    snapshot = monitoring(f"self: {line}", "http://127.0.0.1:8000/#name=self#on-lost=leave")
-    pod = snapshot.manifest("Pod", "web")
-    variables = [{"configMapRef": {"name": "settings"}}]
-    pod["spec"]["containers"].append(
-        {"name": "app", "ports": [{"containerPort": 8000}], "envFrom": variables}
-    )
-    statuses = pod["status"]["containerStatuses"]
-    statuses.append({**statuses[0], "name": "app", "ready": ready})
-    return snapshot
-
-
-REFUSED_LOCALLY = "127.0.0.1:8000 refused the connection [refused]"
-
-
-@pytest.mark.parametrize(
-    ("line", "reason"),
-    [
-        (REFUSED_LOCALLY, "it runs, but refuses connections to its port 8000 at 127.0.0.1"),
-        ("GET / returned 500 [unexpected-status]", "self returns the wrong status"),
-    ],
-)
-def test_a_monitor_whose_application_has_no_probe(line: str, reason: str) -> None:
-    """Such a container is ready and has no step of its own, so the monitor's line must lead to
-    it."""
-    snapshot = beside_a_monitor(line)
-    assert first_line(snapshot, "web") == f"web is not up: {reason}."
-    (explanation,) = snapshot.answer("web").explanations
-    assert " -c app" in explanation.cause.command
-    assert ("configmap/settings" in str(explanation.cause.advice)) == (line == REFUSED_LOCALLY)
-
-
-def test_a_monitor_whose_application_is_not_ready() -> None:
-    """The application's container has its own step, so the monitor's line adds no cause."""
-    snapshot = beside_a_monitor(REFUSED_LOCALLY, ready=False)
-    assert "refuses connections" not in snapshot.text("web")
-
-
-@pytest.mark.parametrize("ages", [(3, 3), (200, 3), (3, 200)])
-def test_a_monitor_whose_application_is_starting(ages: tuple[int, int]) -> None:
-    """An application needs some time to open its port, and its monitor to notice this."""
-    snapshot = beside_a_monitor(REFUSED_LOCALLY)
-    statuses = snapshot.manifest("Pod", "web")["status"]["containerStatuses"]
-    for status, age in zip(statuses, ages, strict=True):
-        status["state"] = {"running": {"startedAt": ago(snapshot, age)}}
-    assert snapshot.answer("web").verdict == "starting"
-
-
-def test_a_monitor_with_an_optional_target_in_a_configmap() -> None:
-    """An optional target cannot fail the probe, so it does not hide the real cause."""
-    snapshot = monitoring(f"cache: no such name: cache [name-not-found]\n{REFUSED_LOGIN}")
-    pod = snapshot.manifest("Pod", "web")
-    condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 205)
-    pod["spec"]["containers"][0]["envFrom"] = [{"configMapRef": {"name": "needs"}}]
-    targets = "cache:6379#name=cache#optional\nhttp://api/from-the-map#name=stock"
-    metadata = {"name": "needs", "namespace": "shop"}
-    data = {"PRECHECK_TARGETS": targets}
-    snapshot.objects.append(
-        {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
-    )
-    text = snapshot.text("web")
-    assert text.startswith("web is not up: stock refuses the login of web.")
-    assert "cache" not in text
-    assert "from-the-map" not in text
+    assert ask(snapshot, "search").cause.sentence in expect(snapshot, "orders", UP).notes
 
 
 def quorum_loop() -> Snapshot:
@@ -631,14 +463,17 @@ def test_a_published_pod_that_is_not_ready() -> None:
     snapshot.objects += [
         resource for resource in quorum_loop().objects if "zk" in resource["metadata"]["name"]
     ]
-    assert "OrderedReady" in snapshot.text("web", logs=False).partition("\n")[0]
+    found = ask(snapshot, "web", logs=False)
+    assert found.chain == ["web", "zk-0", "zk-1"]
+    assert "OrderedReady" in found.sentence
 
 
 def test_only_an_init_container_must_drop_the_port_of_its_peers() -> None:
     """A server's own wait for a quorum can succeed once its peers exist."""
-    text = quorum_loop().text("zk")
-    assert "podManagementPolicy: Parallel" in text
-    assert "without a port" not in text
+    cycle = Fault(Trouble.CYCLE, "statefulset/zk")
+    advice = expect(quorum_loop(), "zk", cycle).advice
+    assert "podManagementPolicy: Parallel" in advice
+    assert "port" not in advice
     snapshot = Snapshot.of("71")
     snapshot.manifest("Pod", "zk-0")["spec"]["initContainers"][0]["args"] = ["zk-1.zk:2888"]
-    assert "without a port" in snapshot.text("zk")
+    assert "port" in expect(snapshot, "zk", cycle).advice

@@ -6,8 +6,9 @@ from service_precheck.cli import why
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 from service_precheck.stack.why.reading.requests import FLUX_KINDS, MAX_NAMESPACES
 from tests.stack.snapshot import Snapshot
-from tests.stack.why.test_calls import calling
-from tests.stack.why.test_flux import add, apply, causes, kustomization
+from tests.stack.why.asking import causes
+from tests.stack.why.releases import add, apply, kustomization
+from tests.stack.why.waits.test_calls import calling
 
 KUSTOMIZATIONS = "kustomizations.kustomize.toolkit.fluxcd.io"
 HELM_RELEASES = "helmreleases.helm.toolkit.fluxcd.io"
@@ -38,7 +39,7 @@ def test_a_forbidden_kind(snapshot: Snapshot, kind: str, questions: tuple[str, .
     snapshot.forbidden = {kind}
     for question in questions:
         assert snapshot.document(question)["verdict"] == "unknown"
-        assert f"Next: kubectl get {kind}" in snapshot.text(question)
+        assert f"kubectl get {kind}" in snapshot.text(question)
 
 
 def test_workloads_that_flux_does_not_apply(snapshot: Snapshot) -> None:
@@ -76,9 +77,9 @@ def test_the_namespaces_below_a_release(snapshot: Snapshot, others: int) -> None
     apply(root, apply(kustomization(snapshot, "zoo", targetNamespace="zoo"), deleted))
     assert causes(snapshot, "ks/apps") == ["missing kustomization/zoo"]
     snapshot.forbidden = {"--namespace=zoo"}
-    assert snapshot.text("ks/apps").startswith(
-        "Cannot tell whether apps is up: kubectl cannot list pods in zoo"
-    )
+    answer = snapshot.answer("ks/apps")
+    assert answer.verdict == "unknown"
+    assert (answer.blind_spots[0].kinds, answer.blind_spots[0].namespace) == ("pods", "zoo")
 
 
 def test_the_class_of_an_ingress(snapshot: Snapshot) -> None:

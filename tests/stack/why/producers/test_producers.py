@@ -11,7 +11,7 @@ from tests.stack.snapshot import HOME, Json, Snapshot
 from tests.stack.twins import operators
 from tests.stack.twins.cases import CASES, CREATE_BY_HAND
 from tests.stack.twins.operators import condition
-from tests.stack.why.test_situations import ago
+from tests.stack.why.situations import ago
 
 APPLICATIONS = "applications.argoproj.io"
 EXTERNAL_SECRETS = "externalsecrets.external-secrets.io"

@@ -1,0 +1,45 @@
+"""Text from the cluster can neither show a secret nor control the answer."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.stack.snapshot import Snapshot
+from tests.stack.why.situations import with_log
+
+
+def test_text_from_the_cluster_is_escaped() -> None:
+    """A log cannot run commands of a terminal or of a CI system."""
+    snapshot = Snapshot.of("09")
+    snapshot.logs = dict.fromkeys(snapshot.logs, "error \x1b]0;title\x07 ##vso[task.complete]\n")
+    assert r"error \x1b]0;title\x07 \x23\x23vso[task.complete]" in snapshot.text("web")
+
+
+@pytest.mark.parametrize(
+    "log",
+    [
+        '{"v":1,"event":"change","ready":false,"name":"a","seen":"x","cause":"x; evil"}',
+        '{"v":1,"event":' + "[" * 100_000,
+        "2026-12-25T03:00:00Z waiting: jdbc:db://db/x?password=hunter2 refused [refused]",
+        "".join(f"cannot connect to a.n{number}:80 " for number in range(500)),
+    ],
+    ids=["cause", "nested", "name", "namespaces"],
+)
+def test_hostile_logs(log: str) -> None:
+    """A log can neither write the next step, nor show a secret, nor cause any number of
+    requests."""
+    snapshot = with_log(Snapshot.of("41"), "cart", log)
+    snapshot.manifest("Pod", "cart")["spec"]["initContainers"][0]["command"] = ["/setup"]
+    assert "hunter2" not in snapshot.text("cart") + str(snapshot.document("cart"))
+    assert "evil" not in snapshot.answer("cart").explanations[0].cause.command
+    assert len(set(snapshot.requests)) < 70
+
+
+def test_secrets_in_events() -> None:
+    """Kubernetes may repeat a secret, too."""
+    snapshot = Snapshot.of("86")
+    for event in (
+        resource for resource in snapshot.objects if resource.get("reason") == "FailedMount"
+    ):
+        event["message"] = "mount -t cifs -o username=a,password=hunter2 failed"
+    assert "mount -t cifs -o username=a,password=*** failed" in snapshot.text("shop")

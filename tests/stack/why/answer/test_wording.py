@@ -1,0 +1,74 @@
+"""The only tests that pin the wording and the layout of `why`.
+
+They check the answers in `wording.md` and in the documentation. With `PRECHECK_SNAPSHOTS=write`,
+they renew them.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import Path
+
+import pytest
+
+from service_precheck.cli.why import FORMATS
+from tests.stack.snapshot import Snapshot
+from tests.stack.why.releases import apply, chain
+from tests.stack.why.situations import broken_alternatives, stuck_rollout
+
+ROOT = Path(__file__).parents[4]
+PAGES = ("tests/stack/why/answer/wording.md", "README.md", "docs/guides/why.md")
+EXAMPLE = re.compile(
+    r"(?P<marker><!-- why:(?P<stack>\S+) (?P<arguments>[^>]*)-->)\n```console\n.*?```", re.DOTALL
+)
+
+
+def blocked_update() -> Snapshot:
+    snapshot = Snapshot.of("48")
+    apply(chain(snapshot, target=""), snapshot.manifest("Deployment", "orders"))
+    return snapshot
+
+
+def forbidden_ingresses() -> Snapshot:
+    snapshot = Snapshot.of("48")
+    snapshot.forbidden.add("ingresses")
+    return snapshot
+
+
+# An example names one of these, or the number of a stack.
+SITUATIONS = {
+    "blocked-update": blocked_update,
+    "broken-alternatives": broken_alternatives,
+    "forbidden-ingresses": forbidden_ingresses,
+    "stuck-rollout": stuck_rollout,
+}
+
+
+def renewed(example: re.Match[str]) -> str:
+    """Return an example with the answer that `why` gives now."""
+    stack, arguments = example["stack"], example["arguments"].strip()
+    snapshot = SITUATIONS[stack]() if stack in SITUATIONS else Snapshot.of(stack)
+    question, _, output = arguments.partition(" -o ")
+    lines = FORMATS[output or "text"](snapshot.answer(question))
+    command = f"$ kubectl precheck why {arguments}".strip()
+    text = "\n".join((example["marker"], "```console", command, *lines, "```"))
+    if without_noise(text) == without_noise(example[0]):
+        return example[0]
+    return text
+
+
+def without_noise(text: str) -> str:
+    """Remove what differs between two snapshots: times, addresses and the suffixes of pods."""
+    return re.sub(r"\d+ (s|min)\b|\d+(\.\d+){3}(:\d+)?|-\w{8,10}-\w{5}\b", "...", text)
+
+
+@pytest.mark.parametrize("page", PAGES)
+def test_whole_answers(page: str) -> None:
+    """Each example is a real answer."""
+    path = ROOT / page
+    real, count = EXAMPLE.subn(renewed, path.read_text())
+    assert count == real.count("<!-- why:") > 0
+    if os.environ.get("PRECHECK_SNAPSHOTS") == "write":
+        path.write_text(real)
+    assert path.read_text() == real, "to accept this, set PRECHECK_SNAPSHOTS=write"

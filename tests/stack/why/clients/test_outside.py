@@ -1,0 +1,55 @@
+"""Names that lead out of the cluster, or only seem to."""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.core.causes import Cause
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.clients.causes import meaning
+from tests.stack.why.asking import Fault, Words, expect
+from tests.stack.why.situations import waiting_for_api
+
+
+@pytest.mark.parametrize(
+    ("host", "trouble", "facts"),
+    [
+        ("mysql-0.mysql", Trouble.MISSING, ["mysql"]),
+        ("db.data", Trouble.MISSING, ["db", "data"]),
+        ("db-0.db.data", Trouble.MISSING, ["db", "data"]),
+        ("api.shop.cluster.local", Trouble.MISSING, [".svc"]),
+        ("db-1.com", Trouble.OUTSIDE, []),
+        ("api.example.dev", Trouble.OUTSIDE, []),
+    ],
+)
+@pytest.mark.parametrize("cause", ["name-not-found", "resolver-timeout"])
+def test_a_name_that_may_be_meant_for_the_cluster(
+    host: str, trouble: Trouble, facts: list[str], cause: str
+) -> None:
+    """If a name that does not resolve may mean a Service, `why` does not claim that it is outside
+    the cluster."""
+    snapshot = waiting_for_api(f"{host}:80: no address [{cause}]")
+    found = expect(
+        snapshot,
+        "web",
+        Fault(trouble, "deployment/web", f"{host}:80", meaning(Cause.NAME_NOT_FOUND)),
+    )
+    besides_the_host = Words(found.cause.sentence.replace(host, ""))
+    for fact in facts:
+        assert fact in besides_the_host
+    assert ("api.shop.svc" in found.advice) == (".svc" in facts)
+
+
+@pytest.mark.parametrize(
+    ("host", "cause", "trouble"),
+    [
+        ("10.96.50.80", "name-not-found", Trouble.LOOKUP),
+        ("erp.example.org", "name-not-found", Trouble.OUTSIDE),
+        ("10.96.50.80", "refused", Trouble.OUTSIDE),
+    ],
+)
+def test_an_alias_for_an_address(host: str, cause: str, trouble: Trouble) -> None:
+    """An IP address in `externalName` is the cause, unless the name has resolved all the same."""
+    snapshot = waiting_for_api(f"api:80: no connection [{cause}]")
+    snapshot.manifest("Service", "api")["spec"] = {"type": "ExternalName", "externalName": host}
+    expect(snapshot, "web", Fault(trouble, "service/api", host))

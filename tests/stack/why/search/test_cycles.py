@@ -1,0 +1,67 @@
+"""Workloads that wait for each other, or for themselves."""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.stack.why.answer.troubles import Trouble
+from tests.stack.snapshot import Snapshot
+from tests.stack.why.asking import Fault, Found, expect
+from tests.stack.why.situations import with_loop
+
+
+def is_certain(found: Found) -> bool:
+    """Return True if no step rests on a log, so that the workload will never be up."""
+    return not any(step.quotes for step in found.answer.steps)
+
+
+def test_a_cycle_with_a_way_out() -> None:
+    """If one member of `any(...)` is enough, a cycle through another member is not a cause."""
+    snapshot = Snapshot.of("33")
+    snapshot.logs = {}
+    snapshot.manifest("Pod", "orders")["spec"]["initContainers"][0]["args"] = [
+        "any(payments:80, bank:80)"
+    ]
+    found = expect(snapshot, "shop", Fault(Trouble.MISSING, "deployment/orders", "bank"))
+    assert [step.target for step in found.answer.steps if step.choice] == ["payments:80", "bank:80"]
+    assert "any(...)" in found.text
+
+
+def test_a_wait_for_localhost() -> None:
+    """An init container cannot wait for a proxy in the same pod, unless that proxy is a sidecar."""
+    snapshot = Snapshot.of("41")
+    pod = snapshot.manifest("Pod", "cart")
+    pod["spec"]["initContainers"][0]["command"] = [
+        "sh",
+        "-c",
+        "until nc localhost 5432; do sleep 1; done",
+    ]
+    found = expect(snapshot, "cart", Fault(Trouble.CYCLE, "deployment/cart"))
+    assert found.targets == ["localhost:5432"]
+    assert is_certain(found)
+
+
+@pytest.mark.parametrize(
+    ("numbers", "is_published"), [("0 1 2", False), ("0 1 2", True), ("$PEERS", True)]
+)
+def test_a_loop_over_the_peers(numbers: str, is_published: bool) -> None:
+    """The loop or its log shows the pod that OrderedReady never creates."""
+    script = f"for i in {numbers}; do until nslookup zk-$i.zk.shop.svc; do sleep 4; done; done"
+    log = f"** server can't find zk-{int(is_published)}.zk.shop.svc: NXDOMAIN\n"
+    snapshot = with_loop(Snapshot.of("71"), "zk-0", script, log)
+    snapshot.manifest("Service", "zk")["spec"]["publishNotReadyAddresses"] = is_published
+    text = expect(snapshot, "zk", Fault(Trouble.CYCLE, "statefulset/zk", "OrderedReady")).text
+    assert "podManagementPolicy: Parallel" in text
+    assert ("publishNotReadyAddresses" in text) != is_published
+    assert " zk.shop.svc" not in text
+
+
+def test_a_wait_for_a_proxy_that_is_not_a_sidecar() -> None:
+    """The pod needs its proxy, so the remedy keeps the wait."""
+    snapshot = with_loop(Snapshot.of("83"), "web", "until nc 127.0.0.1 5432; do :; done", "")
+    proxy = {"name": "proxy", "ports": [{"containerPort": 5432}]}
+    snapshot.manifest("Pod", "web")["spec"]["containers"].append(proxy)
+    found = expect(snapshot, "web", Fault(Trouble.CYCLE, "deployment/web", "5432", "proxy"))
+    assert is_certain(found)
+    assert "proxy" in found.advice
+    assert "restartPolicy: Always" in found.advice

@@ -1,0 +1,64 @@
+"""Ports that a Service lacks, or on which nothing listens."""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.stack.why.answer.troubles import Trouble
+from tests.stack.snapshot import Snapshot
+from tests.stack.why.asking import Fault, expect
+from tests.stack.why.situations import API_REFUSES, ago, condition, waiting_for_api
+
+
+@pytest.mark.parametrize("has_probe", [True, False])
+def test_the_advice_for_a_closed_port(has_probe: bool) -> None:
+    """Only a pod without a readiness probe needs one."""
+    snapshot = waiting_for_api("api:80: refused the connection [refused]")
+    container = snapshot.manifest("Pod", "api")["spec"]["containers"][0]
+    container.pop("readinessProbe", None)
+    container.update({"readinessProbe": {"exec": {"command": ["true"]}}} if has_probe else {})
+    assert ("readiness" in expect(snapshot, "web", API_REFUSES).advice) != has_probe
+
+
+def test_nothing_listens_on_a_named_port() -> None:
+    """The answer shows the number of a named port."""
+    snapshot = waiting_for_api("api:80: refused the connection [refused]")
+    snapshot.manifest("Service", "api")["spec"]["ports"][0]["targetPort"] = "main"
+    ports = [{"name": "main", "containerPort": 8080}]
+    snapshot.manifest("Pod", "api")["spec"]["containers"][0]["ports"] = ports
+    expect(snapshot, "web", Fault(Trouble.PORT, "deployment/api", "8080"))
+
+
+@pytest.mark.parametrize("has_probe", [False, True])
+def test_a_young_pod_that_refuses(has_probe: bool) -> None:
+    """The server may listen only on 127.0.0.1, so the answer does not suggest waiting."""
+    snapshot = waiting_for_api("api:80: refused the connection [refused]")
+    pod = snapshot.manifest("Pod", "api")
+    condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 90)
+    pod["spec"]["containers"][0].pop("readinessProbe", None)
+    if has_probe:
+        pod["spec"]["containers"][0]["readinessProbe"] = {"exec": {"command": ["true"]}}
+    advice = expect(snapshot, "web", API_REFUSES).advice
+    for fact in ("80", "0.0.0.0", "127.0.0.1"):
+        assert fact in advice
+    assert ("readiness" in advice) != has_probe
+
+
+@pytest.mark.parametrize("ports", [[], [{"containerPort": 80}]])
+def test_a_refused_port_that_only_the_service_names(ports: list[dict[str, int]]) -> None:
+    """If the pod declares no port, the mistake may be in the Service."""
+    snapshot = waiting_for_api("api:80: refused the connection [refused]")
+    pod = snapshot.manifest("Pod", "api")
+    condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 90)
+    pod["spec"]["containers"][0].pop("readinessProbe", None)
+    pod["spec"]["containers"][0]["ports"] = ports
+    assert ("targetPort" in expect(snapshot, "web", API_REFUSES).advice) == (not ports)
+
+
+def test_a_wrong_port_of_a_service_without_a_selector() -> None:
+    """Such a Service also forwards only its own ports."""
+    snapshot = Snapshot.of("17")
+    for resource in snapshot.objects:
+        if resource["kind"] == "Service":
+            del resource["spec"]["selector"]
+    expect(snapshot, "", Fault(Trouble.PORT, "deployment/cart", "6380", "6379"))

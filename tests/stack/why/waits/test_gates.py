@@ -1,0 +1,163 @@
+"""`why` weighs the log of a gate against the objects in the cluster."""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.core.causes import Cause
+from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.clients.causes import meaning
+from service_precheck.stack.why.pods.explainer import ASK_AGAIN
+from tests.stack.snapshot import Snapshot
+from tests.stack.why.asking import Fault, expect, troubles
+from tests.stack.why.situations import (
+    API_REFUSES,
+    DNS_IS_DOWN,
+    ago,
+    condition,
+    waiting_for_api,
+    with_log,
+)
+
+
+def gave_up(target: str, cause: str) -> Snapshot:
+    """Return a stack in which the gate of `shop` gave up on a target, long after `orders` became
+    ready."""
+    snapshot = Snapshot.of("40")
+    snapshot.now += 600
+    pod, job = snapshot.manifest("Pod", "shop"), Snapshot.of("12").manifest("Job", "migrate")
+    pod["spec"]["initContainers"][0]["args"] = [target]
+    end = {"exitCode": 1, "finishedAt": ago(snapshot, 60), "message": f"{target}: no [{cause}]"}
+    pod["status"]["initContainerStatuses"][0].update(
+        state={"waiting": {"reason": "CrashLoopBackOff"}}, lastState={"terminated": end}
+    )
+    job["metadata"]["creationTimestamp"] = ago(snapshot, 30)
+    job["status"] = {"succeeded": 1, "conditions": [{"type": "Complete", "status": "True"}]}
+    snapshot.objects.append(job)
+    return snapshot
+
+
+@pytest.mark.parametrize(
+    ("line", "fault"),
+    [
+        (
+            "postgresql://api:80/shop: wrong password [auth-refused]",
+            Fault(
+                Trouble.DEPENDENCY,
+                "deployment/web",
+                "postgresql://api:80/shop",
+                "web",
+                command="auth-refused",
+            ),
+        ),
+        ("api:80: refused the connection [refused]", API_REFUSES),
+        (
+            "redis://api:80/0: it is loading [starting]",
+            Fault(Trouble.STARTING, "", "redis://api:80/0"),
+        ),
+        ("api:80: no answer [resolver-timeout]", DNS_IS_DOWN),
+        (
+            "db01:80: refused the connection [refused]",
+            Fault(Trouble.OUTSIDE, "deployment/web", "db01:80", meaning(Cause.REFUSED)),
+        ),
+        (
+            "not(api:80): it is still there [not-ready]",
+            Fault(Trouble.DEPENDENCY, "deployment/web", "api:80"),
+        ),
+        (
+            "kube://secret/db: there is no secret db in shop yet [missing-object]",
+            Fault(Trouble.MISSING, "secret/db", "db", command="get secrets"),
+        ),
+        (
+            "kube://kafka.kafka.strimzi.io/a: no [not-ready]",
+            Fault(Trouble.DEPENDENCY, "kafka/a", "kafka.kafka.strimzi.io/a"),
+        ),
+        (
+            "file:///done: no such file [missing-object]",
+            Fault(Trouble.DEPENDENCY, "deployment/web", "file:///done", command="missing-object"),
+        ),
+    ],
+)
+def test_causes_that_only_the_gate_sees(line: str, fault: Fault) -> None:
+    """If the objects show no reason, the answer rests on the gate's cause, and quotes the gate."""
+    snapshot = waiting_for_api(line)
+    found = expect(snapshot, "web", fault)
+    assert "not(" not in found.cause.sentence
+    assert line.partition(": ")[2] in found.text
+    assert not any("get secret" in request for request in snapshot.requests)
+
+
+def test_a_dependency_that_has_just_become_ready() -> None:
+    """A gate needs a moment to notice that its dependency is ready.
+
+    Its last line is not a cause then.
+    """
+    snapshot = waiting_for_api("api:80: refused the connection [refused]")
+    condition(snapshot.manifest("Pod", "api"), "Ready")["lastTransitionTime"] = ago(snapshot, 2)
+    expect(snapshot, "web", Fault(Trouble.STARTING, "", "api", command="--watch"))
+
+
+@pytest.mark.parametrize(
+    ("more", "fault"),
+    [
+        ([], Fault(Trouble.STARTING, "", "web", command="--watch")),
+        (
+            ["--", "migrate"],
+            Fault(Trouble.STARTING, "", "precheck", command="-c precheck --follow"),
+        ),
+        (["api.shop:80"], Fault(Trouble.UNKNOWN, "deployment/web", "api.shop:80")),
+    ],
+)
+def test_targets_that_the_gate_has_found_ready(more: list[str], fault: Fault) -> None:
+    """The log of a gate is newer than the status of its pod.
+
+    A target that is ready there is not a cause.
+    """
+    snapshot = with_log(waiting_for_api("api:80"), "web", "2026-12-25T03:00:00Z ready: api:80: yes")
+    snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]["args"] += more
+    found = expect(snapshot, "web", fault)
+    assert (ASK_AGAIN in found.advice) == (fault.trouble is Trouble.UNKNOWN)
+
+
+@pytest.mark.parametrize(
+    ("target", "cause", "kind"),
+    [
+        ("kube://job/migrate", "failed", "back-off"),
+        ("kube://job/migrate", "missing-object", "back-off"),
+        ("kube://job/migrate#condition=Complete", "not-ready", "back-off"),
+        ("kube://deployment/orders", "not-ready", "back-off"),
+        ("kube://service/orders", "too-few", "back-off"),
+        ("kube://service/orders#min=2", "too-few", "dependency"),
+        ("kube://deployment/orders#condition=Other", "not-ready", "dependency"),
+        ("kube://job/migrate", "forbidden", "permission"),
+        ("kube://job/migrate", "connect-timeout", "dependency"),
+    ],
+)
+def test_objects_outrank_an_old_line(target: str, cause: str, kind: str) -> None:
+    """If an object is ready now, only the back-off remains.
+
+    But objects cannot disprove every line.
+    """
+    assert troubles(gave_up(target, cause), "shop") == [kind]
+
+
+@pytest.mark.parametrize(
+    ("cause", "count"),
+    [("local", 2), ("mesh", 2), ("refused", 1), ("auth-refused", 1), ("forbidden", 1)],
+)
+def test_an_obstacle_besides_a_broken_server(cause: str, count: int) -> None:
+    """A problem in the gate's pod is a second cause.
+
+    The answer of a server that is not ready is not.
+    """
+    snapshot = waiting_for_api(f"api:80: no [{cause}]")
+    snapshot.objects.remove(snapshot.manifest("Pod", "api"))
+    snapshot.manifest("Deployment", "api")["spec"]["replicas"] = 0
+    assert len(snapshot.answer("web").explanations) == count
+
+
+def test_a_service_that_is_younger_than_the_line() -> None:
+    """The pods have long been ready, but their Service came only after the gate had given up."""
+    snapshot = gave_up("orders:80", "name-not-found")
+    snapshot.manifest("Service", "orders")["metadata"]["creationTimestamp"] = ago(snapshot, 30)
+    expect(snapshot, "shop", Fault(Trouble.BACK_OFF, "deployment/shop", "orders:80"))

@@ -1,0 +1,175 @@
+"""`why` follows the log of a monitor whose readiness probe fails."""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.stack.why.answer.troubles import Trouble
+from tests.stack.snapshot import Snapshot
+from tests.stack.why.asking import Fault, expect, troubles
+from tests.stack.why.situations import ago, condition, waiting_for_api
+
+WEB_FAILS_ITS_PROBE = Fault(Trouble.PROBE, "deployment/web", "readiness", "/readyz")
+STOCK = "api:80/#name=stock#on-lost=leave"
+REFUSED_LOGIN = "stock: GET / returned 401 [auth-refused]"
+REFUSED_LOCALLY = "127.0.0.1:8000 refused the connection [refused]"
+
+
+def refused_login(objects: str) -> Fault:
+    return Fault(Trouble.DEPENDENCY, objects, "stock", "web", command="auth-refused")
+
+
+def monitoring(log: str, *args: str, listed: str = "") -> Snapshot:
+    """Return a stack in which `web` is a monitor that has been ready.
+
+    It also gets variables from a Secret.
+    """
+    snapshot = waiting_for_api("api:80: unused")
+    pod = snapshot.manifest("Pod", "web")
+    pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
+    spec, status = pod["spec"]["containers"][0], pod["status"]["containerStatuses"][0]
+    spec.update(
+        command=["precheck", "monitor"],
+        args=list(args),
+        env=[{"name": "PRECHECK_TARGETS", "value": listed}] if listed else [],
+        envFrom=[{"secretRef": {"name": "needs"}}],
+        readinessProbe={"httpGet": {"path": "/readyz", "port": 8081}},
+    )
+    status.update(started=True, state={"running": {"startedAt": ago(snapshot, 200)}})
+    condition(pod, "Initialized")["status"] = "True"
+    condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 100)
+    snapshot.logs[f"shop/{pod['metadata']['name']}/{spec['name']}"] = "".join(
+        f"2026-12-25T03:00:00Z down: {line}\n" for line in log.splitlines()
+    )
+    return snapshot
+
+
+def beside_a_monitor(line: str, *, ready: bool = True) -> Snapshot:
+    """Return a stack in which a monitor reports this line about `app`, a container without a probe
+    in its pod."""
+    snapshot = monitoring(f"self: {line}", "http://127.0.0.1:8000/#name=self#on-lost=leave")
+    pod = snapshot.manifest("Pod", "web")
+    variables = [{"configMapRef": {"name": "settings"}}]
+    pod["spec"]["containers"].append(
+        {"name": "app", "ports": [{"containerPort": 8000}], "envFrom": variables}
+    )
+    statuses = pod["status"]["containerStatuses"]
+    statuses.append({**statuses[0], "name": "app", "ready": ready})
+    return snapshot
+
+
+@pytest.mark.parametrize(
+    ("option", "was_ready", "end", "is_cause"),
+    [
+        ("", False, "", True),
+        ("", False, "2026-12-25T03:00:09Z up: stock: GET / returned 200\n", False),
+        ("#optional", False, "", False),
+        ("", True, "", False),
+        ("#on-lost=leave", True, "", True),
+    ],
+)
+def test_a_monitor_whose_login_fails(
+    option: str, was_ready: bool, end: str, is_cause: bool
+) -> None:
+    """The monitor's latest line about a dependency is the cause, if this dependency can fail its
+    probe."""
+    snapshot = waiting_for_api("api:80: unused")
+    pod = snapshot.manifest("Pod", "web")
+    pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
+    spec, status = pod["spec"]["containers"][0], pod["status"]["containerStatuses"][0]
+    spec.update(
+        command=["precheck", "monitor"],
+        args=["127.0.0.1:80#name=self", f"http://api:80/#name=stock{option}"],
+        readinessProbe={"httpGet": {"path": "/readyz", "port": 8081}},
+    )
+    status.update(started=True, state={"running": {"startedAt": ago(snapshot, 200)}})
+    condition(pod, "Initialized")["status"] = "True"
+    condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 100 if was_ready else 201)
+    snapshot.logs[f"shop/{pod['metadata']['name']}/{spec['name']}"] = (
+        "2026-12-25T03:00:00Z down: self: 127.0.0.1:80 refused the connection [refused]\n"
+        "2026-12-25T03:00:00Z down: stock: 10.0.0.1:80 refused the connection [refused]\n"
+        f"2026-12-25T03:00:05Z down: stock: GET / returned 401 [auth-refused]\n{end}"
+    )
+    fault = refused_login("deployment/api deployment/web") if is_cause else WEB_FAILS_ITS_PROBE
+    expect(snapshot, "web", fault)
+
+
+@pytest.mark.parametrize(
+    ("args", "listed"),
+    [
+        ([f"http://web:env(TOKEN)@{STOCK}"], ""),
+        (["--every", "5s", "--port=8081", f"http://web:$(TOKEN)@{STOCK}"], ""),
+        ([], f"http://{STOCK}"),
+    ],
+)
+def test_a_monitor_with_variables(args: list[str], listed: str) -> None:
+    """The spec shows the host and the options, so a target from a Secret does not get the blame."""
+    log = f"{REFUSED_LOGIN}\nmail: GET / returned 500 [unexpected-status]"
+    snapshot = monitoring(log, *args, listed=listed)
+    expect(snapshot, "web", refused_login("deployment/api deployment/web"))
+
+
+@pytest.mark.parametrize("args", [[], ["--from", "/etc/needs"], ["$(STOCK)"]])
+def test_a_monitor_whose_targets_only_its_log_shows(args: list[str]) -> None:
+    """Targets from Secrets and files count, too."""
+    snapshot = monitoring(REFUSED_LOGIN, *args)
+    expect(snapshot, "web", refused_login("deployment/web"))
+
+
+@pytest.mark.parametrize("args", [[], ["127.0.0.1:80#name=self#on-lost=leave"]])
+def test_a_monitor_whose_application_is_down(args: list[str]) -> None:
+    """The application explains the failing probe, so a shared dependency does not get the blame."""
+    log = f"{REFUSED_LOGIN}\nself: refused the connection [refused] {{host=127.0.0.1:80}}"
+    expect(monitoring(log, *args), "web", WEB_FAILS_ITS_PROBE)
+
+
+@pytest.mark.parametrize(
+    ("line", "fault"),
+    [
+        (REFUSED_LOCALLY, Fault(Trouble.PORT, "deployment/web", "8000", "127.0.0.1")),
+        (
+            "GET / returned 500 [unexpected-status]",
+            Fault(Trouble.DEPENDENCY, "deployment/web", "self", "status"),
+        ),
+    ],
+)
+def test_a_monitor_whose_application_has_no_probe(line: str, fault: Fault) -> None:
+    """Such a container is ready and has no step of its own, so the monitor's line must lead to
+    it."""
+    snapshot = beside_a_monitor(line)
+    found = expect(snapshot, "web", fault)
+    assert " -c app" in found.cause.command
+    assert ("configmap/settings" in found.advice) == (line == REFUSED_LOCALLY)
+
+
+def test_a_monitor_whose_application_is_not_ready() -> None:
+    """The application's container has its own step, so the monitor's line adds no cause."""
+    snapshot = beside_a_monitor(REFUSED_LOCALLY, ready=False)
+    assert set(troubles(snapshot, "web")) == {Trouble.PROBE}
+
+
+@pytest.mark.parametrize("ages", [(3, 3), (200, 3), (3, 200)])
+def test_a_monitor_whose_application_is_starting(ages: tuple[int, int]) -> None:
+    """An application needs some time to open its port, and its monitor to notice this."""
+    snapshot = beside_a_monitor(REFUSED_LOCALLY)
+    statuses = snapshot.manifest("Pod", "web")["status"]["containerStatuses"]
+    for status, age in zip(statuses, ages, strict=True):
+        status["state"] = {"running": {"startedAt": ago(snapshot, age)}}
+    assert snapshot.answer("web").verdict == "starting"
+
+
+def test_a_monitor_with_an_optional_target_in_a_configmap() -> None:
+    """An optional target cannot fail the probe, so it does not hide the real cause."""
+    snapshot = monitoring(f"cache: no such name: cache [name-not-found]\n{REFUSED_LOGIN}")
+    pod = snapshot.manifest("Pod", "web")
+    condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 205)
+    pod["spec"]["containers"][0]["envFrom"] = [{"configMapRef": {"name": "needs"}}]
+    targets = "cache:6379#name=cache#optional\nhttp://api/from-the-map#name=stock"
+    metadata = {"name": "needs", "namespace": "shop"}
+    data = {"PRECHECK_TARGETS": targets}
+    snapshot.objects.append(
+        {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
+    )
+    text = expect(snapshot, "web", refused_login("deployment/web")).text
+    assert "cache" not in text
+    assert "from-the-map" not in text

@@ -1,0 +1,116 @@
+"""Pods that do not have the newest template."""
+
+from __future__ import annotations
+
+import copy
+
+import pytest
+
+from service_precheck.stack.why.answer.troubles import Trouble
+from tests.stack.snapshot import Snapshot
+from tests.stack.why.asking import Fault, expect, troubles
+from tests.stack.why.situations import QUOTA, ago, condition
+
+
+def test_a_pod_with_the_old_template() -> None:
+    """Somebody has corrected a StatefulSet, but it does not replace a pod that is not ready."""
+    snapshot = Snapshot.of("47")
+    snapshot.now += 86_400
+    snapshot.manifest("StatefulSet", "db")["status"]["updateRevision"] = "db-new"
+    found = expect(snapshot, "shop", Fault(Trouble.OUTDATED, "pod/db-0", "StatefulSet"))
+    assert "kubectl delete pod db-0" in found.advice
+
+
+@pytest.mark.parametrize(("has_claim", "kind"), [(True, "storage"), (False, "scheduling")])
+def test_an_old_pod_without_a_node(has_claim: bool, kind: str) -> None:
+    """A new template may also fix the volumes or the scheduling.
+
+    But a partition keeps the old template.
+    """
+    snapshot = Snapshot.of("01")
+    if not has_claim:
+        snapshot.manifest("Pod", "mysql-0")["spec"]["volumes"] = []
+    mysql = snapshot.manifest("StatefulSet", "mysql")
+    mysql["status"]["updateRevision"] = "mysql-new"
+    assert troubles(snapshot, "shop") == ["outdated"]
+    mysql["spec"]["updateStrategy"] = {"rollingUpdate": {"partition": 1}}
+    assert troubles(snapshot, "shop") == [kind]
+
+
+def test_an_old_pod_that_is_only_slow() -> None:
+    """The StatefulSet replaces this pod as soon as it is ready."""
+    snapshot = Snapshot.of("47")
+    snapshot.manifest("StatefulSet", "db")["status"]["updateRevision"] = "db-new"
+    assert troubles(snapshot, "shop") == ["starting"]
+
+
+def test_an_old_pod_with_a_removed_wait() -> None:
+    """A wait leads to its cause only as long as the template has it."""
+    snapshot = Snapshot.of("71")
+    before = troubles(snapshot, "zk")
+    zk = snapshot.manifest("StatefulSet", "zk")
+    zk["status"]["updateRevision"] = "zk-new"
+    assert troubles(snapshot, "zk") == before == ["cycle"]
+    del zk["spec"]["template"]["spec"]["initContainers"]
+    assert troubles(snapshot, "zk") == ["outdated"]
+
+
+@pytest.mark.parametrize(
+    ("replicas", "newest", "verdict"), [(1, "", "starting"), (2, "", "broken"), (1, "a1", "broken")]
+)
+def test_a_rollout_that_has_fixed_a_crash(replicas: int, newest: str, verdict: str) -> None:
+    """A pod with an old template does not count if enough pods with the newest one are ready."""
+    snapshot = Snapshot.of("48")
+    deployment, old = (
+        snapshot.manifest("Deployment", "orders"),
+        copy.deepcopy(snapshot.manifest("Pod", "orders")),
+    )
+    deployment["spec"]["replicas"], deployment["status"]["replicas"] = replicas, 2
+    old["metadata"].update(name="orders-a1-x", creationTimestamp=ago(snapshot, 86_400))
+    old["metadata"]["labels"]["pod-template-hash"] = "a1"
+    old["metadata"]["ownerReferences"][0]["name"] = "orders-a1"
+    old["status"]["containerStatuses"][0].update(ready=False, state={"terminated": {"exitCode": 1}})
+    snapshot.objects.append(old)
+    if newest:
+        condition(deployment, "Progressing")["message"] = (
+            f'ReplicaSet "orders-{newest}" is progressing.'
+        )
+    assert snapshot.answer("orders").verdict == verdict
+
+
+def test_a_pod_with_an_old_subdomain() -> None:
+    """A StatefulSet with a new serviceName adopts the old pods, which keep their names."""
+    snapshot = Snapshot.of("73")
+    snapshot.manifest("StatefulSet", "mysql")["spec"]["serviceName"] = "mysql"
+    found = expect(
+        snapshot, "shop", Fault(Trouble.OUTDATED, "pod/mysql-0", "subdomain", "mysql-headless")
+    )
+    assert "kubectl delete pod mysql-0" in found.advice
+
+
+@pytest.mark.parametrize("kind", ["rejected", "off", "starting"])
+def test_a_removed_wait_without_a_new_pod(kind: str) -> None:
+    """A cycle counts only as long as the template has the wait.
+
+    After that, the rollout is the cause.
+    """
+    snapshot = Snapshot.of("33")
+    payments = snapshot.manifest("Deployment", "payments")
+    del payments["status"]["updatedReplicas"]
+    payments["status"]["conditions"] += [QUOTA] * (kind == "rejected")
+    payments["spec"]["paused"] = kind == "off"
+    assert troubles(snapshot, "shop") == ["cycle"]
+    del payments["spec"]["template"]["spec"]["initContainers"]
+    assert troubles(snapshot, "shop") == troubles(snapshot, "payments") == [kind]
+    # The old pod and the rollout each have a step.
+    assert [step.subject.name for step in snapshot.answer("shop").steps].count("payments") == 2
+
+
+def test_an_old_pod_of_a_daemon_set() -> None:
+    """With `OnDelete`, somebody must delete the broken pods."""
+    snapshot = Snapshot.of("86")
+    agent = snapshot.manifest("DaemonSet", "log-agent")
+    agent["spec"]["updateStrategy"] = {"type": "OnDelete"}
+    assert troubles(snapshot, "log-agent") == ["storage"]
+    del agent["status"]["updatedNumberScheduled"]
+    assert troubles(snapshot, "log-agent") == ["outdated"]
