@@ -11,6 +11,7 @@ from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.graph import drawing, show
 from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.graph.namespace import with_likely_namespace
+from service_precheck.stack.inputs.flaws import wrong_fields
 from service_precheck.stack.inputs.kubectl import Kubectl, read_cluster
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.target import Option
@@ -88,4 +89,7 @@ def _from_cluster(parsed: Arguments) -> Stack:
     stack, unread = read_cluster(Kubectl(tuple(flags)))
     for kind in unread:
         print_error(f"{SYNTAX.program}: cannot read {kind}, so the graph may be incomplete\n")
+    for field in wrong_fields(stack.objects):
+        note = f"in {field.owner}, {field.problem}"
+        print_error(f"{SYNTAX.program}: {escaped(note)}\n")
     return stack

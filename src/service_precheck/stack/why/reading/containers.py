@@ -75,13 +75,15 @@ def controller_kind(workload: Workload) -> WorkloadKind | None:
 
 def containers_of(pod: Pod) -> list[LiveContainer]:
     """Return all containers of a pod, in the order in which they start."""
-    reported = pod.state.init_container_statuses + pod.state.container_statuses
-    statuses = {status.name: status for status in reported}
-    found = []
-    for spec, where in pod.containers.items():
-        status = statuses.get(spec.name, ContainerStatus())
-        found.append(LiveContainer(pod, spec, status, where))
-    return found
+    return [_with_status(pod, spec) for spec in pod.containers]
+
+
+def _with_status(pod: Pod, spec: Container) -> LiveContainer:
+    where = pod.containers.get(spec, Where.MAIN)
+    for status in pod.state.init_container_statuses + pod.state.container_statuses:
+        if status.name == spec.name:
+            return LiveContainer(pod, spec, status, where)
+    return LiveContainer(pod, spec, ContainerStatus(), where)
 
 
 def main_containers(pod: Pod) -> list[LiveContainer]:
@@ -91,8 +93,7 @@ def main_containers(pod: Pod) -> list[LiveContainer]:
 
 def container_at(pod: Pod, port: int | None) -> LiveContainer:
     """Return the container that declares a port, or else the first main one."""
-    spec = backend_at(pod, port).container
-    return next(container for container in containers_of(pod) if container.spec is spec)
+    return _with_status(pod, backend_at(pod, port).container)
 
 
 def passes_probe_on(pod: Pod, port: int | None) -> bool:

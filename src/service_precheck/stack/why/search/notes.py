@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Iterator
 
+from service_precheck.stack.inputs.flaws import wrong_fields
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.applications import Application
@@ -104,6 +105,12 @@ def unready_owners(cluster: Cluster) -> list[str]:
     """Return a sentence about the operators' objects that cast doubt on the answer "up", if any."""
     sentences = [f"{item} {item.verdict.seen}" for item in operators.unready_owners(cluster)]
     return _note("According to their operators", sorted(sentences))
+
+
+def mistyped_fields(examined: list[Object]) -> list[str]:
+    """Return a sentence about fields of the wrong type, which a lax custom kind may have."""
+    sentences = {f"in {field.owner}, {field.problem}" for field in wrong_fields(examined)}
+    return _note("This answer may be incomplete", sorted(sentences))
 
 
 def _unread_callees(cluster: Cluster, workloads: list[Workload]) -> list[str]:
