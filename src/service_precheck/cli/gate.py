@@ -17,7 +17,7 @@ from service_precheck.command_line import (
     variable,
 )
 from service_precheck.core.errors import OperatorError, closest
-from service_precheck.core.text import escaped
+from service_precheck.core.text import counted, escaped
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.state import ExitStatus, Outcome, Settings
 from service_precheck.report import formats, output
@@ -127,9 +127,7 @@ def wait(
 
 def report_mistakes(error: OperatorError, options: Mapping[str, Any]) -> ExitStatus:
     """Print the mistakes in the input, also to the termination log. Return the exit status."""
-    count = len(error.mistakes)
-    noun = "mistakes" if count > 1 else "mistake"
-    text = f"{GATE}: {count} {noun} in the input\n"
+    text = f"{GATE}: {counted(len(error.mistakes), 'mistake')} in the input\n"
     text += "".join(f"  {mistake}\n" for mistake in error.mistakes)
     output.write(output.STDERR, _wrapped(text) if os.isatty(output.STDERR) else text)
     TerminationLog(options["termination-log"]).write(text)

@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import NoReturn
 
 from service_precheck.command_line import FROM
+from service_precheck.core.text import counted
 from service_precheck.engine.state import ExitStatus
 from service_precheck.monitor.changes import described
 from service_precheck.monitor.health import Condition, Dependency
@@ -81,8 +82,7 @@ def _watch(settings: Settings, site: Site) -> int:
         runner.close()
         output.write(output.STDERR, f"precheck monitor: {problem}\n")
         return ExitStatus.MISTAKE
-    count = len(settings.targets.members)
-    targets = "1 target" if count == 1 else f"{count} targets"
+    targets = counted(len(settings.targets.members), "target")
     address = host_port(site.host or "localhost", site.port)
     output.write_log(output.STDERR, [f"watching {targets}; see http://{address}/"])
     announced.set()

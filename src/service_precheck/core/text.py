@@ -67,3 +67,10 @@ def seconds(duration: float) -> str:
         return f"{whole // 60} min {whole % 60} s" if whole % 60 else f"{whole // 60} min"
     minutes = whole % 3600 // 60
     return f"{whole // 3600} h {minutes} min" if minutes else f"{whole // 3600} h"
+
+
+def counted(number: int, noun: str) -> str:
+    """Return `1 pod` or `2 pods`, for a noun with a regular plural."""
+    if number == 1:
+        return f"1 {noun}"
+    return f"{number} {noun}s"

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import SHORTAGES, NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.core.text import seconds
+from service_precheck.core.text import counted, seconds
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import json_rules
 from service_precheck.net.attempt import Attempt
@@ -77,7 +77,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it neve
     if min_size is not None:
         if found.st_size < min_size:
             raise blocked(Cause.NOT_READY, f"{path} has {found.st_size} of {min_size:.0f} bytes")
-        facts.append(f"has {found.st_size} byte{'' if found.st_size == 1 else 's'}")
+        facts.append(f"has {counted(found.st_size, 'byte')}")
     if max_age is not None:
         age = max(0.0, time.time() - found.st_mtime)
         if age > max_age:

@@ -7,6 +7,7 @@ that send a request also raise ServerError.
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import printable
+from service_precheck.core.text import counted
 from service_precheck.targets.target import Target
 
 from .client import MAX_STATE_BYTES, Client, Json, count, nested, quoted, text
@@ -133,7 +134,8 @@ def check_health(target: Target, health: Json, peer: str) -> str:
     nodes = count(health, "number_of_nodes", peer)
     if indexes and health.get("timed_out") is True and not shards:
         raise blocked(Cause.MISSING_OBJECT, f"{peer}: {subject} does not exist")
-    seen = f"{peer}: {subject} is {status} ({active} of {shards} shards active, {_nodes(nodes)})"
+    size = f"{active} of {shards} shards active, {counted(nodes, 'node')}"
+    seen = f"{peer}: {subject} is {status} ({size})"
     if status == "red" or (status == "yellow" and target.text("status") == "green"):
         required = "green" if target.text("status") == "green" else "yellow or green"
         seen = f"{seen}; {required} is required"
@@ -145,12 +147,8 @@ def check_health(target: Target, health: Json, peer: str) -> str:
         raise blocked(Cause.NOT_READY, seen, hint)
     if nodes < min_nodes:
         verb = "is" if min_nodes == 1 else "are"
-        raise blocked(Cause.TOO_FEW, f"{seen}; {_nodes(min_nodes)} {verb} required")
+        raise blocked(Cause.TOO_FEW, f"{seen}; {counted(min_nodes, 'node')} {verb} required")
     return seen
-
-
-def _nodes(number: int) -> str:
-    return "1 node" if number == 1 else f"{number} nodes"
 
 
 def check_primaries(client: Client, health_path: str, seen: str) -> None:

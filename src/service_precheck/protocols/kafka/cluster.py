@@ -3,6 +3,7 @@
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.core.text import counted
 from service_precheck.core.verdict import Verdict
 
 from . import messages
@@ -116,4 +117,4 @@ def _too_few(seen: str, required: int) -> NotReady:
 
 def count(number: int, noun: str) -> str:
     """Return a number with its noun, such as `no brokers`, `1 broker` or `2 brokers`."""
-    return f"{number or 'no'} {noun}{'' if number == 1 else 's'}"
+    return counted(number, noun) if number else f"no {noun}s"

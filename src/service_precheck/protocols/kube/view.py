@@ -7,6 +7,7 @@ import os
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.secrets import printable
+from service_precheck.core.text import counted
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.kubernetes.kinds import Kind, Query
 from service_precheck.kubernetes.locate import own_namespace
@@ -231,8 +232,7 @@ class View:
             )
             return Verdict(Cause.MISSING_OBJECT, f"{self.what} has no endpoints", hint)
         count = len(frozenset().union(*self._slices.values()))
-        noun = "endpoint" if count == 1 else "endpoints"
-        seen = f"{self.what} has {count} ready {noun}"
+        seen = f"{self.what} has {counted(count, 'ready endpoint')}"
         min_ready = self._spec.min_ready or 1
         if count >= min_ready:
             return ready(seen)

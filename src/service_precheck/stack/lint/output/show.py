@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 
-from service_precheck.core.text import escaped
+from service_precheck.core.text import counted, escaped
 from service_precheck.stack.lint.findings import Level
 from service_precheck.stack.model.objects.stack import Stack
 
@@ -29,9 +29,9 @@ def _size(stacks: list[Stack]) -> str:
     releases = sum(len(stack.releases) for stack in stacks)
     counts = []
     if workloads or not releases:
-        counts.append(_counted(workloads, "workload"))
+        counts.append(counted(workloads, "workload"))
     if releases:
-        counts.append(_counted(releases, "Flux release"))
+        counts.append(counted(releases, "Flux release"))
     size = " and ".join(counts)
     if len(stacks) > 1:
         size += f" in {len(stacks)} stacks"
@@ -39,13 +39,13 @@ def _size(stacks: list[Stack]) -> str:
 
 
 def _totals(report: LintReport) -> Iterator[str]:
-    yield _counted(report.count(Level.ERROR) + len(report.inputs.broken), "error")
-    yield _counted(report.count(Level.WARNING), "warning")
+    yield counted(report.count(Level.ERROR) + len(report.inputs.broken), "error")
+    yield counted(report.count(Level.WARNING), "warning")
     if report.unseen:
-        yield _counted(sum(report.unseen.values()), "unseen part")
+        yield counted(sum(report.unseen.values()), "unseen part")
     skipped = skipped_targets(report.inputs.stacks)
     if skipped:
-        yield _counted(sum(map(len, skipped.values())), "skipped target")
+        yield counted(sum(map(len, skipped.values())), "skipped target")
 
 
 def as_json(report: LintReport) -> Iterator[str]:
@@ -71,7 +71,3 @@ def _fields(result: MergedFinding) -> dict[str, object]:
         "wrong": finding.problem,
         "right": finding.remedy,
     }
-
-
-def _counted(count: int, noun: str) -> str:
-    return f"1 {noun}" if count == 1 else f"{count} {noun}s"

@@ -5,6 +5,7 @@
 
 from collections.abc import Iterator
 
+from service_precheck.core.text import counted
 from service_precheck.stack.model.names.hosts import Place
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
@@ -178,8 +179,7 @@ def _no_such_pod(cluster: Cluster, fault: NoSuchPod, waiter: Object) -> Diagnosi
 
 def has_only_replicas(cluster: Cluster, workload: Workload) -> str:
     """Return a clause such as "db has only 2 replicas"."""
-    noun = "replica" if workload.replicas == 1 else "replicas"
-    return f"{cluster.called(workload)} has only {workload.replicas} {noun}"
+    return f"{cluster.called(workload)} has only {counted(workload.replicas, 'replica')}"
 
 
 def _other_service_name(cluster: Cluster, fault: OtherServiceName, waiter: Object) -> Diagnosis:
