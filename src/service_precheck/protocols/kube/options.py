@@ -245,7 +245,12 @@ def check(target: Target) -> tuple[str, ...]:
 
 def _is_among(target: Target, spec: Spec) -> bool:
     """Return whether the gate runs in a pod of the target's namespace."""
-    if target.text("kubeconfig") or target.text("context"):
+    if names_cluster(target):
         return False
     own = own_namespace()
     return bool(own) and (spec.all_namespaces or spec.namespace in ("", own))
+
+
+def names_cluster(target: Target) -> bool:
+    """Return True if a `kube:` target may be about another cluster than the gate's own."""
+    return bool(target.text("kubeconfig") or target.text("context"))

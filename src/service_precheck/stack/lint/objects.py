@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from service_precheck.core.errors import similar
-from service_precheck.protocols.kube.options import Spec
+from service_precheck.protocols.kube.options import Spec, names_cluster
 from service_precheck.stack.lint.connections.pods import MAX_PODS, no_pods
-from service_precheck.stack.lint.gates.rights import check_rights, names_cluster
+from service_precheck.stack.lint.gates.rights import check_rights
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.names.hosts import Place
 from service_precheck.stack.model.names.spelling import WORKLOAD, lookalikes, namesakes

@@ -8,7 +8,7 @@ from itertools import product
 
 from service_precheck.kubernetes import rights
 from service_precheck.kubernetes.kinds import Kind, built_in, split_kind
-from service_precheck.protocols.kube.options import Spec
+from service_precheck.protocols.kube.options import Spec, names_cluster
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.names.spelling import namesakes
 from service_precheck.stack.model.needs.roles import rbac_command
@@ -43,11 +43,6 @@ def check_rights(
     problem = f"it waits for {target}, but no role lets it list and watch {what}"
     remedy = f"create one with {rbac_command(workload, target, stack)}"
     yield Finding(Level.WARNING, Rule.ROLE, workload, problem, remedy)
-
-
-def names_cluster(target: Target) -> bool:
-    """Return True if a `kube:` target may be about another cluster than the gate's own."""
-    return bool(target.text("kubeconfig") or target.text("context"))
 
 
 def _needed_rule(target: Target, namespace: str) -> rights.WatchRule | None:

@@ -108,15 +108,10 @@ def _has_targets(entry: EnvVar | EnvFrom, source: Source, found: GateCall) -> bo
 
 def _sources_of_file(path: str, container: ResolvedContainer) -> Iterator[Source]:
     """Yield the source of the file after `--from`, if the innermost volume has only one."""
-    mounts_by_rest = {}
-    for mount in container.spec.volume_mounts:
-        folder = mount.mount_path.rstrip("/")
-        if f"{path}/".startswith(f"{folder}/"):
-            mounts_by_rest[path.removeprefix(folder).lstrip("/")] = mount
-    if not mounts_by_rest or "$" in path:
+    mount = container.spec.mount_at(path)
+    if mount is None or "$" in path:
         return
-    rest = min(mounts_by_rest, key=len)
-    mount = mounts_by_rest[rest]
+    rest = path.removeprefix(mount.folder).lstrip("/")
     volume = container.workload.pod.volume(mount.name)
     if volume.projected:
         return

@@ -107,6 +107,14 @@ class Container(Fields, frozen=True, eq=False):
         entries: list[EnvFrom | EnvVar] = [*self.env_from, *self.env]
         return [entry.source for entry in entries if entry.source]
 
+    def mount_at(self, path: str) -> VolumeMount | None:
+        """Return the innermost mount that contains a path, or None."""
+        innermost_first = sorted(self.volume_mounts, key=lambda mount: -len(mount.folder))
+        for mount in innermost_first:
+            if f"{path}/".startswith(f"{mount.folder}/"):
+                return mount
+        return None
+
 
 class Waiting(Fields, frozen=True):
     """Why a container does not run."""

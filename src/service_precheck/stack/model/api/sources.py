@@ -192,3 +192,8 @@ class VolumeMount(Fields, frozen=True):
     sub_path: str = ""
     sub_path_expr: str = ""
     read_only: bool = False
+
+    @property
+    def folder(self) -> str:
+        """The mount path without a slash at its end."""
+        return self.mount_path.rstrip("/")

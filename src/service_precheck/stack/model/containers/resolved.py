@@ -148,12 +148,11 @@ class ResolvedContainer:
         found: dict[str, str | SecretValue] = {}
         for mount in self.spec.volume_mounts:
             contents = self._files_in(self.workload.pod.volume(mount.name))
-            path = mount.mount_path.rstrip("/")
             if mount.sub_path:
-                found[path] = contents.get(mount.sub_path, "")
+                found[mount.folder] = contents.get(mount.sub_path, "")
                 continue
             for name, content in contents.items():
-                found[f"{path}/{name}"] = content
+                found[f"{mount.folder}/{name}"] = content
         return found
 
     def _files_in(self, volume: Volume) -> Values:

@@ -17,7 +17,10 @@ from service_precheck.stack.model.objects.workloads import Workload
 from .spelling import namesakes
 
 LOCAL = ("localhost", "127.0.0.1")
-_TOP_LEVEL_DOMAIN = re.compile(r"..|app|cloud|com|consul|dev|home|internal|lan|local\w*|net|org")
+# At the end of a host name, these labels are top-level domains, not namespaces.
+_DOMAINS = ("com", "example", "internal", "invalid", "io", "local", "net", "org")
+# These can be either.
+_MAY_BE_DOMAIN = re.compile(r"..|app|cloud|consul|dev|home|lan|local\w+")
 
 
 @dataclass(frozen=True)
@@ -95,12 +98,22 @@ def service_at(host: str, namespace: str, stack: Stack) -> Service | None:
     return service_of(place_of(host, namespace, stack), stack)
 
 
+def namespace_in(host: str) -> str:
+    """Return the namespace that a host name such as `db.shop` may contain, or ""."""
+    labels = host.split(".")
+    if is_address(host) or len(labels) not in (2, 3):
+        return ""
+    if labels[-1] in _DOMAINS:
+        return ""
+    return labels[-1]
+
+
 def intended_place(host: str, namespace: str, stack: Stack) -> Place | None:
     """Return the place for a host, even if it lacks `.svc` or names an unknown namespace."""
     if place := place_of(lacking_svc(host) or host, namespace, stack):
         return place
     name, _, rest = host.partition(".")
-    if not rest or "." in rest or _TOP_LEVEL_DOMAIN.fullmatch(rest):
+    if not rest or rest != namespace_in(host) or _MAY_BE_DOMAIN.fullmatch(rest):
         return None
     # Only a Service with this name shows that `db.shop` is meant for the cluster.
     return Place(name, rest) if namesakes("service", name, stack) else None

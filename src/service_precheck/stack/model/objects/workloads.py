@@ -85,7 +85,7 @@ class Workload(Object):
         """The object in `workloadRef`, if the stack has no template from it."""
         if self.spec.workload_ref is None or self.pod.containers:
             return None
-        return self.spec.workload_ref.seen_from(self.namespace)
+        return self.template_source
 
     @property
     def lifetime(self) -> Lifetime:

@@ -16,7 +16,7 @@ from functools import cache
 from itertools import pairwise
 from typing import NamedTuple, cast
 
-from service_precheck.protocols.kube.options import Spec
+from service_precheck.protocols.kube.options import Spec, names_cluster
 from service_precheck.stack.model.graphs import components, reachable_from_any
 from service_precheck.stack.model.names.targets import object_of
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
@@ -351,7 +351,7 @@ def _needs_selected_objects(target: Target) -> bool:
     spec = Spec.from_target(target)
     if spec.absent or spec.exists:
         return False
-    if target.text("kubeconfig") or target.text("context"):
+    if names_cluster(target):
         return False
     # Objects outside the files, such as the pods of the last release, may be enough for `min`.
     if spec.min_ready and not spec.needs_all:

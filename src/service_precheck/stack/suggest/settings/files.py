@@ -26,12 +26,12 @@ def without_comments(content: str) -> str:
 
 def mount_for(path: str, container: ResolvedContainer) -> VolumeMount | None:
     """Return the mount that gives a gate a container's file, or None."""
-    mount = _mount_at(path, container.spec)
+    mount = _read_only_mount(path, container.spec)
     if mount is None or mount.sub_path_expr:
         return None
     # One gate serves all containers, so each path can have only one source.
     for other in container.workload.containers:
-        if _mount_at(path, other) not in (None, mount):
+        if _read_only_mount(path, other) not in (None, mount):
             return None
     volume = container.workload.pod.volume(mount.name)
     # The gate runs before any container that could fill a volume, and as a user of its own.
@@ -40,11 +40,8 @@ def mount_for(path: str, container: ResolvedContainer) -> VolumeMount | None:
     return None
 
 
-def _mount_at(path: str, container: Container) -> VolumeMount | None:
-    """Return the innermost mount that contains a path, as a read-only one."""
-    innermost_first = sorted(container.volume_mounts, key=lambda mount: -len(mount.mount_path))
-    for mount in innermost_first:
-        folder = mount.mount_path.rstrip("/")
-        if f"{path}/".startswith(f"{folder}/"):
-            return msgspec.structs.replace(mount, read_only=True)
-    return None
+def _read_only_mount(path: str, container: Container) -> VolumeMount | None:
+    mount = container.mount_at(path)
+    if mount is None:
+        return None
+    return msgspec.structs.replace(mount, read_only=True)

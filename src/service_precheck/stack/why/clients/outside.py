@@ -4,7 +4,7 @@ import shlex
 from dataclasses import replace
 
 from service_precheck.net.addresses import is_address
-from service_precheck.stack.model.names.hosts import Place, set_of
+from service_precheck.stack.model.names.hosts import Place, namespace_in, set_of
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.routing.faults import LacksSvc, NoService
 from service_precheck.stack.model.routing.lookups import host_alias
@@ -12,7 +12,7 @@ from service_precheck.stack.model.routing.route import Destination
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.destinations import Unreadable, namespace_in, service_in
+from service_precheck.stack.why.reading.destinations import Unreadable, service_in
 from service_precheck.stack.why.traffic.missing import no_service
 
 from .causes import has_resolved, meaning

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from service_precheck.stack.inputs.kubectl import Kubectl
-from service_precheck.stack.model.names.hosts import lacking_svc, place_of
+from service_precheck.stack.model.names.hosts import lacking_svc, namespace_in, place_of
 from service_precheck.stack.model.needs.intent import meant_by
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
 from service_precheck.stack.model.objects.base import Object
@@ -24,7 +24,7 @@ from service_precheck.stack.why.answer.steps import Blockers, Named, Subject, is
 from service_precheck.stack.why.answer.words import duration
 
 from .containers import LiveContainer, containers_of
-from .destinations import Unreadable, namespace_in, ready_pods_in
+from .destinations import Unreadable, ready_pods_in
 from .producers import Producers
 from .releases import Releases
 from .requests import ROUTER_KINDS, Requests, only

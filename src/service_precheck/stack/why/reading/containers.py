@@ -91,6 +91,11 @@ def main_containers(pod: Pod) -> list[LiveContainer]:
     return [container for container in containers_of(pod) if not container.is_init]
 
 
+def has_started(pod: Pod) -> bool:
+    """Return True if one of a pod's main containers runs."""
+    return any(container.running_since for container in main_containers(pod))
+
+
 def container_at(pod: Pod, port: int | None) -> LiveContainer:
     """Return the container that declares a port, or else the first main one."""
     return _with_status(pod, backend_at(pod, port).container)

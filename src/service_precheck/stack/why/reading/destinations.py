@@ -2,7 +2,6 @@
 
 from dataclasses import dataclass
 
-from service_precheck.net.addresses import is_address
 from service_precheck.stack.model.names.hosts import Place
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.pods import Pod
@@ -16,9 +15,6 @@ from service_precheck.stack.model.routing.faults import (
 )
 from service_precheck.stack.model.routing.route import Destination, Outside, Route
 from service_precheck.stack.model.routing.selectors import selects
-
-# A host name that ends with one of these labels is not in a namespace.
-_DOMAINS = ("", "com", "example", "internal", "invalid", "io", "local", "net", "org")
 
 
 @dataclass(frozen=True)
@@ -63,13 +59,3 @@ def leads_to(destination: Destination | Unreadable, workload: Workload) -> bool:
     """Return True if a workload or a pod is behind the Service of a connection."""
     service = service_in(destination)
     return service is not None and selects(service, workload)
-
-
-def namespace_in(host: str) -> str:
-    """Return the namespace that a host name such as `db.shop` may contain, or ""."""
-    labels = host.split(".")
-    if is_address(host) or len(labels) not in (2, 3):
-        return ""
-    if labels[-1] in _DOMAINS:
-        return ""
-    return labels[-1]

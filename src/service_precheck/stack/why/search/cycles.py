@@ -14,7 +14,7 @@ from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Ste
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few, listed
 from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import main_containers
+from service_precheck.stack.why.reading.containers import has_started
 
 
 def cycles(
@@ -89,7 +89,7 @@ def _within_workload(cluster: Cluster, workload: Workload, steps: list[Step]) ->
     # A pod can have a name before it is ready, but no open port before it has started.
     needs_ports = any(map(_needs_more_than_a_name, steps))
     # A server that already runs may open its port first, and then wait for a quorum.
-    may_listen = is_ordered and _has_started(cluster, workload)
+    may_listen = is_ordered and any(map(has_started, cluster.stack.pods_of(workload)))
 
     changes = []
     service = _service_that_hides(cluster, workload)
@@ -115,13 +115,6 @@ def _within_workload(cluster: Cluster, workload: Workload, steps: list[Step]) ->
 
 def _needs_more_than_a_name(step: Step) -> bool:
     return ":" in step.target or "/" in step.target
-
-
-def _has_started(cluster: Cluster, workload: Workload) -> bool:
-    for pod in cluster.stack.pods_of(workload):
-        if any(container.running_since for container in main_containers(pod)):
-            return True
-    return False
 
 
 def _service_that_hides(cluster: Cluster, workload: Workload) -> Service | None:

@@ -28,7 +28,7 @@ from service_precheck.stack.model.routing.selectors import as_selector, labels_f
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import main_containers
+from service_precheck.stack.why.reading.containers import has_started
 from service_precheck.stack.why.reading.destinations import Unreadable, service_in
 
 from .missing import broken_alias, no_service
@@ -96,7 +96,7 @@ def _unready(cluster: Cluster, route: Route) -> Blockers:
     """Return the subjects at the end of a route, unless one of its pods can be used."""
     if any(map(cluster.is_ready, route.pods)):
         return []
-    if route.service.publishes_early and route.port and any(map(_has_started, route.pods)):
+    if route.service.publishes_early and route.port and any(map(has_started, route.pods)):
         return []
     subjects: Blockers = []
     for server in route.servers:
@@ -121,10 +121,6 @@ def _old_revision(cluster: Cluster, service: Service, server: Workload) -> Diagn
     label = server.traits.revision_label
     advice = f"then remove {label} from its selector, or name it in the strategy of {server}"
     return Diagnosis(Trouble.SELECTOR, sentence, (service.reference,), command, advice)
-
-
-def _has_started(pod: Pod) -> bool:
-    return any(container.running_since for container in main_containers(pod))
 
 
 def _diagnose(cluster: Cluster, fault: Fault, client: Object) -> Diagnosis:
