@@ -116,3 +116,11 @@ class LabelSelector(Fields, frozen=True):
 
     match_labels: Labels = {}
     match_expressions: tuple[Requirement, ...] = ()
+
+
+def plural(full_kind: str) -> str:
+    """Return the usual argument of `kubectl get` for KIND.GROUP in lower case."""
+    kind, _, group = full_kind.partition(".")
+    if kind.endswith("y"):
+        return f"{kind.removesuffix('y')}ies.{group}"
+    return f"{kind}s.{group}"

@@ -24,7 +24,15 @@ from .routers import ROUTE_KINDS, GatewayRoute, Ingress
 from .workload_kinds import workload_kind
 from .workloads import Workload
 
-# The keys have the form KIND.GROUP. Workloads have a table of their own.
+# The operators' kinds that name their products, so that even a missing one leads to them. A further
+# kind needs a row here, and a class with `products` and `may_produce`. The keys are KIND.GROUP.
+PRODUCERS: dict[str, type[CustomResource]] = {
+    "externalsecret.external-secrets.io": ExternalSecret,
+    "sealedsecret.bitnami.com": SealedSecret,
+    "certificate.cert-manager.io": Certificate,
+    "cluster.postgresql.cnpg.io": CnpgCluster,
+}
+# Workloads have a table of their own.
 _CLASSES: dict[str, type[Object]] = {
     "configmap": ConfigMap,
     "secret": Secret,
@@ -57,11 +65,7 @@ _CLASSES: dict[str, type[Object]] = {
     "helmchart.source.toolkit.fluxcd.io": FluxSource,
     "helmrepository.source.toolkit.fluxcd.io": FluxSource,
     "ocirepository.source.toolkit.fluxcd.io": FluxSource,
-    # Producers of Secrets
-    "certificate.cert-manager.io": Certificate,
-    "cluster.postgresql.cnpg.io": CnpgCluster,
-    "externalsecret.external-secrets.io": ExternalSecret,
-    "sealedsecret.bitnami.com": SealedSecret,
+    **PRODUCERS,
 }
 _BUILT_IN_GROUP = re.compile(r"\w*|.*\.k8s\.io")
 

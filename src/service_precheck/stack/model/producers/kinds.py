@@ -1,23 +1,12 @@
-"""The operators' kinds that name their products, so that even a missing one leads to them."""
+"""Which kinds to request from a cluster to find the producer of an object."""
 
 from __future__ import annotations
 
-from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.operators.custom import CustomResource
-from service_precheck.stack.model.objects.operators.databases import CnpgCluster
-from service_precheck.stack.model.objects.operators.secret_producers import (
-    Certificate,
-    ExternalSecret,
-    SealedSecret,
-)
+from service_precheck.stack.model.api.meta import Reference, plural
+from service_precheck.stack.model.objects.parsing import PRODUCERS
 
 # The keys are arguments of `kubectl get`.
-PRODUCER_KINDS: dict[str, type[CustomResource]] = {
-    "externalsecrets.external-secrets.io": ExternalSecret,
-    "sealedsecrets.bitnami.com": SealedSecret,
-    "certificates.cert-manager.io": Certificate,
-    "clusters.postgresql.cnpg.io": CnpgCluster,
-}
+PRODUCER_KINDS = {plural(name): kind for name, kind in PRODUCERS.items()}
 
 
 def kinds_for(product: Reference) -> list[str]:

@@ -6,7 +6,7 @@ For the fields, see https://fluxcd.io/flux/components/.
 import re
 from functools import cache
 
-from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.api.meta import Reference, plural
 from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.objects.base import RELEASES
 from service_precheck.stack.model.objects.operators.releases import (
@@ -57,13 +57,13 @@ class Releases:
             return None
         if reference in self._known:
             return self._known[reference]
-        return self._list(plural(reference), reference.namespace).get(reference.name)
+        return self._list(plural(reference.full_kind), reference.namespace).get(reference.name)
 
     def is_missing(self, reference: Reference) -> bool:
         """Return True if a release or a source certainly does not exist."""
         if self.find(reference):
             return False
-        return self._requests.find(plural(reference), reference.namespace) is not None
+        return self._requests.find(plural(reference.full_kind), reference.namespace) is not None
 
     def upstream(self, release: Release) -> set[Release]:
         """Return a release, and all that it depends on directly or indirectly."""
@@ -103,11 +103,6 @@ class Releases:
         if source is None or source.status.artifact is None:
             return None
         return source.status.artifact.revision
-
-
-def plural(reference: Reference) -> str:
-    """Return the kind of a release or a source for `kubectl get`, with its group."""
-    return f"{re.sub('y$', 'ie', reference.kind)}s.{reference.group}"
 
 
 def children(release: Release) -> list[Reference]:

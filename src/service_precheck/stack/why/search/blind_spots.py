@@ -7,7 +7,7 @@ The role `view` does not cover most operators, so their objects get only a note.
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.api.meta import Reference, plural
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.applications import tracked_by
@@ -86,7 +86,7 @@ def _needed_for(cluster: Cluster, resource: Object) -> Iterator[_Listing]:
 def _not_found(cluster: Cluster, references: Iterable[Reference]) -> Iterator[_Listing]:
     for reference in references:
         if not cluster.releases.find(reference):
-            yield _Listing(releases.plural(reference), reference.namespace)
+            yield _Listing(plural(reference.full_kind), reference.namespace)
 
 
 def _applications(cluster: Cluster, likely_namespace: str) -> _Listing:
