@@ -29,6 +29,7 @@ class WorkloadKind:
     template: the path of the pod template.
     has_replicas: True if `spec.replicas` sets the number of pods.
     numbers_pods: True if the pods have the names NAME-0, NAME-1 and so on.
+    covers_nodes: True if it runs one pod on each suitable node.
     revision_label: if the kind owns its pods through ReplicaSets, the pods' label with the hash at
         the end of a ReplicaSet's name.
     service_labels: the labels by which a Service may choose pods, although the template lacks them.
@@ -43,6 +44,7 @@ class WorkloadKind:
     template: tuple[str, ...] = ("spec", "template")
     has_replicas: bool = True
     numbers_pods: bool = False
+    covers_nodes: bool = False
     revision_label: str = ""
     service_labels: tuple[str, ...] = ()
     is_part: bool = False
@@ -96,6 +98,7 @@ WORKLOAD_KINDS = (
         "daemonsets",
         "apps",
         has_replicas=False,
+        covers_nodes=True,
         restart="rollout restart daemonset/{}",
     ),
     WorkloadKind("ReplicaSet", "replicasets", "apps", is_part=True),

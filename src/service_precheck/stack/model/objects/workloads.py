@@ -240,6 +240,16 @@ class Workload(Object):
         return tuple(f"{self.name}-{ordinal}" for ordinal in range(first, first + self.replicas))
 
     @property
+    def pods_below_partition(self) -> tuple[str, ...]:
+        """The names of the pods that a rolling update leaves at their old revision."""
+        return self.pod_names[: self.spec.update_strategy.rolling_update.partition]
+
+    @property
+    def updates_on_delete(self) -> bool:
+        """True if a pod keeps its old revision until somebody deletes it."""
+        return self.spec.update_strategy.type == "OnDelete"
+
+    @property
     def is_ordered(self) -> bool:
         """True if each pod starts only after the one before it is ready."""
         return self.traits.numbers_pods and self.spec.pod_management_policy != "Parallel"

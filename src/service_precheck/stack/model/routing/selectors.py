@@ -67,6 +67,11 @@ def _has_label(workload: Workload, name: str, value: str) -> bool:
     return name != POD_NAME_LABEL or set_of(value) == workload.name
 
 
+def selects_a_revision(service: Service, workload: Workload) -> bool:
+    """Return True if a Service selects only the pods of one of a workload's ReplicaSets."""
+    return workload.traits.revision_label in service.spec.selector
+
+
 def selects_a_role(service: Service, stack: Stack) -> bool:
     """Return True if a pod would be behind a Service if it had another role, such as "replica"."""
     roles_by_pod = _role_labels(service.namespace, stack)

@@ -36,10 +36,9 @@ def _is_held_back(pod: Pod, owner: Workload) -> bool:
     newest = owner.status.update_revision
     if not newest or pod.revision == newest:
         return False
-    strategy = owner.spec.update_strategy
-    if strategy.type == "OnDelete":
+    if owner.updates_on_delete:
         return pod.name in owner.pod_names
-    return pod.name in owner.pod_names[: strategy.rolling_update.partition]
+    return pod.name in owner.pods_below_partition
 
 
 def _held_back(cluster: Cluster, owner: Workload, pods: list[Pod]) -> Diagnosis:

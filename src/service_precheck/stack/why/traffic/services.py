@@ -24,7 +24,11 @@ from service_precheck.stack.model.routing.faults import (
 )
 from service_precheck.stack.model.routing.ports import unmatched_ports
 from service_precheck.stack.model.routing.route import Outside, Route
-from service_precheck.stack.model.routing.selectors import as_selector, labels_for
+from service_precheck.stack.model.routing.selectors import (
+    as_selector,
+    labels_for,
+    selects_a_revision,
+)
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -112,7 +116,7 @@ def _selects_old_revision(cluster: Cluster, service: Service, server: Workload) 
     """Return True if only its revision label keeps a needed Service from having pods."""
     if service.name in server.preview_services:
         return False
-    return server.traits.revision_label in service.spec.selector and cluster.is_up(server)
+    return selects_a_revision(service, server) and cluster.is_up(server)
 
 
 def _old_revision(cluster: Cluster, service: Service, server: Workload) -> Diagnosis:

@@ -37,7 +37,7 @@ def _rollout_step(cluster: Cluster, workload: Workload, subject: Subject) -> Ste
     if workload.spec.paused:
         cause = switched_off(cluster, workload, Inactivity.PAUSED)
         return Step(subject, "does not continue its rollout", cause)
-    if workload.kind == "DaemonSet" and cluster.is_up(workload):
+    if workload.traits.covers_nodes and cluster.is_up(workload):
         return Step(subject, "has no pods", _fits_no_node(cluster, workload))
     pods = cluster.stack.pods_of(workload)
     if pods and pods[0].was_stopped:

@@ -25,7 +25,7 @@ def redirect_if_outdated(
     if not curable:
         return steps
     # A StatefulSet replaces a pod only after it has become ready, so somebody must delete the pod.
-    if workload.traits.numbers_pods or _updates_on_delete(workload):
+    if workload.traits.numbers_pods or workload.updates_on_delete:
         state = f"still has the old template of its {workload.kind}"
         cause = outdated(cluster, pod, state, "template")
         return [replace(step, to=cause) if step in curable else step for step in steps]
@@ -64,7 +64,7 @@ def _is_left_over(cluster: Cluster, workload: Workload, pod_name: str, pod: Pod)
         return False
     if workload.traits.has_replica_sets:
         return _is_left_in_replica_set(workload, pod, cluster.current_pods(workload))
-    if workload.kind == "DaemonSet":
+    if workload.traits.covers_nodes:
         return _is_left_in_daemon_set(workload, pod, cluster.current_pods(workload))
     return False
 
@@ -72,8 +72,7 @@ def _is_left_over(cluster: Cluster, workload: Workload, pod_name: str, pod: Pod)
 def _is_left_in_stateful_set(workload: Workload, pod: Pod) -> bool:
     if workload.status.update_revision in ("", pod.revision):
         return False
-    kept = workload.spec.update_strategy.rolling_update.partition
-    return pod.name not in workload.pod_names[:kept]
+    return pod.name not in workload.pods_below_partition
 
 
 def _is_left_in_replica_set(workload: Workload, pod: Pod, pods: list[Pod]) -> bool:
@@ -89,11 +88,7 @@ def _is_left_in_replica_set(workload: Workload, pod: Pod, pods: list[Pod]) -> bo
 
 def _is_left_in_daemon_set(workload: Workload, pod: Pod, pods: list[Pod]) -> bool:
     if pod.revision != pods[0].revision:
-        return _updates_on_delete(workload)
+        return workload.updates_on_delete
     # During a surge, the status counts only the older pod on each node.
     are_alike = all(other.revision == pod.revision for other in pods)
     return are_alike and not workload.status.updated_number_scheduled
-
-
-def _updates_on_delete(workload: Workload) -> bool:
-    return workload.spec.update_strategy.type == "OnDelete"
