@@ -50,6 +50,15 @@ class Substitute(NamedTuple):
     port: int | None = None
 
 
+class NativePorts(NamedTuple):
+    """The ports of a server's own protocol, if its probe uses the ports `http` and `https`."""
+
+    product: str
+    ports: tuple[int, ...]
+    http: int
+    https: int
+
+
 class LoginRules(NamedTuple):
     """What the commands of the stack must know to write a target that can become ready.
 
@@ -80,6 +89,9 @@ class LoginRules(NamedTuple):
     tls_on_same_port: True if a server uses the same port with and without TLS.
     require_is_unverified: True if drivers accept any certificate in the TLS mode `require`.
 
+    reads_libpq_variables: True if variables such as PGSSLMODE apply to its drivers.
+    no_key_retrieval: a pattern for the URLs whose drivers do not encrypt a password with a key
+        that the server sends.
     cluster_settings: a pattern for the names of settings with which a server is not ready until
         a client has formed its cluster.
     cluster_commands: a pattern for the commands that form or repair such a cluster.
@@ -110,6 +122,8 @@ class LoginRules(NamedTuple):
     tls_on_same_port: bool = False
     require_is_unverified: bool = False
 
+    reads_libpq_variables: bool = False
+    no_key_retrieval: str = ""
     cluster_settings: str = ""
     cluster_commands: str = ""
 
@@ -124,6 +138,7 @@ class KnownService(NamedTuple):
     nicknames: schemes that people try. They are too vague to identify a server in a stack.
     ports: the ports that identify it. The first one is the default.
     shared_ports: its ports that unrelated servers use, too. They count only with one of its names.
+    native: the ports that applications use, but on which the probe can never be ready.
     urls_name_servers: False if its URLs may be links, or start with a bucket or another name.
     has_other_protocols: True if its other ports may expect TLS, WebSocket or a native protocol.
     port_depends_on_driver: True if drivers disagree about the default port.
@@ -142,6 +157,7 @@ class KnownService(NamedTuple):
     nicknames: tuple[str, ...] = ()
     ports: tuple[int, ...] = ()
     shared_ports: tuple[int, ...] = ()
+    native: NativePorts | None = None
     urls_name_servers: bool = True
     has_other_protocols: bool = False
     port_depends_on_driver: bool = False

@@ -3,7 +3,7 @@
 The help lists the schemes in this order. If two rows fit a server, the first one counts.
 """
 
-from .rows import Category, KnownService, LoginRules, Substitute, TlsScheme, UrlReader
+from .rows import Category, KnownService, LoginRules, NativePorts, Substitute, TlsScheme, UrlReader
 
 # An anonymous login, and the result code 0 (RFC 4511 section 4.2).
 _LDAP_LOGIN = r"#send=0\x0c\x02\x01\x01\x60\x07\x02\x01\x03\x04\0\x80\0#expect=\x0a\x01\0"
@@ -37,6 +37,7 @@ SERVICES = (
             is_sql=True,
             tls_on_same_port=True,
             require_is_unverified=True,
+            no_key_retrieval="jdbc:(?:mysql|mariadb):(?!.*allowPublicKeyRetrieval=true)",
         ),
     ),
     KnownService(
@@ -58,6 +59,7 @@ SERVICES = (
             is_sql=True,
             tls_on_same_port=True,
             require_is_unverified=True,
+            reads_libpq_variables=True,
         ),
     ),
     # This row precedes Redis, because `redis+sentinel://` leads to a sentinel.
@@ -223,6 +225,7 @@ SERVICES = (
         url_reader=UrlReader("http.clickhouse", ("clickhouse",)),
         aliases=("ch", "clickhousedb"),
         shared_ports=(8123, 9000, 8443, 9440),
+        native=NativePorts("ClickHouse", (9000, 9440), http=8123, https=8443),
         has_other_protocols=True,
         port_depends_on_driver=True,
         has_pages=True,

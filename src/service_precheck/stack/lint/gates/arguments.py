@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from service_precheck.catalogue.lookup import service_named
 from service_precheck.core.errors import similar
 from service_precheck.protocols.kube.options import NODE_NAME_HINT, Spec
 from service_precheck.stack.lint.findings import Finding, Level, Rule, missing
@@ -11,8 +12,6 @@ from service_precheck.stack.model.containers.gates import GateCall, gate, has_ga
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.names.spelling import lookalikes
 from service_precheck.stack.model.objects.workloads import Where, Workload
-
-_CLICKHOUSE_NATIVE_PORTS = (9000, 9440)
 
 
 def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
@@ -61,9 +60,15 @@ def _missing_links(found: GateCall, container: ResolvedContainer) -> Iterator[Fi
 
 def _native_ports(found: GateCall, workload: Workload) -> Iterator[Finding]:
     for target in found.leaves:
-        if target.scheme.name == "clickhouse" and target.port in _CLICKHOUSE_NATIVE_PORTS:
-            problem = f"it waits for ClickHouse's native port {target.port}, but the gate uses HTTP"
-            yield Finding(Level.WARNING, Rule.PORT, workload, problem, "use 8123, or 8443 for TLS")
+        service = service_named(target.scheme.name)
+        if service is None or service.native is None:
+            continue
+        native = service.native
+        if target.port in native.ports:
+            port = f"{native.product}'s native port {target.port}"
+            problem = f"it waits for {port}, but the gate uses HTTP"
+            remedy = f"use {native.http}, or {native.https} for TLS"
+            yield Finding(Level.WARNING, Rule.PORT, workload, problem, remedy)
 
 
 def _time_limit(found: GateCall, workload: Workload) -> Iterator[Finding]:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from service_precheck.catalogue.lookup import signs_of_all
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.containers.secrets import SecretValue
 from service_precheck.stack.suggest.settings.client import ClientSettings
@@ -18,8 +19,7 @@ from .own_settings import own_settings
 from .scope import own_stem
 from .vocabulary import SecuritySetting
 
-# By default, Java's drivers for MySQL do not encrypt a password with a key that the server sends.
-_NO_KEY_RETRIEVAL = re.compile(r"(?i)jdbc:(?:mysql|mariadb):(?!.*allowPublicKeyRetrieval=true)")
+_NO_KEY_RETRIEVAL = re.compile(signs_of_all(lambda rules: rules.no_key_retrieval), re.IGNORECASE)
 _NO_EQUIVALENT = "the gate has no exact equivalent of a security setting"
 
 

@@ -35,7 +35,7 @@ def variables_in_scope(client: ClientSettings) -> Iterator[tuple[str, str | None
 
 def _is_for_other_server(name: str, client: ClientSettings) -> bool:
     if name in LIBPQ_PARAMETERS:
-        return client.server.scheme != "postgresql"
+        return not client.rules.reads_libpq_variables
     own = own_stem(name, client)
     for address, scheme in client.neighbors.others.items():
         stem = stem_of(address)
