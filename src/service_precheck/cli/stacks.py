@@ -25,14 +25,15 @@ INPUT_OPTIONS = (
     Option("download", FLAG, "let kustomize download remote resources", False),
 )
 MAX_PLACES = 3
-# The places follow a note that ends with a colon.
 _NOTES = {
     Unseen.TEMPLATE: "skipped {n} template{s}; run helm template . | {program} -",
     Unseen.CHART: "skipped the content of {n} Helm chart{s}",
     Unseen.REMOTE: "skipped {n} remote resource{s}; --download allows downloads",
-    Unseen.SOURCE: "skipped {n} Flux path{s} outside this repository or cluster:",
     Unseen.PLUGIN: "skipped {n} kustomize plugin{s}",
     Unseen.ENCRYPTED: "skipped the values of {n} encrypted Secret{s}",
+}
+_NOTES_BEFORE_PLACES = {
+    Unseen.SOURCE: "skipped {n} Flux path{s} outside this repository or cluster:",
     Unseen.ABSENT: "skipped {n} absent file{s} for Secrets, named in:",
     Unseen.OUTSIDE: "skipped {n} path{s} outside the repository or in .git, from:",
     Unseen.UNLISTED: "skipped {n} manifest{s} that no kustomization lists:",
@@ -80,11 +81,12 @@ def _warning(field: WrongField) -> str:
 
 
 def _notes(program: str, inputs: Inputs) -> Iterator[str]:
+    templates = _NOTES | _NOTES_BEFORE_PLACES
     for kind, places in inputs.unseen.items():
         plural = "s" if len(places) > 1 else ""
-        note = _NOTES[kind].format(n=len(places), s=plural, program=program)
+        note = templates[kind].format(n=len(places), s=plural, program=program)
         yield f"{program}: {note}"
-        if note.endswith(":"):
+        if kind in _NOTES_BEFORE_PLACES:
             distinct = list(dict.fromkeys(places))
             yield from (f"  {place}" for place in distinct[:MAX_PLACES])
             if more := distinct[MAX_PLACES:]:

@@ -10,6 +10,7 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.targets.target import Target
 
 from .troubles import Trouble
 from .words import first_few
@@ -137,6 +138,7 @@ class Step:
     choice: the same text in all steps of a subject of which one is enough, as in `any(a, b)`.
         Otherwise "".
     target: the host or object that the subject waits for, or "".
+    awaited: the same as a parsed target, if a container waits for it. Otherwise None.
     caption: the words that introduce the quotes, such as "its last words", or "".
     waits: False if the subject can start all the same, so that the step is not part of a deadlock.
     reported: the gate's cause if the step rests on its log, or None.
@@ -151,6 +153,7 @@ class Step:
     caption: str = ""
     waits: bool = True
     reported: Cause | None = None
+    awaited: Target | None = field(default=None, compare=False, repr=False)
 
     def __post_init__(self) -> None:
         # Even Kubernetes repeats secrets, such as the options of a mount.

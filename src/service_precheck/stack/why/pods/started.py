@@ -13,7 +13,9 @@ from service_precheck.targets.target import Target
 
 from .explainer import ASK_AGAIN, MOMENT, STUCK, ContainerExplainer, refused_port
 
-_WRONG_PROBE = re.compile(r"statuscode: 4|executable file not found|: not found")
+# The kubelet's words for a probe that gets a status from 400 to 499.
+_MISSING_PAGE = "statuscode: 4"
+_WRONG_PROBE = re.compile(rf"{_MISSING_PAGE}|executable file not found|: not found")
 # "The database is ready" is not enough, because a migration may log it before it starts.
 _SERVES = re.compile(
     r"(?i)\b(?:listening|listens|serving \w+) (?:on|at)\b"
@@ -29,6 +31,10 @@ class StartedContainer(ContainerExplainer):
         """Return the readiness probe's message if its page or command does not exist, or ""."""
         message = self._failure_of(ProbeKind.READINESS)
         return message if _WRONG_PROBE.search(message) else ""
+
+    def lacks_probed_page(self) -> bool:
+        """Return True if the container answers its readiness probe, but rejects the request."""
+        return _MISSING_PAGE in self._failure_of(ProbeKind.READINESS)
 
     def not_ready(self) -> Step:
         """Explain why the container runs, but is not ready."""

@@ -28,13 +28,13 @@ _FAILURE = re.compile(r"degraded|denied|error|fail|invalid|stalled", re.IGNORECA
 
 
 def diagnose(cluster: Cluster, resource: Object, verdict: Verdict) -> Diagnosis:
-    """Return the cause that an object is not ready, with what it reports as the quotes."""
+    """Return the cause that an object is not ready, with its state as the first quote."""
     name = f"the {resource.kind} {cluster.called(resource)}"
     command = describe_with_group(cluster, resource.reference)
     objects = (resource.reference,)
-    if isinstance(resource, CnpgCluster) and resource.is_hibernated:
+    if _is_hibernated(resource):
         advice = "unless somebody has stopped it on purpose, set cnpg.io/hibernation to off"
-        quote = "it has the annotation cnpg.io/hibernation=on"
+        quote = f"it {state_of(resource, verdict)}"
         return Diagnosis(
             Trouble.OFF, f"{name} is hibernated", objects, command, advice, quotes=(quote,)
         )
@@ -50,6 +50,17 @@ def diagnose(cluster: Cluster, resource: Object, verdict: Verdict) -> Diagnosis:
         sentence = f"{name} is not ready yet"
         return replace(cause, kind=Trouble.STARTING, sentence=sentence, objects=(), advice="")
     return cause
+
+
+def state_of(resource: Object, verdict: Verdict) -> str:
+    """Return what an object reports, as the words after its name."""
+    if _is_hibernated(resource):
+        return "has the annotation cnpg.io/hibernation=on"
+    return quote_message(verdict.seen)
+
+
+def _is_hibernated(resource: Object) -> bool:
+    return isinstance(resource, CnpgCluster) and resource.is_hibernated
 
 
 def _messages(cluster: Cluster, resource: Object, verdict: Verdict) -> list[str]:

@@ -27,8 +27,7 @@ from service_precheck.stack.why.reading.producers import Applier
 from service_precheck.stack.why.reading.requests import only
 
 from . import argo_cd, providers
-from .operator_status import diagnose, reports_failure
-from .reports import quote_message
+from .operator_status import diagnose, reports_failure, state_of
 
 
 def is_operated(reference: Reference) -> bool:
@@ -112,13 +111,11 @@ def _leads_to_workload(step: Step) -> bool:
 def steps(cluster: Cluster, resource: Object) -> list[Step]:
     """Return why an operator's object is not ready. The list is empty if it is ready."""
     subject = Subject(resource)
+    state = state_of(resource, verdict_on(resource))
     found = []
     for blocker in blockers(cluster, resource):
-        if isinstance(blocker, Diagnosis):
-            state, *details = blocker.quotes
-            found.append(Step(subject, state.removeprefix("it "), blocker, tuple(details)))
-        else:
-            found.append(Step(subject, quote_message(verdict_on(resource).seen), blocker))
+        details = blocker.quotes[1:] if isinstance(blocker, Diagnosis) else ()
+        found.append(Step(subject, state, blocker, details))
     return found
 
 

@@ -114,7 +114,7 @@ def _within_workload(cluster: Cluster, workload: Workload, steps: list[Step]) ->
 
 
 def _needs_more_than_a_name(step: Step) -> bool:
-    return ":" in step.target or "/" in step.target
+    return step.awaited is not None and step.awaited.scheme.name != "dns"
 
 
 def _service_that_hides(cluster: Cluster, workload: Workload) -> Service | None:

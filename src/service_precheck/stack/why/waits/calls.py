@@ -83,8 +83,7 @@ def _in_log(cluster: Cluster, workload: Workload) -> list[Step]:
     for container in main_containers(pod):
         log = cluster.requests.log(container, spare="calls")
         for step in programs.in_log(cluster, container, log):
-            host = step.target.partition(":")[0]
-            if host not in telemetry:
+            if step.awaited and step.awaited.host not in telemetry:
                 words = f"cannot reach {step.target}"
                 found.append(replace(step, subject=Subject(workload), text=words, waits=False))
     return found

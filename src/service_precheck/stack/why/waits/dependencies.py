@@ -80,19 +80,19 @@ class Dependencies:
         if line is None or line.cause is None:
             return []
         name = without_values(line.name)
-        return [self._step_from_line(name, self._waiter.reported(name, line.cause), line)]
+        step = self._named_step(name, self._waiter.reported(name, line.cause))
+        return [self._with_line(step, line)]
 
     def suspected(self, target: Target) -> list[Step]:
         """Return the likely reason why a silent program waits for a target without blockers."""
         if target.scheme.name == "kube":
             return []
-        name = described(target)
         if service := unready_but_published(self._waiter, target):
-            return [self._step(name, server) for server in self._cluster.down_behind(service)]
+            return [self._step(target, server) for server in self._cluster.down_behind(service)]
         suspicion = explain_attempt(self._waiter, FailedAttempt(target))
         if suspicion is None:
             return []
-        return [self._step(name, suspicion)]
+        return [self._step(target, suspicion)]
 
     def failed(self, target: Target, cause: Cause | None) -> list[Step]:
         """Return why a connection to a target without blockers has failed, if that is known."""
@@ -104,13 +104,13 @@ class Dependencies:
         # The other causes only repeat the log, and would hide that the application fails.
         if isinstance(blocker, Diagnosis) and blocker.kind not in _OBSTACLES:
             return []
-        return [self._step(self._name(target), blocker)]
+        return [self._step(target, blocker)]
 
     def recovered(self, target: Target) -> Step:
         """Return the step for a target that has just become ready."""
         service = service_in(self._cluster.route(self._container.pod, target.host))
         name = self._cluster.called(service) if service else target.host
-        return self._step(self._name(target), self._waiter.just_ready(name))
+        return self._step(target, self._waiter.just_ready(name))
 
     def _line_about(self, name: str) -> GateLine | None:
         """Return the line with exactly this name, or else the last one that may mean it."""
@@ -139,58 +139,62 @@ class Dependencies:
         return replace(step, text=text, choice=group.name)
 
     def _kube_target(self, target: Target, line: GateLine | None) -> list[Step]:
-        name = described(target)
         objects = KubeTarget(self._waiter, target)
         blockers = objects.blockers(waits=line is not None)
         if objects.is_service:
-            steps = self._choices(name, blockers)
+            steps = self._choices(target, blockers)
         else:
-            steps = [self._step(name, blocker) for blocker in blockers]
+            steps = [self._step(target, blocker) for blocker in blockers]
         if line is None or line.cause is None:
             return steps
         # Any other cause would keep the gate waiting even if the objects were ready.
         if steps and line.cause in OF_OBJECTS:
             return steps
-        return [*steps, self._step_from_line(name, objects.explain(line.cause), line)]
+        step = self._step(target, objects.explain(line.cause))
+        return [*steps, self._with_line(step, line)]
 
     def _host_target(self, target: Target, line: GateLine | None) -> list[Step]:
-        name = self._name(target)
         attempt = FailedAttempt(target)
         if line:
             attempt = FailedAttempt(target, line.cause, line.ip)
         shows_ports = self._container.is_gate or bool(self._lines) or self._container.only_looks_up
-        steps = self._choices(name, host_blockers(self._waiter, attempt, shows_ports=shows_ports))
+        steps = self._choices(target, host_blockers(self._waiter, attempt, shows_ports=shows_ports))
         if line is None:
             return steps
         # A server that is not ready may still be setting up its accounts and its certificate.
         if steps and line.cause not in IN_OWN_CONTAINER:
             return steps
         if blocker := explain_attempt(self._waiter, attempt):
-            steps.append(self._step_from_line(name, blocker, line))
+            steps.append(self._with_line(self._step(target, blocker), line))
         return steps
 
-    def _name(self, target: Target) -> str:
+    def _with_service_name(self, target: Target) -> Target:
         # A log may show only the address of a Service.
         if is_address(target.host):
             service = service_at(target.host, "", self._cluster.stack)
             if service:
-                return f"{service.name}:{target.port}"
-        return described(target)
+                return replace(target, host=service.name)
+        return target
 
-    def _step(self, name: str, blocker: Blocker) -> Step:
+    def _step(self, target: Target, blocker: Blocker) -> Step:
+        awaited = self._with_service_name(target)
+        return replace(self._named_step(described(awaited), blocker), awaited=awaited)
+
+    def _named_step(self, name: str, blocker: Blocker) -> Step:
         subject = self._cluster.subject(self._container.pod)
         quotes = blocker.quotes if isinstance(blocker, Diagnosis) else ()
         return Step(subject, self._words.format(name), blocker, quotes, target=name)
 
-    def _choices(self, name: str, blockers: Blockers) -> list[Step]:
+    def _choices(self, target: Target, blockers: Blockers) -> list[Step]:
         """Return the steps to blockers of which only one must go."""
-        if len(blockers) == 1:
-            return [self._step(name, blockers[0])]
-        return [replace(self._step(name, blocker), choice=name) for blocker in blockers]
+        steps = [self._step(target, blocker) for blocker in blockers]
+        if len(steps) == 1:
+            return steps
+        return [replace(step, choice=step.target) for step in steps]
 
-    def _step_from_line(self, name: str, blocker: Blocker, line: GateLine) -> Step:
-        step = replace(self._step(name, blocker), reported=line.cause)
-        if not _is_worth_quoting(line, blocker):
+    def _with_line(self, step: Step, line: GateLine) -> Step:
+        step = replace(step, reported=line.cause)
+        if not _is_worth_quoting(line, step.to):
             return step
         # The gate masks only its own secrets, but it may quote a server or a command.
         # In a line about Kubernetes, a name follows the word "secret".

@@ -90,7 +90,7 @@ def _unready_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
     log = cluster.requests.log(container)
     wrong_probe = started.wrong_probe()
     # An application may serve the probe's page only after it has connected.
-    may_serve_later = "statuscode" in wrong_probe and fails_to_connect(log)
+    may_serve_later = started.lacks_probed_page() and fails_to_connect(log)
     if wrong_probe and not may_serve_later:
         return [started.not_ready()]
     steps = _awaited_while_unready(cluster, container, log)
