@@ -1,6 +1,6 @@
 """Read the URLs of drivers, such as `jdbc:postgresql://db/shop?user=app`.
 
-The module `urls` of a protocol knows how its drivers read them, and returns an `DriverAddress`.
+The module `urls` of a protocol knows how its drivers read them, and returns a `DriverAddress`.
 This module writes it as a target.
 """
 
@@ -157,20 +157,35 @@ def _is_for_driver(url: str) -> bool:
     """Return True if a driver may read a text in its own way."""
     name, separator, rest = url.partition("://")
     if not separator:
-        # Examples: `jdbc:postgresql:shop`, `app@tcp(db:3306)/shop`, `host=db`, `mysql:host=db`.
-        first, equals, _ = name.partition("=")
-        if equals and first.replace(":", "").replace(" ", "").isidentifier():
-            return True
-        return name.startswith("jdbc:") or ("(" in name and " " not in name.partition("(")[0])
+        return _is_connection_string(url)
     if ":" in name or "+" in name:
         return True
-    if name.lower() == "nats":
+    name = name.lower()
+    if name == "nats":
         return precedes_url(rest)
-    if name.lower() in _OF_KOMBU or schemes.canonical(name.lower()) == "clickhouse":
-        return "://" not in rest or ("?" in rest and not precedes_url(rest))
-    if name.lower() in ("amqp", "amqps"):
-        return "?" in rest and not precedes_url(rest)
-    return any(mark in rest for mark in "?,(") and not precedes_url(rest)
+    if precedes_url(rest):
+        return False
+    if name in _OF_KOMBU or schemes.canonical(name) == "clickhouse":
+        return "?" in rest or "://" not in rest
+    if name in ("amqp", "amqps"):
+        return "?" in rest
+    return any(mark in rest for mark in "?,(")
+
+
+def _is_connection_string(text: str) -> bool:
+    """Return True for `jdbc:postgresql:shop`, `host=db`, `mysql:host=db` or `app@tcp(db)/shop`."""
+    if text.startswith("jdbc:"):
+        return True
+    key, equals, _ = text.partition("=")
+    if equals and key.replace(":", "").replace(" ", "").isidentifier():
+        return True
+    return "(" in text and " " not in text.partition("(")[0]
+
+
+def _inherits_from_libpq(name: str, rest: str, environment: Mapping[str, str]) -> bool:
+    if name != "postgresql" or precedes_url(rest):
+        return False
+    return any(variable.startswith(_OF_LIBPQ) for variable in environment)
 
 
 def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]]:
@@ -186,15 +201,14 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
     driver, name, rest = _driver(url)
     if name not in schemes.DRIVERS:
         return "", []
-    has_variables = name == "postgresql" and any(key.startswith(_OF_LIBPQ) for key in environment)
-    if not _is_for_driver(url) and (not has_variables or precedes_url(rest)):
+    if not _is_for_driver(url) and not _inherits_from_libpq(name, rest, environment):
         return "", []
     module = schemes.protocol(schemes.DRIVERS[name])
     try:
         address: DriverAddress = module.read(name, driver, rest, environment)
     except Wrong as error:
         raise rejected(*split_advice(str(error))) from None
-    names = {option.partition("=")[0] for option in given}
+    names = set(map(_name_of, given))
     _add_default_login(address, names)
     if address.user:
         names.add("user")
@@ -204,11 +218,8 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
     scheme = schemes.built_in(address.scheme or name.partition("+")[0])
     assert scheme is not None
     address.options = _security_options(address, scheme, given, url) + address.options
-    if driver and address.path and address.path_needs_user and names.isdisjoint(("user", "table")):
-        # Many applications pass the login separately. A table needs the database.
-        note = "the URL contains no login, so the gate checks neither the login nor the database"
-        address.notes.insert(0, f"{note}; to check both, add {LOGIN}")
-        address.path = ""
+    if driver:
+        _drop_path_without_login(address, names)
     if not names.isdisjoint(("table", "query")):
         kept = _without_conflicts(address.options, address.for_queries)
         address.options = kept + address.for_queries
@@ -223,6 +234,16 @@ def _add_default_login(address: DriverAddress, options: set[str]) -> None:
         address.user = user
     if not address.password and options.isdisjoint(("password-env", "password-file")):
         address.password = password
+
+
+def _drop_path_without_login(address: DriverAddress, options: set[str]) -> None:
+    """Many applications pass the login separately. But a table needs the database."""
+    if "user" in options or "table" in options:
+        return
+    if address.path and address.path_needs_user:
+        note = "the URL contains no login, so the gate checks neither the login nor the database"
+        address.notes.insert(0, f"{note}; to check both, add {LOGIN}")
+        address.path = ""
 
 
 def _security_options(
@@ -259,29 +280,43 @@ def _driver(url: str) -> tuple[str, str, str]:
     """
     start, separator, rest = url.partition("://")
     if start.startswith(("jdbc:", "r2dbc:", "r2dbcs:")) and url.count(":") > 1:
-        driver, name, rest = f"{url}::".split(":", 2)
-        inner, _, after = rest.partition(":")
-        # Some drivers wrap another one, as in `jdbc:p6spy:postgresql://db/shop`.
-        is_wrapper = schemes.canonical(name) not in schemes.DRIVERS
-        if is_wrapper and schemes.canonical(inner) in schemes.DRIVERS:
-            name, rest = inner, after
-        return f"{driver}:{name}", schemes.canonical(name), rest[:-2]
+        return _java_driver(url)
     if separator:
-        # Celery writes `db+postgresql://` for a backend in a database.
-        start = start.lower().removeprefix("db+")
-        if start in _OF_KOMBU:
-            return "kombu", start, f"//{rest}"
-        name, _, driver = (start, "", "") if start in schemes.DRIVERS else start.partition("+")
-        if name == "mysql" and any(network in rest for network in _GO):
-            driver = "migrate"
-        return driver, schemes.canonical(name), f"//{rest}"
-    name, _, rest = url.partition(":")
+        return _driver_of_url(start.lower(), f"//{rest}")
+    return _driver_of_string(url)
+
+
+def _java_driver(url: str) -> tuple[str, str, str]:
+    api, name, rest = url.split(":", 2)
+    inner, _, after = rest.partition(":")
+    # Some drivers wrap another one, as in `jdbc:p6spy:postgresql://db/shop`.
+    is_wrapper = schemes.canonical(name) not in schemes.DRIVERS
+    if is_wrapper and schemes.canonical(inner) in schemes.DRIVERS:
+        name, rest = inner, after
+    return f"{api}:{name}", schemes.canonical(name), rest
+
+
+def _driver_of_url(scheme: str, rest: str) -> tuple[str, str, str]:
+    # Celery writes `db+postgresql://` for a backend in a database.
+    name = scheme.removeprefix("db+")
+    if name in _OF_KOMBU:
+        return "kombu", name, rest
+    driver = ""
+    if name not in schemes.DRIVERS:
+        name, _, driver = name.partition("+")
+    if name == "mysql" and any(network in rest for network in _GO):
+        driver = "migrate"
+    return driver, schemes.canonical(name), rest
+
+
+def _driver_of_string(text: str) -> tuple[str, str, str]:
+    name, _, rest = text.partition(":")
     if name in _PDO and "=" in rest:
         return "pdo", _PDO[name], rest
-    if url.startswith(_GO) or any(f"@{network}" in url for network in _GO):
-        return "go", "mysql", url
-    if url.partition("=")[0].strip() in _LIBPQ and ";" not in url.split(maxsplit=1)[0]:
-        return "libpq", "postgresql", url
+    if text.startswith(_GO) or any(f"@{network}" in text for network in _GO):
+        return "go", "mysql", text
+    if text.partition("=")[0].strip() in _LIBPQ and ";" not in text.split(maxsplit=1)[0]:
+        return "libpq", "postgresql", text
     return "", "", ""
 
 
@@ -297,7 +332,7 @@ def _written(scheme: str, address: DriverAddress, given: list[str]) -> str:
     if len(hosts) < 2 or not address.group:
         return "#".join((f"{start}{','.join(hosts)}{path}", *own, *given))
     common = [option.name for option in GROUP_OPTIONS]
-    of_group = [option for option in given if option.partition("=")[0] in common]
+    of_group = [option for option in given if _name_of(option) in common]
     own += [option for option in given if option not in of_group]
     members = [as_member("#".join((f"{start}{host}{path}", *own))) for host in hosts]
     if address.group == "first":
@@ -309,5 +344,9 @@ def _written(scheme: str, address: DriverAddress, given: list[str]) -> str:
 
 def _without_conflicts(options: list[str], given: list[str]) -> list[str]:
     """Return the options from a URL, except those that options of the user replace."""
-    names = {option.partition("=")[0] for option in given}
-    return [option for option in options if option.partition("=")[0] not in names]
+    names = set(map(_name_of, given))
+    return [option for option in options if _name_of(option) not in names]
+
+
+def _name_of(option: str) -> str:
+    return option.partition("=")[0]

@@ -25,14 +25,12 @@ def check_unambiguous(text: str) -> tuple[str, ...]:
     """Raise Rejected if a URL's login may end elsewhere. Return notes if some drivers differ."""
     start, separator, rest = text.partition("://")
     url = rest.partition("#")[0]
+    if not separator or "#" in start or precedes_url(url):
+        return ()
     authority = url.partition("/")[0].partition("?")[0]
     login = authority.rpartition("@")[0]
-    is_plain = text.count("@") <= ("@" in authority) and "+" not in login
-    if is_plain or not separator or "#" in start or precedes_url(url):
+    if not _has_further_at(text, authority) and "+" not in login:
         return ()
-    prefix, _, start = start.lower().rpartition(":")
-    name, _, driver = start.removeprefix("db+").partition("+")
-    name = schemes.canonical(name)
     # In Go's DSNs, the password ends at the network.
     if "tcp(" in rest or "unix(" in rest:
         return ()
@@ -40,23 +38,46 @@ def check_unambiguous(text: str) -> tuple[str, ...]:
         # In `app:X@a,app:Y@b`, the first host would become a part of the password.
         advice = "write one login, before the first host; in a password, write @ as %40"
         raise rejected("the URL seems to contain a login for each of several hosts", advice, "@")
+
+    prefix, _, scheme = start.lower().rpartition(":")
     # Java's drivers usually get the login in parameters.
-    is_dialect = name not in _WITH_DRIVERS and schemes.is_dialect(start)
-    if not (is_dialect or name in _WITH_DRIVERS) or prefix.startswith("jdbc"):
+    if prefix.startswith("jdbc"):
         return ()
-    if is_dialect or (name in _SQL and (driver or start.startswith("db+"))):
+    name = schemes.canonical(scheme.removeprefix("db+").partition("+")[0])
+    if _is_for_sqlalchemy(name, scheme):
         differs = _login_for_sqlalchemy(url) != login
-    else:
+    elif name in _WITH_DRIVERS:
         # MongoDB's drivers reject such a login.
         differs = name == "mongodb" and "@" in login
-    if differs or _is_cut(name, authority, rest[len(authority) :]):
+    else:
+        return ()
+    if differs or _is_cut(name, authority, rest.removeprefix(authority)):
         raise rejected(UNENCODED_LOGIN, ENCODE_LOGIN, "@")
+    return _notes(name, login)
+
+
+def _has_further_at(text: str, authority: str) -> bool:
+    """Return True if a text has an `@` besides the one that ends its login."""
+    if "@" in authority:
+        return text.count("@") > 1
+    return "@" in text
+
+
+def _is_for_sqlalchemy(name: str, scheme: str) -> bool:
+    """Return True for a scheme such as `oracle`, `mysql+pymysql` or Celery's `db+mysql`."""
+    if name in _SQL:
+        return bool(scheme.partition("+")[2])
+    return name not in _WITH_DRIVERS and schemes.is_dialect(scheme)
+
+
+def _notes(name: str, login: str) -> tuple[str, ...]:
+    """Return how some drivers read a login, if the URL does not name its driver."""
     if name in _SQL and "@" in login.partition(":")[2]:
-        # The URL does not name its driver, and those of Go and Node read it as the gate does.
+        # Those of Go and Node read it as the gate does.
         drivers = "libpq and SQLAlchemy end" if name == "postgresql" else "SQLAlchemy ends"
         return (f"{drivers} the password at its first @; write %40 in a password",)
     if name == "mongodb" and "+" in login:
-        # The URL does not name its driver, and percent-encoding gives a + no special meaning.
+        # Percent-encoding gives a + no special meaning.
         return ("unlike the gate, PyMongo reads a + in the login as a space; write %2B or %20",)
     return ()
 
@@ -79,21 +100,42 @@ def _is_cut(name: str, authority: str, tail: str) -> bool:
         # be in the host.
         bucket = tail.partition("#")[0].lstrip("/").partition("/")[0]
         return "@" in bucket and ".amazonaws." not in hosts.lower()
-    for host in hosts.split(","):
-        _, colon, port = host.rpartition("]")[2].partition(":")
-        if colon and not port.isdecimal():
-            return True
+    if any(map(_has_invalid_port, hosts.split(","))):
+        return True
     url, *options = tail.split("#")
     path, _, query = url.partition("?")
-    for pair in (*query.split("&"), *options):
-        key = pair.partition("=")[0]
-        # The name of a real parameter or option is a word.
-        if "@" in pair and not key.replace("-", "_").replace(".", "_").isidentifier():
-            return True
-    before, _, after = query.partition("&")[0].partition("@")
-    if "/" in after and "/" not in path + before and not before.startswith("password="):
-        # The path comes only after the @, as in `app:12?a=b@db/shop`.
+    if any(map(_is_rest_of_password, (*query.split("&"), *options))):
         return True
-    # The name of a virtual host may contain an @. After a login, so may that of a MySQL database.
-    is_name = name in _AMQP or (name == "mysql" and bool(login))
-    return "@" in path and (not is_name or "/" in path.partition("@")[2])
+    if "/" not in path and _has_path_after_at(query):
+        return True
+    if _path_may_have_at(name, login):
+        return "/" in path.partition("@")[2]
+    return "@" in path
+
+
+def _has_invalid_port(host: str) -> bool:
+    _, colon, port = host.rpartition("]")[2].partition(":")
+    return bool(colon) and not port.isdecimal()
+
+
+def _is_rest_of_password(pair: str) -> bool:
+    """The name of a real parameter or option is a word."""
+    if "@" not in pair:
+        return False
+    key = pair.partition("=")[0]
+    return not key.replace("-", "_").replace(".", "_").isidentifier()
+
+
+def _has_path_after_at(query: str) -> bool:
+    """Return True for the query in `app:12?a=b@db/shop`."""
+    before, _, after = query.partition("&")[0].partition("@")
+    if before.startswith("password="):
+        return False
+    return "/" in after and "/" not in before
+
+
+def _path_may_have_at(name: str, login: str) -> bool:
+    """A virtual host may contain an @. After a login, so may the name of a MySQL database."""
+    if name == "mysql":
+        return bool(login)
+    return name in _AMQP
