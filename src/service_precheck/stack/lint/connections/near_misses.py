@@ -31,7 +31,7 @@ class NearMiss:
 def twin_elsewhere(edge: Edge, place: Place, stack: Stack) -> Service | None:
     """Return a Service with the right name and port, if possible in the client's namespace."""
     twins = _services(namesakes("service", place.service, stack), edge, place)
-    twins = [twin for twin in twins if _accepts(twin, edge.port)]
+    twins = _accepting(twins, edge.port)
     return max(twins, key=lambda twin: twin.namespace == edge.client.namespace, default=None)
 
 
@@ -55,22 +55,26 @@ def _of_named_workload(edge: Edge, place: Place, stack: Stack) -> list[str]:
     found: list[Service] = []
     for workload in stack.workloads_named(place.namespace, name):
         found += _services(services_of(workload, stack), edge, place)
-    return [service.name for service in found if _accepts(service, edge.port)]
+    return _names(_accepting(found, edge.port))
 
 
 def _by_spelling(edge: Edge, name: str, others: list[Service], port: int | None) -> NearMiss:
-    fitting = [other.name for other in others if _accepts(other, edge.port)]
     with_port = [other.name for other in others if port in other.ports]
-    if near := similar(name, fitting):
-        best = near[0]
-        if edge.blocks or is_typo(name, best):
-            return NearMiss(near, is_clear=True)
-        is_variant = name in best or best in name
-        has_telling_port = best in with_port and port not in _WEB_PORTS
-        return NearMiss(near, is_clear=is_variant and has_telling_port)
+    near = similar(name, _names(_accepting(others, edge.port)))
+    if near:
+        has_telling_port = near[0] in with_port and port not in _WEB_PORTS
+        return NearMiss(near, _is_clear(edge, name, near[0], has_telling_port=has_telling_port))
     if prefixed := _with_prefix(edge.client, name, with_port):
         return prefixed
-    return NearMiss(similar(name, (other.name for other in others)), is_clear=False)
+    return NearMiss(similar(name, _names(others)), is_clear=False)
+
+
+def _is_clear(edge: Edge, written: str, meant: str, *, has_telling_port: bool) -> bool:
+    if edge.blocks or is_typo(written, meant):
+        return True
+    if not has_telling_port:
+        return False
+    return written in meant or meant in written
 
 
 def _with_prefix(client: Object, name: str, services: list[str]) -> NearMiss | None:
@@ -94,6 +98,14 @@ def _services(candidates: Iterable[Object], edge: Edge, place: Place) -> list[Se
         if place.pod or not is_own_service(edge, service):
             found.append(service)
     return found
+
+
+def _names(services: list[Service]) -> list[str]:
+    return [service.name for service in services]
+
+
+def _accepting(services: list[Service], port: int | None) -> list[Service]:
+    return [service for service in services if _accepts(service, port)]
 
 
 def _accepts(service: Service, port: int | None) -> bool:
