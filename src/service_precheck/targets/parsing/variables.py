@@ -77,8 +77,7 @@ def _expand(text: str, environment: Mapping[str, str]) -> tuple[str, list[Proble
         done += text[end : variable.start()]
         name, end = variable[1], variable.end()
         before, after = _last_member(done), text[end:]
-        is_for_shell = done.endswith("$") or (name not in environment and name != name.upper())
-        if variable[0].startswith("$") and is_for_shell and _ends_in_argument(before):
+        if _ends_in_argument(before) and _is_for_shell(variable, done, environment):
             # An argument of `exec:` may be a script with `$(hostname)`. Encode its parentheses.
             done += f"$%28{name}%29"
             continue
@@ -89,13 +88,24 @@ def _expand(text: str, environment: Mapping[str, str]) -> tuple[str, list[Proble
     return done + text[end:], problems
 
 
+def _is_for_shell(variable: re.Match[str], before: str, environment: Mapping[str, str]) -> bool:
+    """Return True if `$(name)` in a script is more likely a command than a variable."""
+    if not variable[0].startswith("$"):
+        return False
+    if before.endswith("$"):
+        return True
+    name = variable[1]
+    return name not in environment and name != name.upper()
+
+
 def _encode(value: str, before: str, after: str) -> str:
     """Return a value as it must be written between these parts of a target."""
     if _IN_BYTES.fullmatch(before):
         value = value.replace("\\", "\\\\")
     if _is_in_string(before, after):
         return as_value(value)
-    if (special := _special_characters(before, after)) is not None:
+    special = _special_characters(before, after)
+    if special is not None:
         return quoted(value, special)
     value = value.strip()
     if ":" in value and is_address(value) and not before.endswith("["):
@@ -110,10 +120,10 @@ def _check_variable(
     """Return the problem of a variable between these parts of a target, if it has one."""
     name, part = variable[1], variable[0] + after
     prefix = variable[0].partition("(")[0]
-    is_raw = _special_characters(before, after) is None
-    is_address_part = is_raw and not _is_in_string(before, after)
     # A secret may contain `$(`, too. But it hardly looks like the name of a variable.
-    shown = name if name.isupper() or name in environment or is_address_part else "***"
+    shown = "***"
+    if name.isupper() or name in environment or _is_in_address(before, after):
+        shown = name
     subject = f"the environment variable {shown}"
     if prefix == "$" and before.endswith("$"):
         message = f"$$({shown}) is for Kubernetes manifests, which turn it into $({shown})"
@@ -123,17 +133,24 @@ def _check_variable(
         return Problem(message, f"write {shown} without {prefix}( )", part)
     if name not in environment:
         advice = _how_to_set(name, environment)
-        may_be_function = prefix == "env" and not name.isupper() and not is_raw
+        may_be_function = prefix == "env" and not name.isupper() and not _is_raw(before, after)
         if _ends_in_argument(before) or may_be_function:
             advice += f" (if it is not a variable, write {prefix}%28{shown}))"
         return Problem(f"{subject} is not set", advice, part, is_unset=True)
-    value = environment[name]
+    return _check_value(environment[name], subject, part, before, after)
+
+
+def _check_value(value: str, subject: str, part: str, before: str, after: str) -> Problem | None:
+    """Return the problem of a variable that is set. `subject` and `part` are for the message."""
+    is_raw = _is_raw(before, after)
     # With an empty value, most targets would check something else.
     may_be_empty = not is_raw and _may_be_empty(before, after)
     if may_be_empty and not value:
         return None
     if reason := secret_problem(value.strip()):
-        advice = "set it to a host or a URL" if is_address_part else "set it to a value"
+        advice = "set it to a value"
+        if _is_in_address(before, after):
+            advice = "set it to a host or a URL"
         return Problem(f"{subject} {reason}", f"{advice}, or remove it from the target", part)
     if is_raw and value != value.strip():
         # The application would get the value as it is, and fail after the gate has opened.
@@ -218,7 +235,7 @@ def _is_exempt(name: str, value: str, before: str, after: str) -> bool:
         return True
     if "://" in value or _has_password(value):
         # If the value is the address of the target, the parser finds the secrets in it.
-        return _special_characters(before, after) is None and not _is_in_string(before, after)
+        return _is_in_address(before, after)
     # This is the name of a Secret, as in `kube://secret/$(TLS_SECRET)` and
     # `/run/secrets/$(DB_SECRET)`.
     return name.upper().endswith("SECRET") and before.endswith(("secret/", "secrets/"))
@@ -253,8 +270,20 @@ def _special_characters(before: str, after: str) -> bytes | None:
         return _IN_QUERY
     name, _, rest = before.partition("://")
     scheme = schemes.built_in(name.lower())
-    is_path = scheme is not None and scheme.form in (Form.PATH, Form.OBJECT)
-    return IN_PATH + b"$" if is_path or "/" in rest else None
+    has_only_path = scheme is not None and scheme.form in (Form.PATH, Form.OBJECT)
+    if has_only_path or "/" in rest:
+        return IN_PATH + b"$"
+    return None
+
+
+def _is_raw(before: str, after: str) -> bool:
+    """Return True if nobody decodes a value at this place."""
+    return _special_characters(before, after) is None
+
+
+def _is_in_address(before: str, after: str) -> bool:
+    """Return True if a value at this place may contain hosts or a whole URL."""
+    return _is_raw(before, after) and not _is_in_string(before, after)
 
 
 def _is_in_string(before: str, after: str) -> bool:
