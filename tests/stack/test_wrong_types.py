@@ -23,7 +23,7 @@ from tests.stack.snapshot import Snapshot
 from tests.stack.twins import stacks
 from tests.stack.twins.cases import BROKEN, Case
 
-WRONG_VALUES = (7, "text", ["item"], {"key": []}, True)
+WRONG_VALUES: tuple[object, ...] = (7, "text", ["item"], {"key": []}, True)
 BUILDERS = (
     stacks.external_secret,
     stacks.harmless_policy,
