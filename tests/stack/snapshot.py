@@ -10,14 +10,14 @@ import json
 import sys
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from service_precheck.kubernetes.kinds import built_in
-from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 
-# The program `kubectl` imports this module for each request, and must not load all of `why`.
+# The program `kubectl` imports this module for each request, and must not load the model.
 # ruff: noqa: PLC0415
 if TYPE_CHECKING:
+    from service_precheck.stack.inputs.kubectl import Reply
     from service_precheck.stack.why.answer.answer import Answer
 
 Json = dict[str, Any]
@@ -55,6 +55,11 @@ NOISE = frozenset(
         ),
     )
 )
+
+
+class Printed(NamedTuple):
+    output: str = ""
+    error: str = ""
 
 
 @dataclass
@@ -103,12 +108,17 @@ class Snapshot:
         return found
 
     def run(self, words: tuple[str, ...]) -> Reply:
+        from service_precheck.stack.inputs.kubectl import Reply
+
+        return Reply(*self.respond(words))
+
+    def respond(self, words: tuple[str, ...]) -> Printed:
         """Answer as kubectl would."""
         self.requests.append(" ".join(words))
         if self.forbidden & set(words):
-            return Reply(error=f"Error from server (Forbidden): {words[1]} is forbidden")
+            return Printed(error=f"Error from server (Forbidden): {words[1]} is forbidden")
         if words[0] == "api-versions":
-            return Reply(self.discovery.get("api-versions", ""))
+            return Printed(self.discovery.get("api-versions", ""))
         options = dict(word.partition("=")[::2] for word in words[2:])
         namespace = options.get("--namespace", HOME)
         if words[0] == "logs":
@@ -117,14 +127,14 @@ class Snapshot:
             if "--since-time" in options and f"{key} --since-time" in self.logs:
                 key += " --since-time"
             return (
-                Reply(self.logs[key])
+                Printed(self.logs[key])
                 if key in self.logs
-                else Reply(error="Error from server (BadRequest): no such log")
+                else Printed(error="Error from server (BadRequest): no such log")
             )
         kinds = {word.partition(".")[0] for word in words[1].split(",")}
         for word in words[1].split(","):
             if self._lacks_kind(word):
-                return Reply(error=f'error: the server doesn\'t have a resource type "{word}"')
+                return Printed(error=f'error: the server doesn\'t have a resource type "{word}"')
         kinds |= {kind.name for word in kinds if (kind := built_in(word))}
         kinds |= {f"{word[:-3]}y" for word in kinds if word.endswith("ies")}
         items = [
@@ -138,7 +148,7 @@ class Snapshot:
             and _has_field(resource, options.get("--field-selector", ""))
             and _has_labels(resource, options.get("--selector", ""))
         ]
-        return Reply(json.dumps({"items": items}))
+        return Printed(json.dumps({"items": items}))
 
     def _lacks_kind(self, word: str) -> bool:
         kind, _, group = word.partition(".")
@@ -153,6 +163,7 @@ class Snapshot:
         return kind not in self.discovery.get("api-resources", kind)
 
     def answer(self, question: str = "", *, logs: bool = True) -> Answer:
+        from service_precheck.stack.inputs.kubectl import Kubectl
         from service_precheck.stack.why.reading.cluster import Cluster
         from service_precheck.stack.why.search.search import why
 
@@ -187,7 +198,7 @@ import sys
 sys.path.insert(0, {str(STACKS.parents[2])!r})
 from tests.stack.snapshot import Snapshot
 print(*sys.argv[1:], file=open({str(requests)!r}, "a"))
-reply = Snapshot.of({stack!r}).run(tuple(sys.argv[1:]))
+reply = Snapshot.of({stack!r}).respond(tuple(sys.argv[1:]))
 print(reply.output)
 sys.exit(reply.error or None)
 """)
