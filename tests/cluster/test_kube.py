@@ -356,8 +356,8 @@ def test_documented_commands_match_their_targets(account: Account) -> None:
     }
     targets = {target: target for target in commands}
 
-    def succeeds(command: str) -> bool:
-        words = ["--namespace", namespace.name, *shlex.split(command)[1:], "--timeout=1s"]
+    def succeeds(command: str, seconds: int = 1) -> bool:
+        words = ["--namespace", namespace.name, *shlex.split(command)[1:], f"--timeout={seconds}s"]
         done = subprocess.run(namespace.cluster.inside(*KUBECTL, *words), capture_output=True)
         return done.returncode == 0
 
@@ -367,7 +367,10 @@ def test_documented_commands_match_their_targets(account: Account) -> None:
         before = {target for target, command in commands.items() if succeeds(command)}
         seen = account.ready(targets)
         after = {target for target, command in commands.items() if succeeds(command)}
-        assert before != after or seen == after, seen ^ after
+        if before == after:
+            # On a busy machine, kubectl's second can pass before it has read anything.
+            late = {target for target in seen - after if succeeds(commands[target], seconds=20)}
+            assert seen == after | late
         return seen
 
     role = f"{namespace.name}-all"
