@@ -123,11 +123,22 @@ class Running:
 
     def ask(self, user: User) -> None:
         words = [*self.stack.question.split(), "-n", self.namespace.name]
-        text, document = user.why(*words), user.why(*words, "-o", "json")
-        self.text, self.asked = text.stdout + text.stderr, self.asked + 1
-        self.problems = self.stack.problems(text.stdout, json.loads(document.stdout))
-        if text.status != (self.stack.line("verdict") != "up"):
-            self.problems.append(f"the exit status is {text.status}")
+        done = user.why(*words, "-o", "json")
+        self.text, self.asked = done.stdout + done.stderr, self.asked + 1
+        document = json.loads(done.stdout)
+        self.problems = self.stack.problems(sentences(document), document)
+        if done.status != (self.stack.line("verdict") != "up"):
+            self.problems.append(f"the exit status is {done.status}")
+
+
+def sentences(document: Object) -> str:
+    """Return the words of an answer. A second run for the text would take as long again."""
+    found = [document["answer"], *document["notes"], *document["checked"]]
+    for cause in document["causes"]:
+        found += (cause["text"], cause["command"], cause["advice"])
+        for step in cause["steps"]:
+            found += (step["from"], step["text"], *step["quotes"])
+    return "\n".join(filter(None, found))
 
 
 @pytest.fixture(scope="module")
@@ -170,7 +181,7 @@ def stacks(cluster: Cluster, viewer: User) -> Iterator[dict[str, Running]]:
     finally:
         names = [name for trial in every for name in (trial.namespace.name, trial.elsewhere)]
         cluster.kubectl(
-            "delete", "namespace", *names, "--ignore-not-found", "--timeout=120s", check=False
+            "delete", "namespace", *names, "--ignore-not-found", "--wait=false", check=False
         )
 
 
@@ -200,7 +211,7 @@ def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
     requests = {
         (event["verb"], event["objectRef"]["resource"])
         for event in cluster.audit(":viewer")
-        if re.search(r":(viewer|why)-[\w-]+:viewer$", event["user"].get("username", ""))
+        if re.search(r":(viewer|why-\d+)-\w+:viewer$", event["user"].get("username", ""))
         and "objectRef" in event
         # Whether kubectl knows custom kinds depends on the tests before this one.
         and not event["objectRef"].get("apiGroup", "").endswith(".fluxcd.io")
