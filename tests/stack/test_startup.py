@@ -11,7 +11,16 @@ import yaml
 from service_precheck.cli import verbs
 from service_precheck.stack.lint.cycles import check_cycles
 from service_precheck.stack.model.objects.workloads import INJECTION
-from tests.stack.builders import Json, applied, graph_of, large_stack, release, service, workload
+from tests.stack.builders import (
+    Json,
+    applied,
+    graph_of,
+    large_stack,
+    release,
+    service,
+    three,
+    workload,
+)
 
 
 def cycles(*manifests: Json) -> list[str]:
@@ -91,3 +100,11 @@ def test_cycle_through_an_alias() -> None:
     stack = workload("a", "alias:80"), workload("b", "a:80"), service("a"), service("b"), alias
     (cycle,) = graph_of(*stack).cycles()
     assert {link.subject.name for link in cycle} == {"a", "b"}
+
+
+def test_cycle_behind_a_wrong_name() -> None:
+    """A pod under the wrong Service still counts, so that one mistake does not hide another."""
+    peers = service("peers", "zk", clusterIP="None")
+    stack = workload("a", "zk-0.peers:2181"), service("a"), three("a:80"), peers
+    (cycle,) = graph_of(*stack).cycles()
+    assert {link.subject.name for link in cycle} == {"a", "zk"}

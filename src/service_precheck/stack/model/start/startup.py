@@ -27,7 +27,7 @@ from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind_named
 from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.model.producers.creators import may_appear
-from service_precheck.stack.model.routing.faults import ServiceFault
+from service_precheck.stack.model.routing.faults import NoSuchPod, OtherServiceName, ServiceFault
 from service_precheck.stack.model.routing.route import Outside, Route, route
 from service_precheck.stack.model.routing.selectors import ALL_NAMESPACES, selected, servers
 from service_precheck.targets.groups import Node
@@ -234,8 +234,9 @@ class Startup:
             return self._of_object(node, workload)
         is_name = node.scheme.name == "dns" and not wait.connects
         match route(workload, node.host, None, self.stack):
-            case Route(service=service, pod=pod):
-                return self._behind(service, pod, is_name=is_name)
+            # Once somebody has corrected the name of a pod, the wait needs this pod.
+            case Route() | NoSuchPod() | OtherServiceName() as end:
+                return self._behind(end.service, end.pod, is_name=is_name)
             case ServiceFault(service) | Outside(Service() as service):
                 return self._applied(service)
             case _:
