@@ -20,6 +20,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+import uuid
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
@@ -213,9 +214,9 @@ class RabbitMQ:
         done = subprocess.run(
             [
                 *(need("erl_call", "erlang-base"), "-address", f"localhost:{self._distribution}"),
-                # Use a random name. The node refuses a client with the name of one that has not
-                # quite left.
-                *("-c", COOKIE, "-r", "-e"),
+                # The node refuses a client with the name of one that has not quite left. The
+                # "random" name of `-r` stays the same for a second.
+                *("-c", COOKIE, "-h", f"c{uuid.uuid4().hex}", "-e"),
             ],
             input=", ".join(expressions) + ".\n",
             capture_output=True,
