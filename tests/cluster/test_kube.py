@@ -329,9 +329,14 @@ def test_gates_wait_for_each_kind(account: Account, tmp_path: Path) -> None:
         for name, gate in gates.items():
             done = gate.wait(60)
             assert done.status == 0, (name, done.stderr)
-            command = OBJECTS[name][2]
-            limit = () if command[0] == "get" else ("--timeout=1s",)
-            namespace.kubectl(*command, *limit)
+            # kubectl must agree at once. A short time limit would only measure the machine.
+            match OBJECTS[name][2]:
+                case ("rollout", "status", resource):
+                    assert rolled_out(namespace, resource)
+                case ("wait", *words):
+                    namespace.kubectl("wait", *words, "--timeout=0")
+                case command:
+                    namespace.kubectl(*command)
         assert are_serving(2)
     finally:
         for gate in gates.values():
