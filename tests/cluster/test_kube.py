@@ -250,9 +250,9 @@ def unready_pods(namespace: Namespace) -> set[str]:
     }
 
 
-def rolled_out(namespace: Namespace, resource: str) -> bool:
+def rolled_out(namespace: Namespace, *arguments: str) -> bool:
     """Return whether `kubectl rollout status` reports a complete rollout."""
-    output = namespace.kubectl("rollout", "status", resource, "--watch=false")
+    output = namespace.kubectl("rollout", "status", *arguments, "--watch=false")
     return "successfully rolled out" in output or "roll out complete" in output
 
 
@@ -361,8 +361,18 @@ def test_documented_commands_match_their_targets(account: Account) -> None:
     }
     targets = {target: target for target in commands}
 
-    def succeeds(command: str, seconds: int = 1) -> bool:
-        words = ["--namespace", namespace.name, *shlex.split(command)[1:], f"--timeout={seconds}s"]
+    def succeeds(command: str) -> bool:
+        """Let kubectl check once. A short time limit would only measure the machine."""
+        _, verb, *arguments = shlex.split(command)
+        if verb == "rollout":
+            return rolled_out(namespace, *arguments[1:])
+        if "--for=create" in arguments:
+            # With this condition, `wait` requires a time limit.
+            arguments.remove("--for=create")
+            verb = "get"
+        else:
+            arguments.append("--timeout=0")
+        words = ["--namespace", namespace.name, verb, *arguments]
         done = subprocess.run(namespace.cluster.inside(*KUBECTL, *words), capture_output=True)
         return done.returncode == 0
 
@@ -372,10 +382,7 @@ def test_documented_commands_match_their_targets(account: Account) -> None:
         before = {target for target, command in commands.items() if succeeds(command)}
         seen = account.ready(targets)
         after = {target for target, command in commands.items() if succeeds(command)}
-        if before == after:
-            # On a busy machine, kubectl's second can pass before it has read anything.
-            late = {target for target in seen - after if succeeds(commands[target], seconds=20)}
-            assert seen == after | late
+        assert before != after or seen == after, seen ^ after
         return seen
 
     role = f"{namespace.name}-all"
