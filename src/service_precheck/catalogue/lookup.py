@@ -47,7 +47,7 @@ def signs_of_all(pattern_of: Callable[[LoginRules], str]) -> str:
 
 
 def scheme_with_tls(scheme: str) -> str:
-    """Return `rediss` for `redis`. Return the scheme itself if there is no other one for TLS."""
+    """Return `rediss` for `redis`. A scheme without a variant for TLS stays as it is."""
     service = service_named(scheme)
     if service and service.tls:
         return service.tls.name

@@ -61,7 +61,7 @@ def read_stacks(
 
 
 def _relevant(stacks: list[Stack]) -> list[Stack]:
-    """Leave out the stacks that only configure something, unless there are no others."""
+    """Leave out the stacks that only configure something, unless all of them do."""
     running = [stack for stack in stacks if stack.workloads or stack.releases or stack.services]
     if running:
         return running

@@ -128,7 +128,7 @@ def _label(answer: Answer, node: Subject | Diagnosis) -> str:
 
 
 def mermaid(answer: Answer) -> Iterator[str]:
-    """Yield the lines of a diagram of who waits for whom, with the causes marked."""
+    """Yield the lines of a diagram of the waits, with the causes marked."""
     arrows = []
     for step in answer.steps:
         start = Box(_label(answer, step.subject))

@@ -43,7 +43,7 @@ def _is_held_back(pod: Pod, owner: Workload) -> bool:
 
 def _held_back(cluster: Cluster, owner: Workload, pods: list[Pod]) -> Diagnosis:
     strategy = owner.spec.update_strategy
-    if strategy.type == "OnDelete":
+    if owner.updates_on_delete:
         setting = "the update strategy OnDelete"
         remedy = "run " + cluster.command(owner.namespace, f"delete pod {pods[0].name}")
         if len(pods) > 1:

@@ -143,7 +143,7 @@ class Requests:
         return not kind.is_custom or not self._replies.ask(listing(kind.resource, namespace)).error
 
     def add_to_stack(self, kind: str, namespace: str) -> None:
-        """Request a further kind for `objects`. If kubectl cannot list it, there is no note."""
+        """Request a further kind for `objects`. A failure adds no note to the answer."""
         request = listing(kind, namespace)
         self._additions[request] = None
         self._replies.ask(request)
