@@ -47,6 +47,7 @@ GATE_OPTIONS = (
     FROM,
     Option("allow-empty", FLAG, "open the gate if there are no targets", False),
     Option("keep-waiting", FLAG, "keep waiting if a Job, a rollout or a query has failed", False),
+    Option("ready-file", PATH, "create this file and keep running, for Docker's health check"),
     Option(
         "termination-log",
         PATH,
@@ -252,6 +253,9 @@ def read_gate_arguments(arguments: Sequence[str], environment: Mapping[str, str]
     if "--" in arguments and not any(parsed.command[:1]):
         advice = "write -- COMMAND [ARG...]; if it is a variable, check that it is set"
         parsed.mistakes.append(Mistake("", "the command after -- is empty", advice))
+    elif parsed.command and parsed.options["ready-file"]:
+        problem = "with --ready-file, the gate keeps running, and never starts the command after --"
+        parsed.mistakes.append(Mistake("", problem, "remove one of them"))
     return parsed
 
 

@@ -33,6 +33,7 @@ from service_precheck.targets.groups import Group
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 from service_precheck.targets.target import Target
 
+from . import ready_file
 from .handover import candidates, execute
 from .sources import Request, read_request
 from .syntax import Syntax
@@ -111,15 +112,27 @@ def run(arguments: list[str], environment: Mapping[str, str], program: str = GAT
     try:
         _check_first_word(program, parsed, environment)
         request = read_request(GATE, arguments, parsed, environment, probed=True, excuses=True)
+        return _wait_and_open(request, arguments)
     except OperatorError as error:
         return report_mistakes(error, parsed.options)
     except TimeoutError as error:
         output.write(output.STDERR, f"{GATE}: {error}\n")
         return ExitStatus.TIMED_OUT
+
+
+def _wait_and_open(request: Request, arguments: list[str]) -> ExitStatus:
+    """Wait, and then stay, run the command or return. Raises OperatorError."""
+    path = request.options["ready-file"]
+    if path:
+        ready_file.prepare(path)
     outcome = wait(
         request.root, request.options, lambda target: _missing_dashes(target, arguments, request)
     )
-    return execute(request.command) if outcome.ready and request.command else outcome.status
+    if outcome.ready and path:
+        return ready_file.stay(path, outcome.states)
+    if outcome.ready and request.command:
+        return execute(request.command)
+    return outcome.status
 
 
 def wait(
