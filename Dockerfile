@@ -3,10 +3,10 @@
 #     docker build -t service-precheck .
 #     docker build -t service-precheck:full --build-arg VARIANT=full .
 #
-# `make image` builds the same files on Debian 12, with a reproducible digest (docs/reference/image.md).
+# `make image` builds the same files on Debian, with a reproducible digest (docs/reference/image.md).
 
 # The builder does not run the files it collects, so it needs no emulator for another architecture.
-FROM --platform=$BUILDPLATFORM debian:12 AS build
+FROM --platform=$BUILDPLATFORM debian:13 AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends python3-venv
 WORKDIR /project
 COPY requirements requirements
@@ -19,10 +19,10 @@ RUN /venv/bin/python -m image.root /image --architecture "$TARGETARCH" --variant
 # A test compares these settings with those of `make image`.
 FROM scratch
 COPY --from=build /image /
-ENV PATH=/usr/bin
+ENV PATH=/precheck/bin
 WORKDIR /
 USER 65532:65532
-ENTRYPOINT ["service-precheck"]
+ENTRYPOINT ["/precheck/bin/service-precheck"]
 LABEL org.opencontainers.image.title="service-precheck" \
       org.opencontainers.image.description="Waits until the services that your application depends on are ready, and reports what is in the way." \
       org.opencontainers.image.licenses="MIT" \

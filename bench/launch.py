@@ -6,7 +6,7 @@ process inside the network namespace starts the programs. It uses `fork`, becaus
 or `posix_spawn` would inherit the whole peak. Running `FLOOR` shows how much memory is still
 inherited.
 
-If the path of a program contains `/./`, as in `/tmp/image/./usr/bin/service-precheck`, the part
+If the path of a program contains `/./`, as in `/tmp/x/./precheck/bin/service-precheck`, the part
 before it is the program's root folder. The program then runs as in a container of this image.
 
 All times come from the monotonic clock, which is the same for all processes of a machine.

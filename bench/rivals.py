@@ -129,7 +129,7 @@ class Field:
         return str(folder)
 
     def _gate(self) -> Rival:
-        program = "/usr/bin/service-precheck"
+        program = "/precheck/bin/service-precheck"
         version = _output("chroot", self.image(), program, "--version")
         return _ours(GATE, version, f"{self.image()}/.{program}")
 

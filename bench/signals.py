@@ -38,7 +38,7 @@ def sigterm(field: Field, *, quick: bool) -> Iterator[Row]:
         closed, silent = ports.address(0), f"{SILENT}:80"
         many = [f"{SILENT}:{1000 + place}" for place in range(1000)]
         # The image contains no other program that waits.
-        command = f"exec:///usr/bin/service-precheck#arg={closed}"
+        command = f"exec:///precheck/bin/service-precheck#arg={closed}"
 
         def words(kind: str, *targets: str) -> dict[str, list[str]]:
             return {name: made(*targets) for name, made in field.of(kind, GATE).items()}

@@ -2,7 +2,8 @@
 
 All entries are sorted, belong to root and have the same time. The layout follows version 1.1 of the
 OCI image specification. `index.json` refers to a single image index, which lists the images of all
-architectures. So a tool that reads only the first entry still finds all of them.
+architectures. So a tool that reads only the first entry still finds all of them. Docker's classic
+image store reads only `manifest.json`, which has no index.
 """
 
 from __future__ import annotations
@@ -50,6 +51,7 @@ class Layout:
         self._compress = compress
         self._epoch = int(created.timestamp())
         self._created = f"{created:%Y-%m-%dT%H:%M:%SZ}"
+        self._classic: dict[str, Json] = {}
 
     def image(self, architecture: str, layers: dict[str, Layer], labels: Json) -> Json:
         """Write the image for one architecture and return its descriptor.
@@ -68,8 +70,8 @@ class Layout:
             "os": "linux",
             "config": {
                 "User": USER,
-                "Env": ["PATH=/usr/bin"],
-                "Entrypoint": ["service-precheck"],
+                "Env": ["PATH=/precheck/bin"],
+                "Entrypoint": ["/precheck/bin/service-precheck"],
                 "WorkingDir": "/",
                 "Labels": labels,
             },
@@ -79,13 +81,15 @@ class Layout:
                 for comment in layers
             ],
         }
+        config_blob = self._put(CONFIG, _json(config))
         manifest = {
             "schemaVersion": 2,
             "mediaType": MANIFEST,
-            "config": self._put(CONFIG, _json(config)),
+            "config": config_blob,
             "layers": blobs,
             "annotations": labels,
         }
+        self._classic[architecture] = {"Config": _path(config_blob), "Layers": [*map(_path, blobs)]}
         platform = {"architecture": architecture, "os": "linux"}
         return self._put(MANIFEST, _json(manifest)) | {"platform": platform}
 
@@ -107,6 +111,7 @@ class Layout:
         (self.folder / "index.json").write_bytes(
             _json({"schemaVersion": 2, "mediaType": INDEX, "manifests": [top]})
         )
+        (self.folder / "manifest.json").write_bytes(_json(self._classic_manifest(name)))
         (self.folder / "oci-layout").write_bytes(_json({"imageLayoutVersion": "1.0.0"}))
         return digest
 
@@ -116,6 +121,14 @@ class Layout:
         with tarfile.open(target, "w", format=tarfile.USTAR_FORMAT) as tar:
             for path in files:
                 _add(tar, str(path.relative_to(self.folder)), path.read_bytes(), 0o644, self._epoch)
+
+    def _classic_manifest(self, name: str) -> list[Json]:
+        """Return the images for Docker's classic store, where each needs a tag of its own."""
+        entries = []
+        for architecture, entry in self._classic.items():
+            tag = name if architecture == "amd64" else f"{name}-{architecture}"
+            entries.append(entry | {"RepoTags": [tag]})
+        return entries
 
     def _put(self, kind: str, data: bytes) -> Json:
         digest = _digest(data)
@@ -152,6 +165,10 @@ def _add(
     entry.type = tarfile.DIRTYPE if content is None else tarfile.SYMTYPE
     entry.linkname = content or ""
     tar.addfile(entry)
+
+
+def _path(descriptor: Json) -> str:
+    return "blobs/" + str(descriptor["digest"]).replace(":", "/")
 
 
 def _digest(data: bytes) -> str:

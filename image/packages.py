@@ -17,7 +17,9 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-SUITE = "bookworm"
+SUITE = "trixie"
+# A machine with Debian 12 also has the keys for Debian 13, and its mirror has the packages.
+_MACHINE_SUITE = rf"(?<=\s)(?:bookworm|{SUITE})(?=(?:-updates|-security)?(?:\s|$))"
 # Debian's name for each architecture, and the kernel's.
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "service-precheck")
@@ -59,24 +61,14 @@ class Package:
             if (match := re.match(r"[a-z0-9][a-z0-9+.-]+", item.strip()))
         ]
 
-    def find(self, path: str) -> Path | None:
-        """Return the file with this path, such as `usr/lib/...`, or None if there is none.
-
-        Some packages still have this file under `lib/...`.
-        """
-        for candidate in (path, path.removeprefix("usr/")):
-            found = self.folder / candidate
-            if found.is_symlink() or found.exists():
-                return found
-        return None
-
 
 class Archive:
     """Debian's archive for one architecture."""
 
     def __init__(self, architecture: str, cache: Path = CACHE, *, update: bool = True) -> None:
         self.architecture = architecture
-        self.triplet = f"{MACHINES[architecture]}-linux-gnu"
+        # The folder with the shared libraries in each package.
+        self.lib = f"usr/lib/{MACHINES[architecture]}-linux-gnu"
         self._debs = cache / "debs"
         self._unpacked = cache / "unpacked" / architecture
         self._packages: dict[str, Package | None] = {}
@@ -101,6 +93,11 @@ class Archive:
         if package is None:
             raise Failed(f"Debian {SUITE} has no package {name} for {self.architecture}")
         return package
+
+    def dynamic_linker(self) -> str:
+        """Return the path of the dynamic linker in the package libc6."""
+        (linker,) = (self.need("libc6").folder / self.lib).glob("ld-linux-*")
+        return f"{self.lib}/{linker.name}"
 
     def _get(self, name: str) -> Package | None:
         listed = _fields(self._apt("apt-cache", "show", "--no-all-versions", name, check=False))
@@ -192,13 +189,13 @@ def settings() -> list[str]:
 
 
 def sources() -> dict[str, str]:
-    """Return the machine's package sources for our suite, by file type.
+    """Return sources for our suite on the machine's mirrors, by file type.
 
     Raise Failed if there are none.
     """
     stanzas: list[str] = []
     for path in sorted(ETC_APT.glob("sources.list.d/*.sources")):
-        for stanza in re.split(r"\n\s*\n", path.read_text()):
+        for stanza in re.split(r"\n\s*\n", _with_our_suite(path)):
             lines = [line for line in stanza.splitlines() if not line.startswith("#")]
             suites = [s for line in lines if line.startswith("Suites:") for s in line.split()[1:]]
             ours = suites and all(re.fullmatch(rf"{SUITE}(-updates|-security)?", s) for s in suites)
@@ -209,16 +206,19 @@ def sources() -> dict[str, str]:
         re.sub(r"\barch=[^\s\]]+", "", line)
         for path in [ETC_APT / "sources.list", *sorted(ETC_APT.glob("sources.list.d/*.list"))]
         if path.exists()
-        for line in path.read_text().splitlines()
+        for line in _with_our_suite(path).splitlines()
         if re.match(rf"deb\s+(\[[^]]*\]\s+)?\S+\s+{SUITE}(-updates|-security)?\s", line)
     ]
     if not stanzas and not one_line:
         raise Failed(
-            f"this machine has no package sources for Debian 12 ({SUITE}); build on Debian 12, "
-            "or use `docker build .`"
+            "this machine has no package sources for Debian 12 or 13; use `docker build .`"
         )
     found = {"sources": "\n\n".join(stanzas), "list": "\n".join(one_line)}
     return {suffix: f"{text}\n" for suffix, text in found.items() if text}
+
+
+def _with_our_suite(path: Path) -> str:
+    return re.sub(_MACHINE_SUITE, SUITE, path.read_text())
 
 
 def _fields(control: str) -> dict[str, str]:

@@ -2,6 +2,8 @@
 
     python -m image.root DIR [--architecture arm64] [--variant full]    # for the Dockerfile
 
+Everything that runs is in `/precheck`, even libc. So people can copy this folder into any image.
+
 There are three layers: Debian's files, our dependencies, and our own wheel. So for a new release, a
 node usually downloads only the last one. Each module is a .pyc file in the place of its source.
 Python imports such files itself, and never has to compile or write anything.
@@ -25,52 +27,53 @@ from pathlib import Path
 
 from elftools.elf.dynamic import DynamicSegment
 from elftools.elf.elffile import ELFFile
-from elftools.elf.segments import InterpSegment
 
 from . import wheels
 from .layout import File, Layer, tar_of
 from .packages import MACHINES, Archive, Failed, Package
-from .toolchain import STDLIB, STDLIB_PACKAGES, Toolchain, native_architecture
+from .toolchain import (
+    INTERPRETER,
+    INTERPRETER_PACKAGE,
+    LIBRARY_PACKAGES,
+    PYTHON_VERSION,
+    STDLIB,
+    STDLIB_PACKAGES,
+    Toolchain,
+    native_architecture,
+)
 from .variants import Variant
 
-PYTHON = "usr/bin/python3.11"
-SITE_PACKAGES = "usr/lib/python3/dist-packages"
-CERTIFICATES = "etc/ssl/certs"
+# This is not in `bin`, so that it never hides the application's Python on PATH.
+PYTHON = "precheck/libexec/python3"
+LIB = "precheck/lib"
+SITE_PACKAGES = f"{LIB}/python3/dist-packages"
+CERTIFICATES = "precheck/share/certs"
 
 # Patterns for the top-level modules of the standard library that are not in the image.
 OMITTED_MODULES = (
     # tests and development tools
     *("test", "unittest", "doctest", "pdb", "pydoc*", "venv", "_*test*", "_xx*", "xx*"),
     # interactive use, graphics and sound
-    *("curses", "_curses*", "readline", "turtle", "audioop", "ossaudiodev"),
+    *("curses", "_curses*", "readline", "turtle", "_pyrepl", "wave"),
     # databases and mailboxes
     *("dbm", "_dbm", "mailbox", "xmlrpc"),
     # modules that need further shared libraries
-    *("bz2", "_bz2", "lzma", "_lzma", "crypt", "_crypt", "nis", "_uuid"),
+    *("bz2", "_bz2", "lzma", "_lzma", "_uuid"),
     # Python versions of C modules
-    *("_pydecimal", "_pyio"),
+    *("_pydatetime", "_pydecimal", "_pyio"),
 )
 # Only the image `full` has XML for botocore, and SQLite and East Asian encodings for databases.
 FULL_MODULES = ("xml", "sqlite3", "_sqlite3", "_codecs_*", "_multibytecodec")
 # Files of wheels that are not in the image: scripts, and botocore's descriptions of all AWS
 # services that provide no credentials (17 MB).
 OMITTED_FILES = re.compile(r"[^/]+\.data/scripts/|botocore/data/(?!(signin|sso|sso-oidc|sts)/).+/")
-# These packages contain the shared libraries that Python and the wheels need.
-LIBRARY_PACKAGES = (
-    "libc6",
-    "libgcc-s1",
-    "libexpat1",
-    "libffi8",
-    "libsqlite3-0",
-    "libssl3",
-    "zlib1g",
-)
-# libc loads this library when a thread calls pthread_exit, without naming it in an ELF header.
-UNWINDER = "libgcc_s.so.1"
+# None of our ELF headers may name these libraries, but another image's copies would not fit our
+# libc. It loads the first when a thread ends. An older library in LD_PRELOAD needs the others.
+IMPLICIT_LIBRARIES = ("libgcc_s.so.1", "libdl.so.2", "libpthread.so.0", "librt.so.1")
 
-# -I ignores PYTHON* variables, which a gate may share with its application.
+# These options ignore the application's PYTHON* variables and the encoding of its locale.
 SCRIPT = """\
-#!/usr/bin/python3 -I
+#!/{python} -IXutf8
 import sys
 from {module} import {function}
 sys.exit({function}())
@@ -111,10 +114,10 @@ class Layers:
             partial(wheels.download, architecture=archive.architecture, offline=offline)
         )
         self._libraries = _unpack(self.wheels(Variant.DEFAULT))
-        python = _python(archive, (*OMITTED_MODULES, *FULL_MODULES))
+        python = _standard_library(archive, (*OMITTED_MODULES, *FULL_MODULES))
         self._debian = self._complete(python, self._libraries)
         self._bottom = {
-            "files from Debian 12": _compile(self._debian, toolchain),
+            "files from Debian 13": _compile(self._debian, toolchain),
             Variant.DEFAULT.lock_file: _compile(self._libraries, toolchain),
         }
         self._top = {project.filename: _compile(_unpack([project]) | _scripts(project), toolchain)}
@@ -124,16 +127,16 @@ class Layers:
         if variant is Variant.DEFAULT:
             return self._bottom | self._top
         libraries = _unpack(self.wheels(variant))
-        debian = _python(self._archive, OMITTED_MODULES) | _character_sets(self._archive)
+        debian = _standard_library(self._archive, OMITTED_MODULES) | _character_sets(self._archive)
         middle = {
-            "more files from Debian 12": self._added(self._complete(debian, libraries)),
+            "more files from Debian 13": self._added(self._complete(debian, libraries)),
             variant.lock_file: self._added(libraries),
         }
         return self._bottom | middle | self._top
 
     def _complete(self, debian: Layer, libraries: Layer) -> Layer:
         """Add the other files from Debian that Python and the libraries need. Return `debian`."""
-        _add_dynamic_linker(debian, self._archive)
+        debian |= _interpreter(self._archive, self._toolchain)
         _add_shared_libraries(debian, self._archive, debian | libraries)
         _add_certificates(debian, self._archive, self._toolchain)
         _add_package_data(debian, self._archive)
@@ -145,14 +148,18 @@ class Layers:
         return _compile({path: files[path] for path in sorted(paths)}, self._toolchain)
 
 
-def _python(archive: Archive, omitted_modules: tuple[str, ...]) -> Layer:
-    """Return the interpreter and its standard library."""
-    interpreter = archive.need("python3.11-minimal")
-    layer = {
-        "lib": File(link="usr/lib"),
-        "usr/bin/python3": File(link="python3.11", package=interpreter),
-        PYTHON: _read(interpreter, PYTHON),
+def _interpreter(archive: Archive, toolchain: Toolchain) -> Layer:
+    """Return the dynamic linker, and a Python that uses it."""
+    linker = f"{LIB}/{Path(archive.dynamic_linker()).name}"
+    python = _read(archive.need(INTERPRETER_PACKAGE), INTERPRETER)
+    return {
+        linker: _read(archive.need("libc6"), archive.dynamic_linker()),
+        PYTHON: replace(python, data=toolchain.relocate(python.data, Path("/", linker))),
     }
+
+
+def _standard_library(archive: Archive, omitted_modules: tuple[str, ...]) -> Layer:
+    layer = {}
     for package in map(archive.need, STDLIB_PACKAGES):
         folder = package.folder / STDLIB
         for path in sorted([*folder.rglob("*.py"), *folder.rglob("*.so")]):
@@ -161,16 +168,17 @@ def _python(archive: Archive, omitted_modules: tuple[str, ...]) -> Layer:
             module = top_level.partition(".")[0]
             omitted = any(fnmatch.fnmatch(module, pattern) for pattern in omitted_modules)
             if not omitted and not path.is_symlink():
-                layer[f"{STDLIB}/{relative}"] = File(path.read_bytes(), package=package)
+                file = File(path.read_bytes(), package=package)
+                layer[f"{LIB}/python{PYTHON_VERSION}/{relative}"] = file
     return layer
 
 
 def _character_sets(archive: Archive) -> Layer:
     """Return the modules of iconv(3). Without them, pymssql cannot even connect."""
     libc = archive.need("libc6")
-    found = (libc.folder / "usr/lib" / archive.triplet / "gconv").rglob("*")
-    paths = (str(path.relative_to(libc.folder)) for path in found if path.is_file())
-    return {path: _read(libc, path) for path in paths}
+    folder = libc.folder / archive.lib
+    paths = (path.relative_to(folder) for path in folder.glob("gconv/**/*") if path.is_file())
+    return {f"{LIB}/{path}": _read(libc, f"{archive.lib}/{path}") for path in paths}
 
 
 def _unpack(packages: Iterable[wheels.Wheel]) -> Layer:
@@ -187,8 +195,8 @@ def _scripts(wheel: wheels.Wheel) -> Layer:
     """Return the commands that a wheel declares."""
     layer = {}
     for entry_point in wheel.distribution.entry_points.select(group="console_scripts"):
-        script = SCRIPT.format(module=entry_point.module, function=entry_point.attr)
-        layer[f"usr/bin/{entry_point.name}"] = File(script.encode(), executable=True)
+        script = SCRIPT.format(python=PYTHON, module=entry_point.module, function=entry_point.attr)
+        layer[f"precheck/bin/{entry_point.name}"] = File(script.encode(), executable=True)
     return layer
 
 
@@ -203,23 +211,11 @@ def _compile(layer: Layer, toolchain: Toolchain) -> Layer:
 
 def _read(package: Package, path: str) -> File:
     """Return a file of a package. Follow symbolic links."""
-    unpacked = package.find(path)
-    if unpacked is None:
+    unpacked = package.folder / path
+    if not unpacked.exists():
         raise Failed(f"{package.deb.name} does not contain {path}")
     executable = bool(unpacked.stat().st_mode & 0o100)
     return File(unpacked.read_bytes(), package=package, executable=executable)
-
-
-def _add_dynamic_linker(layer: Layer, archive: Archive) -> None:
-    """Add the dynamic linker, and a link at the path where Python expects it."""
-    libc = archive.need("libc6")
-    (segment,) = ELFFile(io.BytesIO(layer[PYTHON].data)).iter_segments("PT_INTERP")
-    assert isinstance(segment, InterpSegment)
-    _, folder, name = Path(segment.get_interp_name()).parts
-    target = f"usr/lib/{archive.triplet}/{name}"
-    layer[target] = _read(libc, target)
-    layer[folder] = File(link=f"usr/{folder}")
-    layer[f"usr/{folder}/{name}"] = File(link=f"/{target}", package=libc)
 
 
 def _add_shared_libraries(layer: Layer, archive: Archive, files: Layer) -> None:
@@ -227,15 +223,16 @@ def _add_shared_libraries(layer: Layer, archive: Archive, files: Layer) -> None:
     packages = [archive.need(name) for name in LIBRARY_PACKAGES]
     needed = {name for file in files.values() for name in _needed_libraries(file)}
     # Some wheels bring their own libraries.
-    pending = [UNWINDER, *(needed - {Path(path).name for path in files})]
+    pending = [*IMPLICIT_LIBRARIES, *(needed - {Path(path).name for path in files})]
     while pending:
-        path = f"usr/lib/{archive.triplet}/{pending.pop()}"
+        name = pending.pop()
+        source, path = f"{archive.lib}/{name}", f"{LIB}/{name}"
         if path in layer:
             continue
-        provider = next((package for package in packages if package.find(path)), None)
-        if provider is None:
-            raise Failed(f"the image needs {path}; add its package to LIBRARY_PACKAGES")
-        layer[path] = _read(provider, path)
+        providers = [package for package in packages if (package.folder / source).exists()]
+        if not providers:
+            raise Failed(f"the image needs {name}; add its package to LIBRARY_PACKAGES")
+        layer[path] = _read(providers[0], source)
         pending += _needed_libraries(layer[path])
 
 
@@ -266,8 +263,9 @@ def _add_certificates(layer: Layer, archive: Archive, toolchain: Toolchain) -> N
         for link in sorted(folder.iterdir()):
             if link.is_symlink():
                 layer[f"{CERTIFICATES}/{link.name}"] = File(link.read_bytes(), package=package)
-    # OpenSSL's default folder.
-    layer["usr/lib/ssl/certs"] = File(link=f"/{CERTIFICATES}")
+    # In our own image, a volume in the usual place changes what OpenSSL trusts.
+    layer["etc/ssl/certs"] = File(link=f"../../{CERTIFICATES}")
+    layer["usr/lib/ssl/certs"] = File(link="/etc/ssl/certs")
 
 
 def _add_package_data(layer: Layer, archive: Archive) -> None:
@@ -279,7 +277,7 @@ def _add_package_data(layer: Layer, archive: Archive) -> None:
         layer[f"var/lib/dpkg/status.d/{package.name}"] = File(
             package.control.encode(), package=package
         )
-        path = f"usr/share/doc/{package.name}/copyright"
+        path = f"precheck/share/doc/{package.name}/copyright"
         layer[path] = File(_copyright(archive, package).read_bytes(), package=package)
 
 

@@ -1,4 +1,4 @@
-"""Run Debian's Python and OpenSSL from their unpacked packages.
+"""Run Debian's Python, OpenSSL and patchelf from their unpacked packages.
 
 Bytecode depends on the version of Python, and compressed data on that of zlib. With the versions
 that are in the image, the same packages give the same digest on every machine.
@@ -13,8 +13,16 @@ from pathlib import Path
 
 from .packages import MACHINES, Archive, Failed
 
-STDLIB = "usr/lib/python3.11"
-STDLIB_PACKAGES = ("libpython3.11-minimal", "libpython3.11-stdlib")
+PYTHON_VERSION = "3.13"
+INTERPRETER = f"usr/bin/python{PYTHON_VERSION}"
+INTERPRETER_PACKAGE = f"python{PYTHON_VERSION}-minimal"
+STDLIB = f"usr/lib/python{PYTHON_VERSION}"
+STDLIB_PACKAGES = (f"libpython{PYTHON_VERSION}-minimal", f"libpython{PYTHON_VERSION}-stdlib")
+# These packages contain the shared libraries that the programs and the wheels need.
+LIBRARY_PACKAGES = (
+    *("libc6", "libexpat1", "libffi8", "libgcc-s1", "libsqlite3-0"),
+    *("libssl3t64", "libstdc++6", "libzstd1", "zlib1g"),
+)
 COMPRESS = """
 import gzip, sys
 sys.stdout.buffer.write(gzip.compress(sys.stdin.buffer.read(), mtime=0))
@@ -54,6 +62,18 @@ class Toolchain:
         """Create the links with which OpenSSL finds the certificates in a folder."""
         self._run(self._archive.need("openssl").folder / "usr/bin/openssl", "rehash", folder)
 
+    def relocate(self, program: bytes, linker: Path) -> bytes:
+        """Return a program that uses this dynamic linker, and the libraries next to it."""
+        patchelf = self._archive.need("patchelf").folder / "usr/bin/patchelf"
+        with tempfile.TemporaryDirectory() as folder:
+            file = Path(folder, "program")
+            file.write_bytes(program)
+            # Unlike RUNPATH, RPATH wins over LD_LIBRARY_PATH, and applies to Python's modules, too.
+            self._run(patchelf, "--force-rpath", "--set-rpath", linker.parent, file)
+            # In one run, or in the other order, patchelf 0.18 writes a program that crashes.
+            self._run(patchelf, "--set-interpreter", linker, file)
+            return file.read_bytes()
+
     def _python(self, *arguments: str, stdin: bytes = b"") -> bytes:
         minimal, rest = (self._archive.need(name).folder for name in STDLIB_PACKAGES)
         environment = {
@@ -62,19 +82,15 @@ class Toolchain:
             # Bytecode contains sets of strings. The order of their items depends on this seed.
             "PYTHONHASHSEED": "0",
         }
-        python = self._archive.need("python3.11-minimal").folder / "usr/bin/python3.11"
+        python = self._archive.need(INTERPRETER_PACKAGE).folder / INTERPRETER
         return self._run(python, "-BPS", *arguments, stdin=stdin, environment=environment)
 
     def _run(
         self, *command: str | Path, stdin: bytes = b"", environment: dict[str, str] | None = None
     ) -> bytes:
         archive = self._archive
-        libraries = [
-            str(archive.need(name).folder / folder / archive.triplet)
-            for name in ("libc6", "libexpat1", "libssl3", "zlib1g")
-            for folder in ("lib", "usr/lib")
-        ]
-        linker = next((archive.need("libc6").folder / "lib" / archive.triplet).glob("ld-linux-*"))
+        libraries = [str(archive.need(name).folder / archive.lib) for name in LIBRARY_PACKAGES]
+        linker = archive.need("libc6").folder / archive.dynamic_linker()
         result = subprocess.run(
             [linker, "--library-path", ":".join(libraries), *command],
             input=stdin,

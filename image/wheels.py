@@ -13,11 +13,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from .packages import CACHE, MACHINES, Failed
+from .toolchain import PYTHON_VERSION
 from .variants import Variant
 
 PROJECT = Path(__file__).resolve().parent.parent
-# Debian 12 has glibc 2.36. pip prefers the platforms that come first.
-PLATFORMS = (*(f"manylinux_2_{minor}" for minor in range(36, 16, -1)), "manylinux2014")
+# Debian 13 has glibc 2.41. pip prefers the platforms that come first.
+PLATFORMS = (*(f"manylinux_2_{minor}" for minor in range(41, 16, -1)), "manylinux2014")
 
 
 @dataclass(frozen=True)
@@ -52,12 +53,12 @@ def download(variant: Variant, architecture: str, *, offline: bool = False) -> l
     """Return the wheels in the lock file. pip checks their hashes, even if they are cached."""
     lock_file = PROJECT / variant.lock_file
     lock_digest = hashlib.sha256(lock_file.read_bytes()).hexdigest()[:16]
-    folder = CACHE / "wheels" / f"{architecture}-{lock_digest}"
+    folder = CACHE / "wheels" / f"{architecture}-{PYTHON_VERSION}-{lock_digest}"
     _pip(
         "download",
         "--require-hashes",
         "--only-binary=:all:",
-        "--python-version=3.11",
+        f"--python-version={PYTHON_VERSION}",
         f"--requirement={lock_file}",
         f"--dest={folder}",
         *(f"--platform={platform}_{MACHINES[architecture]}" for platform in PLATFORMS),

@@ -20,7 +20,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.net import tls
+from service_precheck.net import roots
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
 from tests.bed import macos
@@ -188,11 +188,11 @@ def test_python_without_root_certificates_uses_those_of_macos(
     """Python from python.org has no root certificates, but macOS has a file with them."""
     paths = ssl.get_default_verify_paths()._replace(cafile="", capath="")
     monkeypatch.setattr(ssl, "get_default_verify_paths", lambda: paths)
-    monkeypatch.setattr(tls, "_MAC_ROOTS", str(authority.file))
+    monkeypatch.delenv("SSL_CERT_FILE", raising=False)
+    monkeypatch.delenv("SSL_CERT_DIR", raising=False)
     target = f"tls://localhost:{enter(Server(hang, tls=TLS(authority.issue()))).port}"
-    monkeypatch.setattr(sys, "platform", "linux")
     assert ask(target).cause == "tls-untrusted"
-    monkeypatch.setattr(sys, "platform", "darwin")
+    monkeypatch.setattr(roots, "BUNDLES", (str(authority.file),))
     assert ask(target).ready
 
 

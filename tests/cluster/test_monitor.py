@@ -123,7 +123,14 @@ def test_restart_during_an_outage(story: Namespace, replicas: set[str]) -> None:
     end_it = "import posix; posix.kill(1, 15)"
     with endpoints(story) as history:
         story.kubectl(
-            "exec", pod, "-c=monitor", "--", "/usr/bin/python3", "-ISc", end_it, check=False
+            "exec",
+            pod,
+            "-c=monitor",
+            "--",
+            "/precheck/libexec/python3",
+            "-ISc",
+            end_it,
+            check=False,
         )
         until(lambda: story.restarts()[f"{pod}/monitor"] == 1, story.problems)
         until(lambda: history()[-1] == replicas, story.problems)

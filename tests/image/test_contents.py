@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import hashlib
-import importlib.util
 import io
 import json
 import os
+import pickle
 import re
 import subprocess
 import sys
@@ -21,13 +21,21 @@ from spdx_tools.spdx.parser.parse_anything import parse_file
 from spdx_tools.spdx.validation.document_validator import validate_full_spdx_document
 
 from image.packages import CACHE, Archive
+from image.root import IMPLICIT_LIBRARIES
 from image.variants import Variant
 from tests.bed.process import need
 from tests.image.containers import Image, Json
 
 ROOT = Path(__file__).parents[2]
-SITE_PACKAGES = "usr/lib/python3/dist-packages"
-COMMANDS = {"usr/bin/service-precheck", "usr/bin/precheck", "usr/bin/kubectl-precheck"}
+SITE_PACKAGES = "precheck/lib/python3/dist-packages"
+COMMANDS = {f"precheck/bin/{name}" for name in ("service-precheck", "precheck", "kubectl-precheck")}
+PYTHON = "precheck/libexec/python3"
+CERTIFICATES = "precheck/share/certs/"
+CHECK_BYTECODE = """
+import importlib.util, pickle, sys
+for name, bytecode, sources in pickle.load(sys.stdin.buffer):
+    assert bytecode[8:16] in map(importlib.util.source_hash, sources), name
+"""
 
 
 def test_is_small(image: Image, variant: Variant) -> None:
@@ -46,7 +54,7 @@ def test_runs_the_gate_as_a_numeric_user(image: Image) -> None:
 
     The container runs the gate, so its arguments are targets.
     """
-    assert image.config["config"]["Entrypoint"] == ["service-precheck"]
+    assert image.config["config"]["Entrypoint"] == ["/precheck/bin/service-precheck"]
     assert image.config["config"]["User"] == "65532:65532"
     assert image.config["config"].get("Cmd") is None
 
@@ -67,7 +75,7 @@ def test_has_no_shell_and_no_source(image: Image) -> None:
         for name, entry in image.entries().items()
         if entry.isfile() and entry.mode & 0o111 and not re.search(r"\.so[.\d]*$", name)
     }
-    assert programs == COMMANDS | {"usr/bin/python3.11"}
+    assert programs == COMMANDS | {PYTHON}
     names = {Path(name).name for name, entry in image.entries().items() if not entry.isdir()}
     assert not names & {"sh", "bash", "dash", "busybox", "env", "perl", "openssl", "ld.so.cache"}
     assert not [name for name in image.entries() if name.endswith(".py")]
@@ -85,7 +93,7 @@ def test_has_the_needed_shared_libraries(image: Image, tmp_path: Path) -> None:
     others."""
     readelf = need("readelf", "binutils")
     files = image.files()
-    libraries = {Path(name).name for name in files if re.search(r"-gnu/[^/]+$", name)}
+    libraries = {Path(name).name for name in files if re.fullmatch(r"precheck/lib/[^/]+", name)}
     bundled = {Path(name).name for name in files if ".libs/" in name or "/gconv/" in name}
     all_needed = set()
     for name, data in files.items():
@@ -95,19 +103,20 @@ def test_has_the_needed_shared_libraries(image: Image, tmp_path: Path) -> None:
             printed = subprocess.run(command, capture_output=True, text=True, check=True).stdout
             needed = set(re.findall(r"\(NEEDED\).*\[(.+)\]", printed))
             assert needed <= libraries | bundled, name
+            # With RUNPATH, a file would use the libraries of the image around the folder.
+            assert "(RUNPATH)" not in printed or "/gconv/" in name, name
             all_needed |= needed
-    # No ELF header mentions this library, because libc loads it only when a thread ends.
-    assert libraries - all_needed <= {"libgcc_s.so.1"}
+    assert libraries - all_needed <= set(IMPLICIT_LIBRARIES)
 
 
-def test_every_file_comes_from_a_listed_package(image: Image, bill: Json) -> None:
+def test_every_file_comes_from_a_listed_package(image: Image, bill: Json, root: Path) -> None:
     """Each file outside the wheels comes from a package in the bill of materials."""
     packages = debian(bill, image.architecture)
     packaged: dict[str, set[bytes]] = {}
     for deb in (CACHE / "debs").glob("*.deb"):
         if hashlib.sha256(deb.read_bytes()).hexdigest() in packages.values():
             for name, data in contents(deb).items():
-                packaged.setdefault(without_usr(name), set()).add(data)
+                packaged.setdefault(without_prefix(name), set()).add(data)
     assert packaged
     certificates = {
         hashlib.sha256(data).hexdigest()
@@ -115,21 +124,31 @@ def test_every_file_comes_from_a_listed_package(image: Image, bill: Json) -> Non
         if name.startswith("share/ca-certificates/")
         for data in copies
     }
+    modules = []
     for name, data in image.files().items():
         if name in COMMANDS or name.startswith(SITE_PACKAGES):
             continue
-        if name.startswith("etc/ssl/certs/"):
+        if name.startswith(CERTIFICATES):
             assert hashlib.sha256(data).hexdigest() in certificates, name
         elif name.startswith("var/lib/dpkg/status.d/"):
             assert Path(name).name in packages
         elif name.endswith(".pyc"):
-            sources = packaged[without_usr(name).removesuffix("c")]
-            assert data[8:16] in {importlib.util.source_hash(source) for source in sources}
+            modules.append((name, data, packaged[without_prefix(name).removesuffix("c")]))
+        elif name == PYTHON:
+            assert machine_code(data) in set(map(machine_code, packaged["bin/python3.13"]))
         elif name.endswith("/copyright"):
             assert name.split("/")[-2] in packages
         else:
-            sums = {hashlib.sha256(copy).hexdigest() for copy in packaged[without_usr(name)]}
+            sums = {hashlib.sha256(copy).hexdigest() for copy in packaged[without_prefix(name)]}
             assert hashlib.sha256(data).hexdigest() in sums, name
+    # The hash of a source depends on the version of Python, so the image's own must check it.
+    python: list[str | Path] = [
+        next(root.glob("precheck/lib/ld-*")),
+        "--library-path",
+        root / "precheck/lib",
+    ]
+    python += [root / PYTHON, "-Ic", CHECK_BYTECODE]
+    subprocess.run(python, input=pickle.dumps(modules), check=True)
 
 
 def test_top_layer_is_the_wheel(image: Image, dist: Path) -> None:
@@ -168,7 +187,7 @@ def test_openssl_finds_the_root_certificates(own_image: Image, tmp_path: Path) -
     certificate."""
     openssl = need("openssl", "openssl")
     roots = {
-        name: data for name, data in own_image.files().items() if name.startswith("etc/ssl/certs/")
+        name: data for name, data in own_image.files().items() if name.startswith(CERTIFICATES)
     }
     assert len(roots) > 100
     for name, data in roots.items():
@@ -273,9 +292,16 @@ def contents(deb: Path) -> dict[str, bytes]:
     return found | {name: found[target] for name, target in links.items() if target in found}
 
 
-def without_usr(path: str) -> str:
-    """Return the path without `usr/`, because some packages use `/usr/lib` and others `/lib`."""
-    return path.removeprefix("usr/")
+def without_prefix(path: str) -> str:
+    """Return the part of a path that is the same in a package and in the image."""
+    return re.sub(r"^usr/|^precheck/|(?<=lib/)\w+-linux-gnu/", "", path)
+
+
+def machine_code(program: bytes) -> str:
+    """Return the digest of a program's instructions, which patchelf does not change."""
+    section = ELFFile(io.BytesIO(program)).get_section_by_name(".text")
+    assert section
+    return hashlib.sha256(section.data()).hexdigest()
 
 
 def resolve(entries: dict[str, tarfile.TarInfo], name: str) -> str:

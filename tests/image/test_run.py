@@ -22,6 +22,7 @@ from tests.image.containers import LIMIT_BYTES, SMALL_LIMIT_BYTES, Container, Im
 pytestmark = pytest.mark.timeout(300)
 
 SOURCE = Path(__file__).parents[2] / "src/service_precheck"
+PYTHON = "/precheck/libexec/python3"
 RESOLVER = "10.96.0.10"
 # The kubelet writes this for a pod in the namespace "namespace".
 RESOLV_CONF = resolv_conf(
@@ -236,7 +237,7 @@ def test_every_module_imports(start: Start) -> None:
         if path.name != "__main__.py" and not path.is_relative_to(SOURCE / "integrations"):
             parts = path.relative_to(SOURCE.parent).with_suffix("").parts
             names |= {".".join(parts).removesuffix(".__init__"), *imported(path)}
-    with start("-I", "-c", IMPORT_MODULES, *sorted(names), entrypoint=["python3"]) as python:
+    with start("-I", "-c", IMPORT_MODULES, *sorted(names), entrypoint=[PYTHON]) as python:
         done = python.wait()
     assert (done.status, done.stderr) == (0, ""), done
 
@@ -269,16 +270,16 @@ def test_demo_runs(start: Start, tmp_path: Path) -> None:
 
 def test_tls_trusts_the_public_roots(start: Start, own_image: Image) -> None:
     """OpenSSL's default folder contains the public root certificates."""
-    roots = [name for name in own_image.entries() if name.startswith("etc/ssl/certs/")]
+    roots = [name for name in own_image.entries() if name.startswith("precheck/share/certs/")]
     code = "import os, ssl; print(len(os.listdir(ssl.get_default_verify_paths().capath)))"
-    with start("-IS", "-c", code, entrypoint=["/usr/bin/python3"]) as python:
+    with start("-IS", "-c", code, entrypoint=[PYTHON]) as python:
         done = python.wait()
     assert (done.status, done.stdout) == (0, f"{len(roots)}\n"), done
 
 
 def test_exits_cleanly_with_a_running_thread(start: Start) -> None:
     """The process does not abort if a daemon thread wakes up during the exit."""
-    with start("-IS", "-c", THREAD_AT_EXIT, entrypoint=["/usr/bin/python3"]) as python:
+    with start("-IS", "-c", THREAD_AT_EXIT, entrypoint=[PYTHON]) as python:
         done = python.wait()
     assert (done.status, done.stderr) == (0, ""), done
 
@@ -290,16 +291,16 @@ def test_nothing_can_be_written(start: Start) -> None:
         "status = dict(line.split(':\\t') for line in open('/proc/self/status') if ':\\t' in "
         "line)\n"
         "print(os.getpid(), os.getuid(), status['CapBnd'].strip(), status['NoNewPrivs'].strip())\n"
-        "for folder in ('/', '/etc', '/usr/lib/python3'):\n"
+        "for folder in ('/', '/etc', '/precheck'):\n"
         "    try:\n"
         "        open(f'{folder}/x', 'w')\n"
         "    except OSError as error:\n"
         "        print(folder, error.strerror)\n"
     )
-    with start("-IS", "-c", code, entrypoint=["/usr/bin/python3"]) as python:
+    with start("-IS", "-c", code, entrypoint=[PYTHON]) as python:
         first, *rest = python.wait().stdout.splitlines()
     assert first == "1 65532 0000000000000000 1"
-    assert [line.partition(" ")[0] for line in rest] == ["/", "/etc", "/usr/lib/python3"]
+    assert [line.partition(" ")[0] for line in rest] == ["/", "/etc", "/precheck"]
 
 
 def contains(path: Path, text: str) -> bool:

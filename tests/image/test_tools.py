@@ -80,7 +80,7 @@ def test_podman_loads_its_own_architecture(archive: str, name: str, tmp_path: Pa
         podman += ["--runroot", short, "--storage-driver", "vfs"]
         assert name in run(*podman, "load", "--input", archive)
         shown = json.loads(run(*podman, "inspect", "--type", "image", name))
-    assert shown[0]["Config"]["Entrypoint"] == ["service-precheck"]
+    assert shown[0]["Config"]["Entrypoint"] == ["/precheck/bin/service-precheck"]
 
 
 def test_registry_has_both_architectures(dist: Path, archive: str, tmp_path: Path) -> None:

@@ -1,13 +1,11 @@
 """TLS for streams: bytes in, bytes out, without a socket.
 
-OpenSSL verifies the chain and the host name (RFC 5280, RFC 6125). It also finds the system's root
-certificates, including those in SSL_CERT_FILE and SSL_CERT_DIR. TLS 1.2 is the oldest version.
+OpenSSL verifies the chain and the host name (RFC 5280, RFC 6125). TLS 1.2 is the oldest version.
 """
 
 import os
 import re
 import ssl
-import sys
 import sysconfig
 import threading
 import time
@@ -22,6 +20,7 @@ from service_precheck.core.secrets import printable
 from service_precheck.system.files import file_version
 
 from .addresses import plain_host
+from .roots import default_roots, system_roots
 from .ssl_internals import ObservedObject, observe
 from .tls_settings import Session, Settings
 
@@ -37,8 +36,6 @@ _HOST_MISMATCH = 62
 _ADDRESS_MISMATCH = 64
 # Types of records (RFC 8446 section 5.1).
 _ALERT, _HANDSHAKE = 21, 22
-# The root certificates of macOS. Python from python.org has none until the user installs them.
-_MAC_ROOTS = "/etc/ssl/cert.pem"
 # Python's own list lacks ciphers that curl and most drivers accept. Distributions build Python
 # without this list, so that the system's policy applies.
 _HAS_PYTHON_CIPHERS = sysconfig.get_config_var("PY_SSL_DEFAULT_CIPHERS") == 1
@@ -300,7 +297,7 @@ class Contexts:
 
     def get(self, settings: Settings) -> ssl.SSLContext:
         """Return the context for `settings`. Raises NotReady (`local`) if a file is unusable."""
-        roots = (settings.ca,) if settings.ca or settings.insecure else _system_roots()
+        roots = (settings.ca,) if settings.ca or settings.insecure else system_roots()
         if not os.path.isfile(roots[0]):
             return _create_context(settings)
         files = (*roots, settings.cert, settings.key)
@@ -338,14 +335,6 @@ def refuse_pipes(settings: Settings) -> None:
                 raise blocked(Cause.LOCAL, f"{path} is a pipe, which can be read only once", hint)
 
 
-def _system_roots() -> tuple[str, str]:
-    """Return the file and the folder with the system's root certificates. Either may be empty."""
-    paths = ssl.get_default_verify_paths()
-    if sys.platform == "darwin" and not (paths.cafile or paths.capath):
-        return _MAC_ROOTS, ""
-    return paths.cafile or "", paths.capath or ""
-
-
 def _create_context(settings: Settings) -> ssl.SSLContext:
     # `create_default_context` would make the verdicts depend on the version of Python.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -364,8 +353,8 @@ def _create_context(settings: Settings) -> ssl.SSLContext:
         # Trust an intermediate authority in `ca` as much as a root.
         context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
         _load_authorities(context, settings.ca)
-    elif _system_roots() == (_MAC_ROOTS, ""):
-        _load_authorities(context, _MAC_ROOTS)
+    elif (roots := system_roots()) != default_roots():
+        _load_authorities(context, roots.file or roots.folder)
     else:
         context.set_default_verify_paths()
     if settings.cert:

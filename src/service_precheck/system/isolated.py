@@ -26,14 +26,15 @@ def call(
     arguments: Mapping[str, object],
     deadline: float,
     is_abandoned: Callable[[], bool] = lambda: False,
+    defaults: Mapping[str, str] | None = None,
 ) -> Any:  # noqa: ANN401 any JSON value
     """Return the result of the function `MODULE:NAME`. This process does not import the module.
 
-    Raises TimeoutError, ChildProcessError if the child ends without a result, or NotReady if it
-    does not start.
+    The child also gets the variables in `defaults`, unless they are set. Raises TimeoutError,
+    ChildProcessError if the child ends without a result, or NotReady if it does not start.
     """
     request = json.dumps([function, arguments, deadline - clock.monotonic()])
-    variables = child_environment() | {_REQUEST_VARIABLE: request}
+    variables = {**(defaults or {}), **child_environment(), _REQUEST_VARIABLE: request}
     python = find_interpreter(sys.exec_prefix) or "python3"
     words = ("-Ic", _PROGRAM, *map(str, sys.path))
     command = Command(python, words, variables, deadline)

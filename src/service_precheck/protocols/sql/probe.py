@@ -1,6 +1,8 @@
 """Any SQL database: does its driver log in, and does the dialect's ping succeed?"""
 
+import os
 import re
+import sys
 from collections.abc import Mapping
 from dataclasses import replace
 from urllib.parse import unquote_plus
@@ -12,6 +14,7 @@ from service_precheck.core.secrets import keep_secret, printable, redacted
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
+from service_precheck.net.roots import system_roots
 from service_precheck.system import isolated
 from service_precheck.targets import dialects
 from service_precheck.targets.extras import INSTALL_DIALECT, SQL, Requirement
@@ -114,12 +117,24 @@ def _url(target: Target) -> str:
     ).spelled()
 
 
+def _system_paths() -> dict[str, str]:
+    """Return the variables with which a driver's libraries find the files of this system."""
+    roots = system_roots()
+    paths = {
+        "SSL_CERT_FILE": roots.file,
+        "SSL_CERT_DIR": roots.folder,
+        # `/precheck` has its own modules for iconv(3), which pymssql needs.
+        "GCONV_PATH": f"{sys.base_prefix}/lib/gconv",
+    }
+    return {name: path for name, path in paths.items() if os.path.exists(path)}
+
+
 def _run_driver(request: Mapping[str, object], attempt: Attempt) -> tuple[Cause | None, str, bool]:
     """Return the result of `worker.run`. Raises NotReady."""
     function = f"{__package__}.worker:run"
     try:
         cause, message, inconclusive = isolated.call(
-            function, request, attempt.deadline, attempt.is_abandoned
+            function, request, attempt.deadline, attempt.is_abandoned, _system_paths()
         )
     except TimeoutError:
         seen = f"the driver did not finish in {attempt.limit()}"

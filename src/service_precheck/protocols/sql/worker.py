@@ -3,7 +3,6 @@
 import asyncio
 import os
 import re
-import ssl
 import sys
 from pathlib import Path
 from typing import NamedTuple
@@ -89,9 +88,6 @@ def _configure_freetds(ca: str) -> None:
     """Make pymssql require TLS. With `ca`, it also checks the certificate."""
     if sys.platform != "linux" or not os.path.isdir("/proc/self/fd"):
         raise blocked(Cause.UNSUPPORTED, "checking a certificate with pymssql needs Linux's /proc")
-    # Its own copy of OpenSSL does not know where this system keeps its authorities.
-    paths = ssl.get_default_verify_paths()
-    os.environ.update(SSL_CERT_FILE=paths.cafile or "", SSL_CERT_DIR=paths.capath or "")
     # A container may have no writable folder.
     file = os.memfd_create("freetds.conf")
     os.pwrite(file, f"[global]\nencryption = require\nca file = {ca}\n".encode(), 0)

@@ -21,8 +21,8 @@ _OWN_IMAGE = re.compile(
 # The programs of the image, and the folders with its libraries or with files of the container
 # runtime.
 _PRESENT = (
-    *(f"/usr/bin/{name}" for name in ("precheck", "python3", "python3.11", "service-precheck")),
-    *("/dev", "/lib", "/lib64", "/proc", "/usr/lib", "/usr/lib64"),
+    *(f"/precheck/bin/{name}" for name in ("kubectl-precheck", "precheck", "service-precheck")),
+    *("/dev", "/precheck/lib", "/precheck/libexec", "/proc"),
 )
 
 
@@ -118,7 +118,7 @@ def _path_of(program: str, container: ResolvedContainer) -> str | None:
         return posixpath.join(container.spec.working_dir, program)
     if container.may_set("PATH"):
         return None
-    return f"/usr/bin/{program}"
+    return f"/precheck/bin/{program}"
 
 
 def _folder(path: str) -> str:
