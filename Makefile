@@ -28,7 +28,7 @@ WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1); \
 BIN := .venv/bin
 PYTEST = $(BIN)/python -m pytest
 LOCAL_TESTS = -n $(WORKERS) --dist worksteal \
-	--ignore=tests/image --ignore=tests/cluster --ignore-glob='*/real'
+	--ignore=tests/image --ignore=tests/docker --ignore=tests/cluster --ignore-glob='*/real'
 # The tests of the code that uses libraries.
 LIBRARY_TESTS = $(LOCAL_TESTS) -m 'not system' tests/cli tests/report tests/stack/shell \
 	tests/net/test_http1.py tests/net/test_http2.py tests/net/test_tls.py \
@@ -145,12 +145,17 @@ bench-outages: .venv/dev.stamp ## measure the monitor in ten outages of a real a
 	$(BIN)/python -m bench.outages $(ARGS)
 
 .PHONY: image
-image: dist/image.stamp ## build the container images in dist (needs Debian 12)
+image: dist/image.stamp ## build the container images in dist (needs Debian 12 or 13)
 
 .PHONY: image-test
 image-test: dist/image.stamp dist/package.stamp ## test the container images (needs root and runc)
 	@$(BIN)/python -m tools.servers image
 	$(PYTEST) tests/image -n 3 --dist loadfile $(ARGS)
+
+.PHONY: docker-test
+docker-test: dist/image.stamp ## test the image with a real Docker engine and Compose (needs root, Debian and micromamba)
+	@$(BIN)/python -m tools.servers docker
+	$(PYTEST) tests/docker -n 3 --dist loadfile $(ARGS)
 
 .PHONY: package
 package: dist/package.stamp ## build the Python package in dist: a wheel and a source archive

@@ -8,7 +8,3 @@ updates:
   - package-ecosystem: github-actions
     directory: /
     schedule: {interval: monthly}
-  # Not the Dockerfile at the top: the image is made from the packages of Debian 12.
-  - package-ecosystem: docker
-    directory: /examples/python-image
-    schedule: {interval: monthly}

@@ -5,6 +5,7 @@ nav:
       - Kubernetes: guides/kubernetes.md
       - Flux: guides/flux.md
       - Docker Compose: guides/compose.md
+      - Your own image: guides/own-image.md
       - CI: guides/ci.md
       - pytest: guides/pytest.md
       - Django: guides/django.md

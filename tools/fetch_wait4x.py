@@ -17,7 +17,7 @@ from tools.servers.paths import cache
 
 
 def fetch(folder: Path) -> Path:
-    source = apt.unstable_source()
+    source = apt.source("sid")
     if source is None:
         sys.exit("this machine has no apt source for Debian, so it cannot download wait4x")
     with tempfile.TemporaryDirectory() as scratch:

@@ -15,7 +15,7 @@ jobs:
     # Some tests set resource limits or start Kubernetes. They need control groups of version 1, which
     # GitHub's own runners do not have.
     runs-on: [self-hosted, linux, cgroup-v1]
-    # `make image` needs Debian 12. The tests need privileges to create namespaces and containers.
+    # The tests need Debian 12, and privileges to create namespaces and containers.
     container:
       image: debian:12
       options: --privileged

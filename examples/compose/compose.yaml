@@ -1,30 +1,29 @@
 services:
   db:
-    image: mariadb:11
+    image: postgres:17
     environment:
-      MARIADB_RANDOM_ROOT_PASSWORD: "1"
-      MARIADB_DATABASE: shop
-      MARIADB_USER: app
-      MARIADB_PASSWORD_FILE: /run/secrets/db
+      POSTGRES_USER: app
+      POSTGRES_DB: shop
+      POSTGRES_PASSWORD_FILE: /run/secrets/db
     secrets: [db]
-  cache:
-    image: redis:7
   ready:
     image: service-precheck
-    build: ../..
     command:
-      - --timeout=5m
-      - "mysql://app@db/shop#role=primary#password-file=/run/secrets/db"
-      - "redis://cache#role=primary"
+      - --ready-file=/dev/shm/ready
+      - --timeout=2m
+      - "postgres://app@db/shop#password-file=/run/secrets/db"
+    healthcheck:
+      test: [CMD, precheck, check, "file:///dev/shm/ready"]
+      start_period: 1h
+      start_interval: 1s
     secrets: [db]
-    depends_on: [db, cache]
-  app:
-    # Your application.
-    image: busybox:1.37
-    command: [echo, The database and the cache are ready.]
     depends_on:
-      ready:
-        condition: service_completed_successfully
+      db: {condition: service_started, restart: true}
+  app:
+    image: alpine:3
+    command: [echo, The database is ready.]
+    depends_on:
+      ready: {condition: service_healthy}
 secrets:
   db:
     # The gate runs as user 65532, which must be able to read this file.

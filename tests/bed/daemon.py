@@ -135,6 +135,12 @@ class Daemon:
         return states
 
     @property
+    def pid(self) -> int:
+        """The program's process ID."""
+        assert self._popen is not None, "not started"
+        return self._popen.pid
+
+    @property
     def log(self) -> str:
         """The program's output so far."""
         size = os.fstat(self._log.fileno()).st_size

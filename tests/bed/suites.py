@@ -11,7 +11,7 @@ class Suite(enum.Enum):
 
     MAIN = enum.auto()  # only Python and make
     SYSTEM = enum.auto()  # also root, and the packages in `tools.servers.debian.BASE`
-    OTHER = enum.auto()  # services, the image or the cluster
+    OTHER = enum.auto()  # services, the image, Docker or the cluster
 
 
 current = ContextVar("suite", default=Suite.OTHER)
@@ -19,7 +19,9 @@ current = ContextVar("suite", default=Suite.OTHER)
 
 def suite_of(test: pytest.Item) -> Suite:
     """Return the suite that a test's folder or marker selects."""
-    if {"cluster", "image", "real"}.intersection(test.nodeid.partition("::")[0].split("/")):
+    if {"cluster", "docker", "image", "real"}.intersection(
+        test.nodeid.partition("::")[0].split("/")
+    ):
         return Suite.OTHER
     return Suite.SYSTEM if test.get_closest_marker("system") else Suite.MAIN
 

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import ast
-import importlib.util
-import json
 import re
 import shlex
 import shutil
@@ -12,7 +10,6 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
-from wsgiref.util import setup_testing_defaults
 
 import pytest
 import yaml
@@ -248,22 +245,6 @@ def test_names_manifests_run(story: str, enter: Enter) -> None:
     assert gate.wait().status == 0
 
 
-def test_compose_example() -> None:
-    """In the Compose example, the app starts after the gate has opened, and the gate's targets are
-    valid."""
-    services = yaml.safe_load((EXAMPLES / "compose" / "compose.yaml").read_text())["services"]
-    assert services["ready"]["image"] == IMAGE
-    assert (EXAMPLES / "compose" / services["ready"]["build"] / "Dockerfile").samefile(
-        ROOT / "Dockerfile"
-    )
-    command = understand(services["ready"]["command"], {})
-    hosts = {leaf.host for leaf in leaves(command.root)}
-    assert hosts == {"db", "cache"} <= set(services)
-    assert set(services["ready"]["depends_on"]) == hosts
-    after = services["app"]["depends_on"]
-    assert after == {"ready": {"condition": "service_completed_successfully"}}
-
-
 def test_gitlab_example() -> None:
     """The example for GitLab runs the gate with valid arguments and a time limit."""
     _, line = yaml.safe_load((EXAMPLES / "ci/gitlab.yml").read_text())["integration"]["script"]
@@ -282,37 +263,6 @@ def test_gitlab_lint_job(stack: str, status: int, tmp_path: Path) -> None:
     shell = ["/bin/sh", "-c", f"cd {tmp_path} && PATH={Path(PIP[0]).parent} && {lint}"]
     done = run(command=shell)
     assert (done.status, done.stderr) == (status, "")
-
-
-def test_python_image_example(tmp_path: Path) -> None:
-    """The example Dockerfile starts the gate with valid arguments, and the example app answers
-    requests."""
-    folder = EXAMPLES / "python-image"
-    words: dict[str, list[str]] = {}
-    for line in (folder / "Dockerfile").read_text().splitlines():
-        keyword, _, rest = line.partition(" ")
-        if keyword in ("ENTRYPOINT", "CMD"):
-            words[keyword] = json.loads(rest)
-    needs = tmp_path / "needs"
-    needs.write_text("db:5432\n")
-    arguments = [
-        a.replace("/etc/needs", str(needs)) for a in words["ENTRYPOINT"][1:] + words["CMD"]
-    ]
-    command = understand(arguments, {})
-    # `docker run IMAGE COMMAND` replaces all of CMD.
-    assert command.command == tuple(words["CMD"])
-    assert command.command[0] == "gunicorn"
-    assert [leaf.where() for leaf in leaves(command.root)] == ["db:5432"]
-    spec = importlib.util.spec_from_file_location("example_app", folder / "app.py")
-    assert spec is not None
-    assert spec.loader is not None
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    environ: dict[str, Any] = {"PATH_INFO": "/x"}
-    setup_testing_defaults(environ)
-    started: list[object] = []
-    assert module.app(environ, lambda *status: started.append(status)) == [b"hello from /x\n"]
-    assert started
 
 
 def test_every_example_has_a_test() -> None:

@@ -26,6 +26,6 @@ def test_mirror(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, name: str) -> N
     (tmp_path / "sources.list.d").mkdir()
     (tmp_path / name).write_text(FILES[name])
     assert apt.sources_file() == tmp_path / name
-    assert apt.unstable_source() == f"Types: deb\nSuites: sid\nComponents: main\nURIs: {MIRROR}\n"
+    assert apt.source("sid") == f"Types: deb\nSuites: sid\nComponents: main\nURIs: {MIRROR}\n"
     release["ID"] = "ubuntu"
-    assert (apt.sources_file(), apt.unstable_source()) == (None, None)
+    assert (apt.sources_file(), apt.source("sid")) == (None, None)

@@ -11,6 +11,7 @@ is quick if nothing is missing.
 | `cluster`  | `make cluster-test`: Kubernetes, containerd, Helm, kustomize and images      |
 | `go`       | the parts of these sets that take the longest to build                       |
 | `image`    | `make image-test` and `make release-dry-run`: registries and container tools |
+| `docker`   | `make docker-test`: Docker, Compose, and the files of base images            |
 
 As root on Debian, this installs packages from Debian. Their services do not start, not even at the
 next boot. Other programs come from conda-forge, npm or Maven's repository, are built from Go

@@ -28,7 +28,7 @@ def services() -> None:
     maven.install("cassandra", "jdbc", "kafka", "opensearch", "opensearch-security", "zookeeper")
     maven.install("flyway", "liquibase")
     keycloak.install()
-    chroot.install()
+    chroot.install(chroot.SID)
     golang.etcd()
     golang.migrate()
     golang.nats()
@@ -61,11 +61,18 @@ def image() -> None:
     debian.install(debian.BASE + debian.IMAGE)
 
 
+def docker() -> None:
+    debian.install(debian.DOCKER)
+    conda.install(conda.BASE)
+    chroot.install(chroot.DOCKER, chroot.OLDER, chroot.NEWER, chroot.BUILDER)
+
+
 SETS = {
     "base": base,
     "python": python,
     "services": services,
     "cluster": cluster,
+    "docker": docker,
     "go": go,
     "image": image,
 }

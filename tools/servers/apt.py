@@ -18,15 +18,14 @@ def sources_file() -> Path | None:
     return next(filter(Path.exists, files), None) if _codename() else None
 
 
-def unstable_source() -> str | None:
-    """Return a source for the unstable suite in the deb822 format, or None if there is no
-    mirror."""
+def source(suite: str) -> str | None:
+    """Return a source for a suite in the deb822 format, or None if there is no mirror."""
     codename = _codename()
     for file in sorted(ETC.glob("sources.list.d/*.sources")):
         for paragraph in file.read_text().split("\n\n"):
             suites, components = _field(paragraph, "Suites"), _field(paragraph, "Components")
             if codename in suites and "main" in components:
-                lines = ["Types: deb", "Suites: sid", "Components: main"]
+                lines = ["Types: deb", f"Suites: {suite}", "Components: main"]
                 lines += [f"URIs: {' '.join(_field(paragraph, 'URIs'))}"]
                 if keyring := _field(paragraph, "Signed-By"):
                     lines += [f"Signed-By: {' '.join(keyring)}"]
@@ -36,7 +35,7 @@ def unstable_source() -> str | None:
             words = line.split()
             if words[:1] == ["deb"] and codename in words and "main" in words:
                 uri = words[words.index(codename) - 1]
-                return f"Types: deb\nSuites: sid\nComponents: main\nURIs: {uri}\n"
+                return f"Types: deb\nSuites: {suite}\nComponents: main\nURIs: {uri}\n"
     return None
 
 

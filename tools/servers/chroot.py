@@ -1,4 +1,4 @@
-"""Install MySQL and Valkey, which only Debian's unstable suite has, into a separate root folder."""
+"""Install programs from other releases of Debian into separate root folders."""
 
 from __future__ import annotations
 
@@ -7,44 +7,78 @@ import shutil
 import subprocess
 import tempfile
 from pathlib import Path
+from typing import NamedTuple
 
 from . import apt
 from .paths import cache
 
-PACKAGES = ("mysql-server", "valkey-server")
 
+class Root(NamedTuple):
+    """A root folder. mmdebstrap's variant `extract` is quick, but runs no scripts of packages.
 
-def folder() -> Path:
-    """Return the root folder. Run its programs with `chroot FOLDER PROGRAM`."""
-    return cache() / "sid"
-
-
-def install() -> None:
-    """Create the root folder if it is missing. This takes a minute and 0.7 GB.
-
-    Raise CalledProcessError if an installation fails.
+    Change the name when you change the rest, or machines keep their old folder.
     """
-    if folder().exists():
-        return
-    source = apt.unstable_source()
+
+    name: str
+    suite: str
+    variant: str
+    packages: tuple[str, ...]
+
+    @property
+    def folder(self) -> Path:
+        """The folder. Run its programs with `chroot FOLDER PROGRAM`."""
+        return cache() / self.name
+
+
+SID = Root("sid", "sid", "apt", ("mysql-server", "valkey-server"))
+DOCKER = Root(
+    "docker-engine",
+    "trixie",
+    "extract",
+    (
+        *("base-files", "coreutils", "dash", "iproute2", "mount"),
+        *("docker-buildx", "docker-cli", "docker-compose", "docker.io"),
+    ),
+)
+# Docker's tests import these as images.
+OLDER = Root(
+    "docker-older",
+    "bookworm",
+    "extract",
+    ("busybox-static", "libjemalloc2", "musl", "postgresql-15", "python3", "redis-server"),
+)
+NEWER = Root("docker-newer", "sid", "extract", ("base-files", "busybox-static", "libssl3t64"))
+BUILDER = Root("docker-builder", "trixie", "apt", ("ca-certificates",))
+
+
+def install(*roots: Root) -> None:
+    """Create the root folders that are missing. Raise CalledProcessError if that fails."""
+    for root in roots:
+        if not root.folder.exists():
+            _create(root)
+
+
+def _create(root: Root) -> None:
+    source = apt.source(root.suite)
     if os.geteuid() != 0 or source is None or not shutil.which("mmdebstrap"):
-        print("not installed, because this needs root, Debian and mmdebstrap:", *PACKAGES)
+        print("not installed, because this needs root, Debian and mmdebstrap:", *root.packages)
         return
-    print("installing from Debian's unstable suite (takes a minute):", *PACKAGES, flush=True)
+    print(f"installing from Debian {root.suite} (takes a minute):", *root.packages, flush=True)
     cache().mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=cache()) as work:
-        sources = Path(work, "sid.sources")
+        sources = Path(work, "debian.sources")
         sources.write_text(source)
-        root = Path(work, "root")
+        partial = Path(work, "root")
         subprocess.run(
             [
-                *("mmdebstrap", "--quiet", "--variant=apt", f"--include={','.join(PACKAGES)}"),
+                *("mmdebstrap", "--quiet", f"--variant={root.variant}"),
+                f"--include={','.join(root.packages)}",
                 # A local mirror may be out of date. Without this option, apt would refuse its
                 # expired package list.
                 '--aptopt=Acquire::Check-Valid-Until "false"',
-                *("sid", str(root), str(sources)),
+                *(root.suite, str(partial), str(sources)),
             ],
             stdin=subprocess.DEVNULL,
             check=True,
         )
-        root.rename(folder())
+        partial.rename(root.folder)

@@ -91,7 +91,8 @@ CLUSTER = (
     "runc",
     "socat",
 )
-IMAGE = ("binutils", "buildah", "containerd", "mmdebstrap", "podman", "skopeo")
+IMAGE = ("binutils", "containerd", "podman", "skopeo")
+DOCKER = ("mmdebstrap", "openssl", "slirp4netns")
 # The services that each package would start at boot.
 UNITS = {
     "beanstalkd": "beanstalkd.service beanstalkd.socket",

@@ -14,11 +14,9 @@ from tests.bed.action import Runner
 from tests.bed.fixtures import Enter
 from tests.bed.guides import DOCS, ROOT, blocks, commands, guide
 from tests.bed.process import Gate, need
-from tests.bed.world import Etc, World
+from tests.bed.world import World
 from tests.examples.shop import APP, Shop
-from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
 
 pytestmark = pytest.mark.timeout(180)
 
@@ -90,34 +88,6 @@ def test_fastapi(shop: Shop, tmp_path: Path) -> None:
             assert shop.get("/readyz") == (200, "warn\n")
         finally:
             shop.database.start()
-
-
-def test_compose(enter: Enter) -> None:
-    """The gate's command waits until both servers accept writes from the application.
-
-    There is no Docker engine here. So the test gives the servers their names, the gate its secret,
-    and the database the account that its image would create.
-    """
-    compose = yaml.safe_load(*blocks(guide("compose"), "yaml"))
-    secret = ROOT / "examples/compose" / compose["secrets"]["db"]["file"]
-    services = compose["services"]
-    arguments = [
-        word.replace("/run/secrets/db", str(secret)) for word in services["ready"]["command"]
-    ]
-    world = enter(World())
-    etc = enter(Etc(hosts="127.0.0.1 db cache\n"))
-    gate = enter(Gate(*arguments, inside=[world, etc]))
-    gate.wait_output("[refused]")
-    enter(Redis(port=6379, inside=(world,)))
-    gate.wait_output("ready: redis://cache")
-    database = enter(MariaDB("--port=3306", "--read-only", inside=[world]))
-    variables = services["db"]["environment"]
-    name, user = variables["MARIADB_DATABASE"], variables["MARIADB_USER"]
-    database.sql(f"CREATE DATABASE {name}")
-    database.sql(f"GRANT ALL ON {name}.* TO {user} IDENTIFIED BY '{secret.read_text().strip()}'")
-    gate.wait_output("[read-only]")
-    database.sql("SET GLOBAL read_only = 0")
-    assert gate.wait().status == 0
 
 
 def test_pytest(enter: Enter, tmp_path: Path) -> None:

@@ -34,20 +34,20 @@ QUICK = (
 
 def _argv(*options: str) -> list[str]:
     return [
-        *("chroot", str(chroot.folder()), "setpriv", "--reuid=mysql", "--regid=mysql"),
+        *("chroot", str(chroot.SID.folder), "setpriv", "--reuid=mysql", "--regid=mysql"),
         *("--clear-groups", "--pdeathsig", "KILL", "/usr/sbin/mysqld", "--no-defaults", *options),
     ]
 
 
 def _new_folder() -> Path:
     """Create a folder for a server. It is inside the chroot in which MySQL runs."""
-    made = Path(tempfile.mkdtemp(prefix="bed-my-", dir=chroot.folder() / "tmp"))
+    made = Path(tempfile.mkdtemp(prefix="bed-my-", dir=chroot.SID.folder / "tmp"))
     made.chmod(0o755)
     return made
 
 
 def _own(folder: Path) -> None:
-    owner = (chroot.folder() / "var/lib/mysql").stat()
+    owner = (chroot.SID.folder / "var/lib/mysql").stat()
     for entry in (folder, *folder.rglob("*")):
         os.chown(entry, owner.st_uid, owner.st_gid)
 
@@ -79,7 +79,7 @@ class Hosts:
 
         The server's own command line follows.
         """
-        file = chroot.folder() / "etc/hosts"
+        file = chroot.SID.folder / "etc/hosts"
         file.touch()
         mount = f'mount --bind /etc/hosts {shlex.quote(str(file))} && exec "$@"'
         return ["unshare", "--mount", "--propagation", "private", "/bin/sh", "-c", mount, "sh"]
@@ -90,7 +90,7 @@ class MySQL(MariaDB):
 
     def _make_folder(self) -> Path:
         need_root("changing the root")
-        if not chroot.folder().exists():
+        if not chroot.SID.folder.exists():
             pytest.skip("needs MySQL (python -m tools.servers services)")
         return _new_folder()
 

@@ -133,12 +133,12 @@ class Valkey(Redis):
 
     def _root(self) -> Path:
         need_root("chroot")
-        if not (chroot.folder() / "usr/bin/valkey-server").exists():
+        if not (chroot.SID.folder / "usr/bin/valkey-server").exists():
             pytest.skip("needs valkey-server (python -m tools.servers services)")
-        return chroot.folder()
+        return chroot.SID.folder
 
     def _argv(self) -> list[str]:
-        return [need("chroot", "coreutils"), str(chroot.folder()), "/usr/bin/valkey-server"]
+        return [need("chroot", "coreutils"), str(chroot.SID.folder), "/usr/bin/valkey-server"]
 
 
 class Sentinel(Redis):
