@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 # Each package with its version and build, and the programs in it that the tests use.
 BASE = {
     "actionlint=1.7.12=h8bc977c_0": ("actionlint",),
+    "docker-compose=5.5.1=hfc2019e_0": ("docker-compose",),
     "kubernetes-helm=3.19.0=h519d9b9_0": ("helm",),
     "kustomize=5.7.1=ha8f183a_0": ("kustomize",),
 }
