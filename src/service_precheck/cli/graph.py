@@ -58,6 +58,8 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         if not parsed.options["namespace"]:
             stacks = list(map(_in_likely_namespace, stacks))
     graphs = [Graph(stack) for stack in stacks if stack.workloads or stack.releases]
+    if not graphs and status:
+        return status
     if not graphs:
         raise OperatorError((Mistake("", "there are no workloads", "check the path or namespace"),))
     for stack in stacks:

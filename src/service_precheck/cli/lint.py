@@ -27,8 +27,8 @@ OPTIONS = (
     *INPUT_OPTIONS,
 )
 DESCRIPTION = """\
-Find mistakes about waiting in Kubernetes manifests, such as cycles, wrong names
-and wrong ports. Each PATH is a file or a folder. - means standard input:
+Find mistakes about waiting in Kubernetes manifests or Compose files, such as
+cycles and wrong ports. Each PATH is a file or a folder. - means standard input:
 
   helm template . | precheck lint -
 

@@ -51,6 +51,8 @@ _NOTES_BEFORE_PLACES = {
     Unseen.OUTSIDE: "skipped {n} path{s} outside the repository or in .git, from:",
     Unseen.UNLISTED: "skipped {n} manifest{s} that no kustomization lists:",
     Unseen.UNBUILT: "cannot fully render {n} folder{s} without the skipped parts:",
+    Unseen.COMPOSE: "skipped {n} Compose project{s}; to read one, name only its files:",
+    Unseen.COMPOSE_PART: "skipped {n} path{s} with a variable, a URL or no file, named in:",
 }
 
 
@@ -94,7 +96,7 @@ def require_objects(program: str, paths: list[str], inputs: Inputs) -> Inputs:
     """Return inputs with at least one stack. Raises OperatorError, like `read_inputs`."""
     if not inputs.stacks and not inputs.broken:
         report_gaps(program, inputs)
-        problem = "there are no Kubernetes objects in the input"
+        problem = "there are no Kubernetes objects or Compose services in the input"
         advice = "check the path, or the command that renders the manifests"
         raise OperatorError((Mistake(Masked(" ".join(map(mask, paths))), problem, advice),))
     return inputs if inputs.stacks else replace(inputs, stacks=[Stack([])])

@@ -10,6 +10,7 @@ import json
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from functools import lru_cache
 
 import yaml
@@ -35,6 +36,14 @@ class InvalidYaml(Exception):
         self.line = line
 
 
+@dataclass(frozen=True)
+class Tagged:
+    """A value with one of the tags that control how Docker Compose merges files."""
+
+    tag: str
+    value: object
+
+
 def load(text: str, rejections: list[InvalidYaml] | None = None) -> Iterator[tuple[Json, int]]:
     """Yield each mapping in a text, or the items of a List, with its line. Raises InvalidYaml.
 
@@ -56,6 +65,32 @@ def load_values(text: str) -> list[object]:
 def load_first(text: str) -> object:
     """Return the first document that is not empty, or None. Raises InvalidYaml."""
     return next(filter(None, load_values(text)), None)
+
+
+def load_tagged(text: str) -> tuple[object, dict[int, int]]:
+    """Return the only document, and the line of each mapping by its `id`. Raises InvalidYaml."""
+    with _as_invalid_yaml(text):
+        builder = _TaggedBuilder(_with_emojis(text))
+        values = list(filter(None, builder.values()))
+    if builder.rejections:
+        raise builder.rejections[0]
+    if len(values) > 1:
+        raise InvalidYaml("the file has several documents", builder.lines.get(id(values[1]), 1))
+    return next(iter(values), None), builder.lines
+
+
+def dump_tagged(value: object) -> str:
+    """Return a value from `load_tagged` as YAML."""
+    match value:
+        case Tagged():
+            return f"{value.tag} {dump_tagged(value.value)}"
+        case list():
+            return f"[{', '.join(map(dump_tagged, value))}]"
+        case dict():
+            fields = [f"{dump_tagged(key)}: {dump_tagged(item)}" for key, item in value.items()]
+            return f"{{{', '.join(fields)}}}"
+        case _:
+            return _with_emojis(json.dumps(value))
 
 
 @contextmanager
@@ -95,7 +130,7 @@ class _Builder:
         self._deepest = 0
         # The value of each anchor, with its size and its number of levels.
         self._anchors: dict[str | None, tuple[object, int, int]] = {}
-        self._lines: dict[int, int] = {}
+        self.lines: dict[int, int] = {}
         self.rejections: list[InvalidYaml] = []
 
     def values(self) -> Iterator[object]:
@@ -119,7 +154,7 @@ class _Builder:
             for item in listed(value["items"]):
                 yield from self._items(item)
         else:
-            yield value, self._lines[id(value)]
+            yield value, self.lines[id(value)]
 
     def _value(self, event: yaml.NodeEvent, depth: int) -> object:
         if event.anchor is None:
@@ -176,7 +211,7 @@ class _Builder:
             mapping[str(key)] = value
         if len(set(keys)) < len(keys):
             self.rejections.append(InvalidYaml("this mapping has a key twice", _line(start)))
-        self._lines[id(mapping)] = _line(start)
+        self.lines[id(mapping)] = _line(start)
         return mapping
 
     def _grow(self, event: yaml.Event, size: int, depth: int) -> None:
@@ -186,6 +221,14 @@ class _Builder:
             raise InvalidYaml("the aliases repeat too much text", _line(event))
         if depth > MAX_DEPTH:
             raise InvalidYaml(f"the YAML has more than {MAX_DEPTH} levels", _line(event))
+
+
+class _TaggedBuilder(_Builder):
+    def _content(self, event: yaml.NodeEvent, depth: int) -> object:
+        tag = getattr(event, "tag", "")
+        if tag in ("!override", "!reset"):
+            return Tagged(tag, super()._content(event, depth + 1))
+        return super()._content(event, depth)
 
 
 def listed(value: object) -> list[object]:

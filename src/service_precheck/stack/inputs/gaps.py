@@ -48,6 +48,8 @@ class Unseen(Enum):
     OUTSIDE = auto()
     UNLISTED = auto()
     UNBUILT = auto()
+    COMPOSE = auto()
+    COMPOSE_PART = auto()
 
 
 @dataclass(frozen=True)

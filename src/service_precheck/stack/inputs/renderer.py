@@ -1,4 +1,4 @@
-"""Run kustomize and Helm on copies of files: in parallel, and once for each input."""
+"""Run kustomize, Helm and Compose on copies of files: in parallel, and once for each input."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ Progress = Callable[[int, int], None]
 LIMITS = programs.Limits(120, memory_bytes=1024 * programs.MIB, output_bytes=64 * programs.MIB)
 # A container sees all processors of its host, but gets only a part of its memory.
 MAX_PARALLEL = 8
-# Both programs can copy variables to their output. So they get only those with which a version
+# The programs can copy variables to their output. So they get only those with which a version
 # manager starts them.
-_INHERITED = re.compile(r"PATH|HOME|SYSTEMROOT|XDG_\w+|(AQUA|ASDF|MISE)_\w*(DIR|CONFIG|VERSION)")
+INHERITED = re.compile(r"PATH|HOME|SYSTEMROOT|XDG_\w+|(AQUA|ASDF|MISE)_\w*(DIR|CONFIG|VERSION)")
 
 
 class Renderer:
@@ -85,7 +85,7 @@ def _run(
     variables: Mapping[str, Word],
     limits: programs.Limits,
 ) -> programs.Completed:
-    environment = {name: os.environ[name] for name in os.environ if _INHERITED.fullmatch(name)}
+    environment = {name: os.environ[name] for name in os.environ if INHERITED.fullmatch(name)}
     with scratch(files) as folder:
         environment |= {name: _placed(value, folder) for name, value in variables.items()}
         # Some builds of kubectl ask the current cluster for its version before any command.

@@ -6,8 +6,8 @@ import json
 from collections.abc import Iterator
 
 from service_precheck.core.text import counted, escaped
+from service_precheck.stack.inputs.repository import Inputs
 from service_precheck.stack.lint.findings import Level
-from service_precheck.stack.model.objects.stack import Stack
 
 from .report import LintReport, MergedFinding
 from .skipped import skipped_targets
@@ -21,15 +21,16 @@ def text(report: LintReport) -> Iterator[str]:
         finding = result.finding
         source = escaped(finding.location.source)
         yield f"{source}: {finding.level}: {result.message} [{finding.rule}]"
-    yield f"checked {_size(report.inputs.stacks)}: {', '.join(_totals(report))}"
+    yield f"checked {_size(report.inputs)}: {', '.join(_totals(report))}"
 
 
-def _size(stacks: list[Stack]) -> str:
+def _size(inputs: Inputs) -> str:
+    stacks = inputs.stacks
     workloads = sum(len(stack.written_workloads) for stack in stacks)
     releases = sum(len(stack.releases) for stack in stacks)
     counts = []
     if workloads or not releases:
-        counts.append(counted(workloads, "workload"))
+        counts.append(counted(workloads, inputs.noun))
     if releases:
         counts.append(counted(releases, "Flux release"))
     size = " and ".join(counts)

@@ -22,7 +22,9 @@ from service_precheck.targets.target import Target
 def skip_notes(stacks: list[Stack]) -> Iterator[str]:
     """Yield a sentence for each reason why lint could not check some waits."""
     for namespace, names in sorted(skipped_targets(stacks).items()):
-        yield f"skipped {_listing(names)}: {_why_outside(namespace)}"
+        is_compose = any(stack.compose_services for stack in stacks)
+        reason = "not found in the project" if is_compose else _why_outside(namespace)
+        yield f"skipped {_listing(names)}: {reason}"
 
     variables, workloads = set(), set()
     for container in _containers(stacks):

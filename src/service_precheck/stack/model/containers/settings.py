@@ -33,7 +33,8 @@ def _server_schemes() -> Iterator[str]:
 
 MAX_PORT = 65535
 MAX_KEY_LENGTH = 200
-HOST_NAME = r"[a-z0-9][a-z0-9-]*+(?:\.[a-z0-9][a-z0-9-]*+)*+"
+# The services of Docker Compose may have underscores.
+HOST_NAME = r"[a-z0-9][a-z0-9_-]*+(?:\.[a-z0-9][a-z0-9-]*+)*+"
 # Unlike `https://` and `s3://`, these never start a link or the name of a bucket.
 SERVER_SCHEME = re.compile("|".join(_server_schemes()))
 _STORAGE_SCHEMES = ("file", "gs", "s3", "s3a", "sqlite", "unix")
@@ -147,6 +148,11 @@ def key_named(name: str) -> Key:
     if _LOGIN_KEY.search(snake):
         return Key(name, Meaning.LOGIN)
     return Key(name, Meaning.NAME if _NAME_KEY.search(snake) else Meaning.OTHER)
+
+
+def letters(name: str) -> str:
+    """Return the letters and digits of a name in lower case, which all its spellings share."""
+    return re.sub("[^a-z0-9]", "", name.lower())
 
 
 def port_in(text: str) -> int | None:

@@ -30,6 +30,7 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.routing.compose import is_gate_service
 from service_precheck.stack.model.routing.selectors import servers
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 
@@ -60,7 +61,7 @@ _DOCUMENTS = (".crt", ".html", ".md", ".pem", ".sql")
 def addresses(workload: Workload, stack: Stack) -> Iterator[tuple[Candidate, Evidence]]:
     """Yield the servers that a workload's variables, arguments and files name."""
     for container in resolved_containers(workload, stack):
-        if has_gate_image(container.spec):
+        if has_gate_image(container.spec) or is_gate_service(workload):
             continue
         values = container.expanded(with_confidential=True)
         values.pop(TARGETS_VARIABLE, None)
@@ -68,7 +69,7 @@ def addresses(workload: Workload, stack: Stack) -> Iterator[tuple[Candidate, Evi
             _in_variables(values, container), _in_arguments(values, container), _in_files(container)
         )
         for server, origin, name in settings:
-            yield server, Evidence(origin, container.name, name)
+            yield server, Evidence(origin, container.name, name, bool(stack.compose_services))
 
 
 def _in_variables(values: dict[str, str], container: ResolvedContainer) -> Iterator[_Setting]:
@@ -91,11 +92,16 @@ def _in_variables(values: dict[str, str], container: ResolvedContainer) -> Itera
 
 def _in_arguments(values: dict[str, str], container: ResolvedContainer) -> Iterator[_Setting]:
     namespace, stack = container.workload.namespace, container.stack
-    for found in candidates(_command_line(container.spec, values)):
+    for found in in_command(container.spec, values):
         # A short option, as in `nc -z db`, often has no value of its own.
         option = found.key.name if _LONG_OPTION.match(found.key.name) else ""
         if server := _as_server(found, namespace, stack, is_setting=bool(option)):
             yield server, Origin.ARGUMENT, option
+
+
+def in_command(container: Container, values: dict[str, str]) -> tuple[Candidate, ...]:
+    """Return all that may be a host in the application's command."""
+    return candidates(_command_line(container, values))
 
 
 def _command_line(container: Container, values: dict[str, str]) -> str:
@@ -211,7 +217,7 @@ def _is_clearly_host(found: Candidate) -> bool:
 def _is_mere_word(found: Candidate, namespace: str, stack: Stack) -> bool:
     if _is_clearly_host(found) or "." in found.host:
         return False
-    return (namespace, found.host) not in stack.services
+    return service_at(found.host, namespace, stack) is None
 
 
 def _has_likely_port(found: Candidate, service: Service) -> bool:
@@ -239,7 +245,7 @@ def _is_misspelt(found: Candidate, namespace: str, stack: Stack) -> bool:
 def _is_other_server(found: Candidate, namespace: str, stack: Stack, *, is_setting: bool) -> bool:
     """Return True if a host is clearly a server, although the stack has no Service for it."""
     host, key, has_port = found.host, found.key, bool(found.port)
-    if host in _public_hosts(stack) or set_with_pod(host, namespace, stack):
+    if "_" in host or host in _public_hosts(stack) or set_with_pod(host, namespace, stack):
         return False
     if SERVER_SCHEME.search(found.scheme):
         return True

@@ -116,6 +116,8 @@ class Mentions:
         # A request to the API server is only the means to wait for something else.
         if place is None or place.service == "kubernetes":
             return []
+        if "_" in address.host and not self._stack.compose_services:
+            return []
         return targets_at(address)
 
     def _likely_servers(self, addresses: Iterable[Address]) -> list[Target]:

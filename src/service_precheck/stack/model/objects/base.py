@@ -18,6 +18,8 @@ from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Condition, ObjectMeta, Reference
 
 HOOK = "helm.sh/hook"
+# This annotation lists the rules of lint that do not apply to an object.
+IGNORE = "service-precheck/ignore"
 # Our reader of kustomize folders sets this annotation. See `Object.patch_name`.
 PATCH_NAME = "service-precheck/patch-name"
 # It sets this one on the workloads of a kustomization with the field `openapi`.

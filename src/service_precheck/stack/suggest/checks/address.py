@@ -19,7 +19,15 @@ def gate_address(client: ClientSettings) -> str:
     host = public_host(client.edge, client.container.stack)
     if not host or _may_have_other_port(client):
         return ""
-    return f"{host}:{client.server.port}"
+    return f"{host}:{_port(client)}"
+
+
+def _port(client: ClientSettings) -> str:
+    """Return the port, or its variable if that comes from Compose's `.env` or an `env_file`."""
+    port = str(client.server.port)
+    name = port_variable(client.address_name, client.container)
+    is_shared = name in client.shared and client.variable(name).value == port
+    return f"env({name})" if is_shared and client.container.stack.compose_services else port
 
 
 def is_renamed(client: ClientSettings) -> bool:
@@ -43,6 +51,9 @@ def _has_secret_host(edge: Edge, stack: Stack) -> bool:
     """Return True if a Secret provides a host, also through `$(NAME)` in a public text."""
     if edge.evidence.origin is Origin.SECRET or edge.is_confidential:
         return True
+    if stack.compose_services and edge.evidence.origin is Origin.ARGUMENT:
+        # Compose may have inserted a value from `.env`.
+        return True
     assert isinstance(edge.client, Workload)
     container = resolved_container(edge.evidence.container, edge.client, stack)
     if any(edge.address in text for text in container.texts):
@@ -57,7 +68,7 @@ def _by_reference(client: ClientSettings) -> str:
     if client.edge.evidence.origin is not Origin.SECRET or name not in client.shared:
         return ""
     if client.address_variable.value == host and not _may_have_other_port(client):
-        return f"env({name}):{port}"
+        return f"env({name}):{_port(client)}"
     if client.address_variable.value == f"{host}:{port}":
         return f"env({name})"
     return ""

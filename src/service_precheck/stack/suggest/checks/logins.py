@@ -6,12 +6,12 @@ import re
 from dataclasses import dataclass, replace
 
 from service_precheck.stack.model.containers.resolved import VARIABLE
+from service_precheck.stack.model.containers.settings import letters
 from service_precheck.stack.suggest.settings.client import ClientSettings
 from service_precheck.stack.suggest.settings.files import mount_for
 from service_precheck.stack.suggest.settings.names import (
     USER_OPTION,
     LoginVariables,
-    letters,
     logins_by_stem,
     stem_of,
 )
@@ -127,6 +127,9 @@ def login_options(login: ClientLogin, client: ClientSettings) -> str:
     if login.user:
         return f"#user={login.user}{password_option}"
     users = set(USER_OPTION.findall(" ".join(client.container.spec.words)))
+    if users and client.container.stack.compose_services:
+        # Compose may have inserted a value from `.env`.
+        return ""
     if len(users) == 1:
         return f"#user={users.pop()}{password_option}"
     return password_option

@@ -12,13 +12,13 @@ from service_precheck.catalogue.rows import Category
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.api.sources import EnvVar, SourceKind
 from service_precheck.stack.model.containers.resolved import VARIABLE, as_started
-from service_precheck.stack.model.containers.settings import port_in
+from service_precheck.stack.model.containers.settings import letters, port_in
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import servers
 from service_precheck.stack.suggest.settings.client import ClientSettings
-from service_precheck.stack.suggest.settings.names import LoginVariables, letters
+from service_precheck.stack.suggest.settings.names import LoginVariables
 from service_precheck.stack.suggest.settings.neighbors import named_servers
 from service_precheck.stack.suggest.settings.variables import port_variable
 

@@ -83,7 +83,8 @@ def _is_hidden(variable: EnvVar, container: ResolvedContainer) -> bool:
 
 def _evidence(variable: EnvVar, container: ResolvedContainer) -> Evidence:
     is_secret = variable.source and variable.source.kind is SourceKind.SECRET
-    return Evidence(Origin.SECRET if is_secret else Origin.VARIABLE, container.name, variable.name)
+    origin = Origin.SECRET if is_secret else Origin.VARIABLE
+    return Evidence(origin, container.name, variable.name, bool(container.stack.compose_services))
 
 
 def _suggestion(address: HiddenAddress) -> Suggestion:

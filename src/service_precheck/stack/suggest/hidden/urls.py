@@ -30,10 +30,10 @@ def url_obstacles(address: HiddenAddress) -> Iterator[str]:
     if shared_reference(address.name, container) is None:
         yield f"the containers have different values for {address.name}"
     if _FILE_PARAMETER.search(container.reveal(address.name) or ""):
-        yield "a URL in a Secret names a file"
+        yield "a secret URL names a file"
     client = _client(address)
     if _lacks_password(client):
-        yield "the URL is in a Secret, and its password in another variable"
+        yield "the URL is secret, and its password in another variable"
     for setting in _further_settings(client):
         if not _can_copy(setting, client):
             yield f"the gate cannot apply {setting.variable} to a hidden URL"

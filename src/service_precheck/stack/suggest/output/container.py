@@ -40,7 +40,7 @@ def gate_container(gate: list[Suggestion], image: str, variables: list[EnvVar]) 
     text += nested("args", "".join(map(_argument, gate)))
     if variables:
         text += nested("env", as_yaml(variables))
-    if mounts := _mounts(gate):
+    if mounts := gate_mounts(gate):
         text += nested("volumeMounts", as_yaml(mounts))
     return text + _HARDENING
 
@@ -67,7 +67,8 @@ def _optional(variable: EnvVar) -> EnvVar:
     return EnvVar.from_key(variable.name, replace(source, is_optional=True), source.key)
 
 
-def _mounts(gate: list[Suggestion]) -> list[VolumeMount]:
+def gate_mounts(gate: list[Suggestion]) -> list[VolumeMount]:
+    """Return the mounts that a gate shares with the application."""
     by_path = {}
     for check in _checks(gate):
         for mount in check.mounts:

@@ -73,7 +73,7 @@ def _unclear_settings(
     """Yield the reasons why we do not know what the client demands."""
     for setting in settings:
         if _is_secret(setting, client.container):
-            yield "a security setting is in a Secret, or not in the input"
+            yield "a security setting is secret, or not in the input"
         if not setting.is_understood:
             yield _NO_EQUIVALENT
         if setting.value != parameters[setting.parameter]:

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 
 from service_precheck.stack.model.api.unknown import UNKNOWN
+from service_precheck.stack.model.containers.settings import letters
 from service_precheck.stack.suggest.settings.client import ClientSettings
-from service_precheck.stack.suggest.settings.names import letters
 from service_precheck.targets.drivers.demands import TLS_SCHEMES, may_demand
 
 from .scope import own_stem, variables_in_scope

@@ -6,9 +6,10 @@ import re
 from collections.abc import Iterator
 
 from service_precheck.catalogue.rows import Category
+from service_precheck.stack.model.containers.settings import letters
 from service_precheck.stack.model.needs.servers import names_scheme
 from service_precheck.stack.suggest.settings.client import ClientSettings
-from service_precheck.stack.suggest.settings.names import letters, stem_of
+from service_precheck.stack.suggest.settings.names import stem_of
 
 from .vocabulary import LIBPQ_PARAMETERS, SECURITY_WORD
 

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from service_precheck.stack.model.containers.settings import letters
 from service_precheck.stack.suggest.settings.files import without_comments
-from service_precheck.stack.suggest.settings.names import letters
 from service_precheck.targets.drivers import libpq
 
 # A word that marks the name of a security setting.

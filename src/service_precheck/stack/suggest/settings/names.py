@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from service_precheck.stack.model.containers.settings import Meaning, key_named
+from service_precheck.stack.model.containers.settings import Meaning, key_named, letters
 
 _LOGIN_VARIABLE = re.compile(
     r"""(?P<stem>\w{0,200}?) _*+
@@ -62,11 +62,6 @@ def stem_of(address: str) -> str:
     if key.meaning is Meaning.HOST:
         return letters(key.stem)
     return _CONNECTION_STRING.sub("", letters(address))
-
-
-def letters(name: str) -> str:
-    """Return the letters and digits of a name in lower case, which all its spellings share."""
-    return re.sub("[^a-z0-9]", "", name.lower())
 
 
 def words_in(name: str) -> list[str]:

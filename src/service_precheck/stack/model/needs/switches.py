@@ -5,11 +5,10 @@ from __future__ import annotations
 import re
 
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
-from service_precheck.stack.model.containers.settings import key_named
+from service_precheck.stack.model.containers.secrets import SecretValue, revealed
+from service_precheck.stack.model.containers.settings import key_named, letters
 from service_precheck.stack.model.needs.store_names import drivers_of
 from service_precheck.targets.drivers.demands import OFF
-
-from .names import letters
 
 _EMBEDDED = re.compile(r"(?i)sqlite|\b(?:h2|memory)\b")
 
@@ -20,7 +19,13 @@ def is_turned_off(address: str, container: ResolvedContainer) -> bool:
     if not stem:
         return False
     switches = (f"{stem}enable", f"{stem}enabled", f"enable{stem}", f"use{stem}")
-    for name, value in container.variables.items():
-        if letters(name) in switches and value.lower() in OFF:
+    for name, value in container.environment.items():
+        if letters(name) in switches and _is_off(value):
             return True
     return any(map(_EMBEDDED.search, drivers_of(address, container)))
+
+
+def _is_off(value: str | SecretValue) -> bool:
+    if isinstance(value, SecretValue) and value.is_encrypted:
+        return False
+    return revealed(value).lower() in OFF
