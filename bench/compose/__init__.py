@@ -1,0 +1,1 @@
+"""The benchmark of `precheck suggest` on public Compose files. `labels.toml` has the sample."""
