@@ -221,7 +221,7 @@ class _Repository:
 
     def _add_folder(self, top: Path) -> None:
         for path in self._files.walk(top, self.gaps, enters_kustomizations=True):
-            if path.name in MAIN_FILES:
+            if path.name in MAIN_FILES and self._boundary.is_file(path):
                 self._compose_folders.add(path.parent)
             if self._boundary.is_folder(path):
                 self._overlays[path] = self._layers.load(path)

@@ -45,7 +45,10 @@ def check_compose_service(client: ComposeService, stack: Stack) -> Iterator[Find
         server = compose_service_at(edge.address, client, stack)
         if server is None or server == client or edge.address in client.compose.extra_hosts:
             continue
-        if edge.is_sure and not is_turned_off(edge.evidence.name, container):
+        is_used = edge.is_sure
+        if edge.evidence.origin is Origin.DEPENDS_ON:
+            is_used = share_network(client, server, stack)
+        if is_used and not is_turned_off(edge.evidence.name, container):
             yield from _of_connection(edge, client, server, stack)
 
 

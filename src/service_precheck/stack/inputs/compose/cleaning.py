@@ -274,7 +274,7 @@ class CleanCopy:
             is_required = fields.get("required") not in (False, "false")
             found = self._find(fields.get("path"), is_required=is_required)
             syntax = "raw" if fields.get("format") == "raw" else ""
-            path = PurePath(os.path.relpath(self._file.folder, self._top), fields["path"])
+            path = PurePath(os.path.relpath(self._file.folder, self._top), str(fields["path"]))
             is_unseen = is_required and not found
             self.env_files.append(EnvFile(path.as_posix(), is_required, syntax, is_unseen))
             if found:

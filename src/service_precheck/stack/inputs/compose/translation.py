@@ -13,6 +13,7 @@ from hashlib import sha256
 
 import msgspec
 
+from service_precheck.catalogue.lookup import service_named
 from service_precheck.kubernetes.objects import Json
 from service_precheck.stack.model.api.compose import (
     ComposeSpec,
@@ -160,12 +161,12 @@ class _Translation:
             if port["published"]
         ]
         # Compose files rarely declare the port of a store.
-        store = store_in(container.image_name)
-        if store and store.default_port:
-            ports.insert(0, store.default_port)
+        if store_port := _store_port(container.image_name):
+            ports.insert(0, store_port)
         return ComposeSpec(
             depends_on=service.depends_on,
             is_task=container.name in self._tasks,
+            has_store_image=bool(store_port),
             profiles=service.profiles,
             networks=tuple(service.networks),
             network_mode=service.network_mode,
@@ -212,6 +213,11 @@ class _Translation:
                     VolumeMount(mount.target, mount.target),
                     Volume(name=mount.target, config_map=unseen),
                 )
+
+
+def _store_port(image: str) -> int | None:
+    known = service_named(image.removesuffix("-server")) or store_in(image)
+    return known.default_port if known and known.category.is_store else None
 
 
 def _references(service: _Service, container: Container) -> Iterator[tuple[str, str | None]]:

@@ -20,7 +20,7 @@ _WITHOUT_DEFAULT = re.compile(
 _WITH_DEFAULT = re.compile(r"\$\{\w++:?-([^${}]*+)\}")
 # A name, `HOST:PORT` or a URL without a password. `*` is a variable.
 _HARMLESS = re.compile(
-    r"""(?: [\w+:*]++:?// (?: [\w.*-]*+ (?::\*++)? @ )? )?
+    r"""(?: [\w+:*]++:?// (?: (?:[\w.*-]*+:)? \*++ @ )? )?
     [\w.*-]++ (?::[\d*]++)? (?:/[\w./*-]*+)? (?P<query>\?[\w.=&*-]*+)?""",
     re.VERBOSE,
 )

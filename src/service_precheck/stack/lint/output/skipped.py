@@ -10,7 +10,11 @@ from service_precheck.stack.lint.connections.check import check_connection
 from service_precheck.stack.lint.findings import short_form
 from service_precheck.stack.model.containers.commands import commands_run
 from service_precheck.stack.model.containers.gates import gate, is_gate
-from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
+from service_precheck.stack.model.containers.resolved import (
+    MASKED,
+    ResolvedContainer,
+    resolved_containers,
+)
 from service_precheck.stack.model.names.hosts import lacking_svc, place_of
 from service_precheck.stack.model.needs.edges import wait_edges
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
@@ -30,7 +34,8 @@ def skip_notes(stacks: list[Stack]) -> Iterator[str]:
     for container in _containers(stacks):
         if is_gate(container.spec):
             for name in gate(container).unknown:
-                variables.add(f"env({name})")
+                is_unset = name == MASKED and container.stack.compose_services
+                variables.add("unset variables" if is_unset else f"env({name})")
         if any(command is UNREAD for command in commands_run(container)):
             workloads.add(str(container.workload))
     if variables:

@@ -57,6 +57,7 @@ class ComposeSpec(Fields, frozen=True):
 
     depends_on: Mapping[str, DependsOn] = {}
     is_task: bool = False
+    has_store_image: bool = False
     profiles: tuple[str, ...] = ()
     networks: tuple[str, ...] = ()
     network_mode: str = ""

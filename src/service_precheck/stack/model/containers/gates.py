@@ -251,7 +251,8 @@ class _Reader:
         may_be_foreign = mistakes or starts_with_tool(self._parsed)
         if may_be_foreign and (replacement := suggest(self._words)):
             return [replacement]
-        verb = misplaced_verb(self._parsed, Runtime.POD)
+        runtime = Runtime.CONTAINER if self._container.stack.compose_services else Runtime.POD
+        verb = misplaced_verb(self._parsed, runtime)
         if mistakes and verb and not _has_verb(self._container.spec):
             return [verb]
         if mistakes:

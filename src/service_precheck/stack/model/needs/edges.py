@@ -76,7 +76,7 @@ def needs(client: Workload | Release, stack: Stack) -> Iterator[Edge]:
         yield from (edge for edge in address_edges(client, stack) if not edge.is_confidential)
         for other, entry in prerequisites(client, stack).items():
             service = stack.services[other.namespace, other.name]
-            evidence = Evidence(Origin.DEPENDS_ON, name=entry.condition)
+            evidence = Evidence(Origin.DEPENDS_ON, client.name, entry.condition)
             yield Edge(client, other.name, service, evidence, waits=entry.waits)
 
 

@@ -25,7 +25,9 @@ class ComposeService(Workload):
 
     @property
     def is_store(self) -> bool:
-        """True if the service has the usual port of a store."""
+        """True if the service has the image or the usual port of a store."""
+        if self.compose.has_store_image:
+            return True
         return any(set(store.ports).intersection(self.compose.ports) for store in STORES)
 
     @property
