@@ -83,6 +83,7 @@ class LoginRules(NamedTuple):
     users_belong_to_databases: True if a login must name the database that defines its user.
 
     built_in_databases: the paths that every server accepts, without the slash.
+    only_database_variable: a server's variable whose value replaces these databases.
     has_databases: False if the server has neither databases nor virtual hosts.
     databases_are_numbered: True if nobody needs to create a database.
     database_defaults_to_user: True if a login without a database uses the one with its name.
@@ -116,6 +117,7 @@ class LoginRules(NamedTuple):
     users_belong_to_databases: bool = False
 
     built_in_databases: tuple[str, ...] = ("",)
+    only_database_variable: str = ""
     has_databases: bool = True
     databases_are_numbered: bool = False
     database_defaults_to_user: bool = False

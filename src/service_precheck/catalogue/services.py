@@ -165,7 +165,12 @@ SERVICES = (
         products=("rabbitmq",),
         nicknames=("rabbit",),
         ports=(5672, 5671),
-        login=LoginRules(is_shared=True, is_optional=True, built_in_databases=("", "%2F")),
+        login=LoginRules(
+            is_shared=True,
+            is_optional=True,
+            built_in_databases=("", "%2F"),
+            only_database_variable="RABBITMQ_DEFAULT_VHOST",
+        ),
     ),
     KnownService(
         "nats",

@@ -302,6 +302,18 @@ def test_one_override_for_one_project(run: Run, words: str) -> None:
     assert "Compose" in caught.value.mistakes[0].wrong
 
 
+@pytest.mark.system
+@pytest.mark.parametrize("vhost", ["/", "shop"])
+def test_another_default_vhost(run: Run, vhost: str) -> None:
+    """A login opens the vhost `/`, so the broker must have it."""
+    login = "RABBITMQ_DEFAULT_USER: app, RABBITMQ_DEFAULT_PASS: $PW"
+    project(
+        f"mq: {{image: rabbitmq, environment: {{{login}, RABBITMQ_DEFAULT_VHOST: {vhost}}}}}",
+        "a: {image: a, depends_on: [mq], environment: {RABBITMQ_USER: app, RABBITMQ_PASS: $PW}}",
+    )
+    assert ("#user=" in gates(run)["a-ready"]["command"][2]) == (vhost == "/")
+
+
 def test_a_stray_file() -> None:
     """Next to workloads, a Compose file needs no tool, and may even be broken."""
     inputs = read({"app.yaml": workload("app"), "compose.yaml": "services: ["})

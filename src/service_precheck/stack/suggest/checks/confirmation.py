@@ -92,6 +92,8 @@ def _has_database(guess: Guess, accounts: Accounts, rules: LoginRules) -> bool:
         return is_whole_url or is_root
     if not database and rules.database_defaults_to_user:
         database = user
+    if not accounts.has_built_in_databases:
+        return database in accounts.databases
     return database in (*accounts.databases, *rules.built_in_databases)
 
 

@@ -39,6 +39,7 @@ class Accounts:
     root_users: set[str] = field(default_factory=set, repr=False)
     passwords: set[str] = field(default_factory=set, repr=False)
     databases: set[str] = field(default_factory=set, repr=False)
+    has_built_in_databases: bool = True
 
     @property
     def is_empty(self) -> bool:
@@ -117,6 +118,8 @@ def _accounts(values: dict[str, str], script: str, rules: LoginRules) -> Account
             accounts.passwords.add(values[login.password])
         if login.database and rules.has_databases:
             accounts.databases.add(values[login.database])
+    if only := values.get(rules.only_database_variable):
+        accounts.has_built_in_databases = only.strip("/") in rules.built_in_databases
     accounts.root_users = {value for name, value in values.items() if "ROOT_USER" in name}
 
     accounts.users.update(_CREATE_USER.findall(script))
