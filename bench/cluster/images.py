@@ -9,7 +9,7 @@ from bench.launch import Failed
 from bench.rivals import DEBIAN, PORT, Field
 from tools.cluster import images
 
-LOOP, WAIT4X = "nslookup-loop:1", "wait4x:1"
+LOOP, WAIT4X, APPLICATION = "nslookup-loop:1", "wait4x:1", "application:1"
 PACKAGES = ("bind9-dnsutils",)
 # The arguments are the names to wait for.
 SCRIPT = 'for name in "$@"; do until nslookup "$name"; do sleep 2; done; done'
@@ -34,9 +34,22 @@ def loop() -> Path:
 
 def wait4x(field: Field) -> Path:
     """Return an image that contains only Debian's wait4x and its shared libraries."""
+    return images.archive(WAIT4X, _wait4x_files(field), ["/wait4x"])
+
+
+def application(field: Field) -> Path:
+    """Return an image with `echo`, wait4x and the folder `/precheck`."""
+    files = _wait4x_files(field) | {"bin/echo": (images.BUSYBOX.read_bytes(), 0o755)}
+    root = Path(field.image())
+    for path in sorted(filter(Path.is_file, root.glob("precheck/**/*"))):
+        files[str(path.relative_to(root))] = (path.read_bytes(), path.stat().st_mode)
+    return images.archive(APPLICATION, files, ["/bin/echo"])
+
+
+def _wait4x_files(field: Field) -> dict[str, tuple[bytes, int]]:
     if DEBIAN not in field.rivals:
         raise Failed(f"wait4x is missing: {field.missing.get(DEBIAN)}")
     program = Path(field.of(PORT)[DEBIAN]("x:1")[0])
     files = images.shared_libraries(program)
     files["wait4x"] = (program.read_bytes(), 0o755)
-    return images.archive(WAIT4X, files, ["/wait4x"])
+    return files

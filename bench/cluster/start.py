@@ -1,6 +1,7 @@
 """The time from creating a pod to its application's first line.
 
-Each gate checks a name that exists, without a CPU limit.
+Each gate checks a name that exists, without a CPU limit. It runs as an init container, or inside
+the application's container.
 """
 
 from __future__ import annotations
@@ -24,6 +25,8 @@ from .place import running_cluster
 from .ways import NOTHING
 
 BASELINE = "baseline"
+GATE_INSIDE, WAIT4X_INSIDE = f"{GATE} inside", f"{WAIT4X} inside"
+APPLICATION = ("/bin/echo", "started")
 NAME = "kubernetes.default.svc"
 MAX_ADDED_SECONDS = 0.1
 # The kubelet looks at its containers once a second. The golden ratio spreads the pods evenly over
@@ -32,26 +35,34 @@ INTERVAL_SECONDS = 1.618
 
 
 def measure(field: Field, *, quick: bool, baseline: Path | None = None) -> Iterator[Row]:
-    """Start pods in turn: with our gate, with wait4x, without a gate, and with the OCI layout
-    `baseline`."""
+    """Start pods in each way in turn. `baseline` is the OCI layout of another init container."""
     rounds = range(3 if quick else 41)
-    gates = {
-        GATE: [_gate(IMAGES["service-precheck"], NAME)],
-        WAIT4X: [_gate(f"{images.REGISTRY}/{rival_images.WAIT4X}", "dns", "A", NAME)],
-        NOTHING: [],
+    ways = {
+        GATE: _after(IMAGES["service-precheck"], NAME),
+        WAIT4X: _after(f"{images.REGISTRY}/{rival_images.WAIT4X}", "dns", "A", NAME),
+        GATE_INSIDE: _application("/precheck/bin/service-precheck", NAME, "--"),
+        WAIT4X_INSIDE: _application("/wait4x", "dns", "A", NAME, "--"),
+        NOTHING: _application(),
     }
     with running_cluster() as cluster:
         cluster.load(rival_images.wait4x(field))
+        cluster.load(rival_images.application(field))
         if baseline:
             cluster.load(images.ours(baseline, name=BASELINE))
-            gates[BASELINE] = [_gate(f"{images.REGISTRY}/{BASELINE}:1", NAME)]
+            ways[BASELINE] = _after(f"{images.REGISTRY}/{BASELINE}:1", NAME)
         namespace = Namespace(cluster, "start")
         namespace.create()
-        pods = [_pod(_name(way, turn), gate) for turn in rounds for way, gate in gates.items()]
+        pods = [_pod(_name(way, turn), spec) for turn in rounds for way, spec in ways.items()]
         seconds = _start(namespace, pods)
     # The first round only loads the images into memory.
-    samples = {way: [seconds[_name(way, turn)] for turn in rounds[1:]] for way in gates}
+    samples = {way: [seconds[_name(way, turn)] for turn in rounds[1:]] for way in ways}
     yield Row("start/first-line", "time from creating a pod to its first line", "s", samples)
+    added = {
+        way: [mine - bare for mine, bare in zip(samples[way], samples[NOTHING], strict=True)]
+        for way in (GATE_INSIDE, WAIT4X_INSIDE, GATE, WAIT4X)
+    }
+    goal = Goal(0.5, against=WAIT4X, figure="mean")
+    yield Row("start/inside", "time that a gate adds", "s", added, goal)
     if baseline:
         pairs = zip(samples[GATE], samples[BASELINE], strict=True)
         differences = [ours - theirs for ours, theirs in pairs]
@@ -83,7 +94,8 @@ def _start(namespace: Namespace, pods: list[Object]) -> dict[str, float]:
         path = event["requestURI"].partition("?")[0]
         if event["verb"] == "create" and path.endswith(f"/{namespace.name}/pods"):
             name = event["objectRef"]["name"]
-            line = namespace.kubectl("logs", name, "--container=app", "--timestamps")
+            log = namespace.kubectl("logs", name, "--container=app", "--timestamps")
+            (line,) = (line for line in log.splitlines() if line.endswith(" started"))
             created = datetime.fromisoformat(event["requestReceivedTimestamp"])
             seconds[name] = (datetime.fromisoformat(line.split()[0]) - created).total_seconds()
     return seconds
@@ -93,17 +105,16 @@ def _name(way: str, turn: int) -> str:
     return f"{way.replace(' ', '-')}-{turn}"
 
 
-def _gate(image: str, *args: str) -> Object:
+def _application(*gate: str) -> Object:
+    image = f"{images.REGISTRY}/{rival_images.APPLICATION}"
+    return {"containers": [{"name": "app", "image": image, "command": [*gate, *APPLICATION]}]}
+
+
+def _after(image: str, *args: str) -> Object:
     limits = {"memory": "32Mi"}
-    return {"name": "precheck", "image": image, "args": list(args), "resources": {"limits": limits}}
+    gate = {"name": "precheck", "image": image, "args": list(args), "resources": {"limits": limits}}
+    return {"initContainers": [gate], **_application()}
 
 
-def _pod(name: str, gates: list[Object]) -> Object:
-    application = {"name": "app", "image": IMAGES["busybox"], "command": ["echo", "started"]}
-    spec = {
-        "nodeName": nodes()[0].name,
-        "restartPolicy": "Never",
-        "initContainers": gates,
-        "containers": [application],
-    }
-    return new("Pod", name, spec=spec)
+def _pod(name: str, spec: Object) -> Object:
+    return new("Pod", name, spec={"nodeName": nodes()[0].name, "restartPolicy": "Never", **spec})
