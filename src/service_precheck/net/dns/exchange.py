@@ -15,10 +15,12 @@ from dataclasses import dataclass, field
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.runtime import Runtime
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import sockets
 from service_precheck.net.addresses import host_port
 from service_precheck.system import clock, polling
+from service_precheck.system.environment import detect_runtime
 
 from . import message
 from .config import DNS_PORT
@@ -31,6 +33,11 @@ HEDGE_SECONDS = 0.25
 RESEND_SECONDS = 1.0
 # Prefer all other servers to a silent one for this many seconds.
 DISTRUST_SECONDS = 30.0
+_SILENCE_HINTS = {
+    Runtime.POD: "check the DNS service, and network policies for port 53",
+    Runtime.CONTAINER: "if this is another container, check that it runs, and on the same network",
+    Runtime.MACHINE: "check the servers in /etc/resolv.conf, and firewalls for port 53",
+}
 
 
 @dataclass
@@ -208,7 +215,7 @@ class _Query:
         if Cause.RESOLVER_FAILURE in causes:
             return blocked(Cause.RESOLVER_FAILURE, seen)
         if silent or Cause.RESOLVER_TIMEOUT in causes:
-            hint = "check the DNS service, and network policies for port 53"
+            hint = _SILENCE_HINTS[detect_runtime()]
             return blocked(Cause.RESOLVER_TIMEOUT, seen, hint)
         return NotReady(Verdict(Cause.LOCAL, seen, shortage=True))
 
