@@ -14,7 +14,7 @@ import yaml
 
 from image.variants import Variant
 from tests.bed.guides import ROOT, commands, guide
-from tests.bed.process import need
+from tests.bed.process import need_cached
 from tests.docker.engine import Engine, Result, running_engine
 from tools.servers import chroot
 
@@ -59,7 +59,7 @@ def engine(dist: Path) -> Iterator[Engine]:
         engine.import_root(chroot.OLDER)
         engine.build_stand_ins("alpine:3", "postgres:17")
         engine.docker("tag", "postgres:17", "shop")
-        shutil.copy(need("docker-compose", "docker-compose"), engine.work)
+        shutil.copy(need_cached("docker-compose"), engine.work)
         yield engine
 
 
@@ -106,6 +106,8 @@ def test_wait_and_day_two(project: Project, engine: Engine) -> None:
     assert project.compose(*WAIT).returncode == 0
     engine.until(lambda: "logged in" in project.compose("logs", "app").stdout)
     project.compose("stop", "db")
+    engine.until(lambda: "ready" in project.compose("ps", "--status=exited", "--services").stdout)
+    assert "db has stopped" in project.compose("logs", "ready").stdout
     can_log_in()
     project.compose("restart", "db")
     can_log_in()
@@ -137,11 +139,11 @@ def test_a_suggested_gate(project: Project) -> None:
         "depends_on": ["db"],
     }
     assert "Connection refused" in project.compose(*RUN).stdout
-    tools = Path(need("docker-compose", "docker-compose")).parent
-    suggest = [Path(sys.executable).with_name("precheck"), "suggest", "compose.yaml"]
+    tools = Path(need_cached("docker-compose")).parent
+    suggest = [str(Path(sys.executable).with_name("precheck")), "suggest", "compose.yaml"]
     override = subprocess.check_output(suggest, cwd=project.folder, env={"PATH": tools}, text=True)
     assert "canary" not in override
     (project.folder / "compose.override.yaml").write_text(override)
     project.services["db"]["environment"]["DELAY"] = "4"
     assert "(1 row)" in project.compose(*RUN).stdout
-    assert "logged in" in project.compose("logs", "app-ready").stdout
+    assert "ready: postgresql://app:***@db" in project.compose("logs", "app-ready").stdout

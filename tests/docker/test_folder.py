@@ -87,11 +87,13 @@ def test_the_environment_passes_through(engine: Engine, base: str) -> None:
         (traps / name).write_text("raise SystemExit(99)\n" * 10)
     options = ["--rm", "--network=shop", "--hostname=app", f"-v{traps}:/traps", "--workdir=/traps"]
     options += (f"-e{name}=/traps" for name in ("PYTHONPATH", "PYTHONHOME", "LD_LIBRARY_PATH"))
-    options += ["-eLANG=ja_JP.eucJP", "-ea.b=é", "-ePRECHECK_QUIET=1", "-ePRECHECK_TIMEOUT=60"]
+    options += ["-eLANG=ja_JP.eucJP", "-ea.b=é", "-ePRECHECK_QUIET=true", "-ePRECHECK_TIMEOUT=60"]
     targets = (DATABASE, "rediss://cache#insecure", "exec:///busybox#arg=true")
     options.append("-ePRECHECK_TARGETS=" + "\n".join(targets))
     direct = engine.docker("run", *options, "--entrypoint=/busybox", f"in-{base}", "env")
-    assert engine.docker("run", *options, f"in-{base}", "/busybox", "env") == direct
+    gated = engine.docker("run", *options, f"in-{base}", "/busybox", "env")
+    # Docker shuffles the variables.
+    assert sorted(gated.splitlines()) == sorted(direct.splitlines())
 
 
 def test_a_preloaded_allocator(engine: Engine) -> None:

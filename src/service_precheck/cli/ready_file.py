@@ -11,17 +11,22 @@ import os
 import socket
 import time
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from service_precheck.command_line import GATE
 from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.runtime import Runtime
 from service_precheck.engine.state import ExitStatus, State
 from service_precheck.report import output
-from service_precheck.system import cleanup
+from service_precheck.system import cleanup, threads
+from service_precheck.system.environment import detect_runtime
 from service_precheck.targets.masking import mask
 
 # Docker needs longer than this to restart a container.
-INTERVAL_SECONDS = 0.2
+INTERVAL_SECONDS = 0.1
+# A look-up has left Docker's DNS server if this many later ones overtake it.
+MAX_OVERTAKEN = 3
 
 
 def prepare(path: str) -> None:
@@ -44,7 +49,9 @@ def stay(path: str, states: tuple[State, ...]) -> ExitStatus:
 
     Raises OperatorError if the file cannot be created.
     """
-    containers = {name: _addresses(name) for name in _container_names(states)}
+    containers = {}
+    if detect_runtime() is Runtime.CONTAINER:
+        containers = {name: _addresses(name) for name in _container_names(states)}
     cleanup.registry.files.add(path)
     try:
         Path(path).touch(exist_ok=False)
@@ -67,13 +74,32 @@ def _container_names(states: tuple[State, ...]) -> Iterator[str]:
         yield from _container_names(state.members)
         for server in state.host.split(","):
             name = server.partition(":")[0]
-            if name[:1].isalnum() and "." not in name:
+            if name[:1].isalnum() and "." not in name and name != "localhost":
                 yield name
 
 
 def _addresses(name: str) -> set[object]:
+    """Return the addresses of the running containers with this name.
+
+    Docker forwards an unknown name, and the denial can take many seconds. A time limit would take a
+    busy machine for a stopped server. So compare with look-ups of this container's own name.
+    """
+    reply: threads.Mailbox[set[object]] = threads.Mailbox()
+    threads.spawn(lambda: reply.put(_look_up(name)), "look-up")
+    overtaken = 0
+    while True:
+        with suppress(TimeoutError):
+            return reply.get(INTERVAL_SECONDS)
+        if overtaken == MAX_OVERTAKEN:
+            return set()
+        if _look_up(socket.gethostname()):
+            overtaken += 1
+
+
+def _look_up(name: str) -> set[object]:
     try:
-        return {address for *_, address in socket.getaddrinfo(name, None)}
+        # The dot bypasses /etc/hosts and the search list.
+        return {address for *_, address in socket.getaddrinfo(f"{name}.", None)}
     except (OSError, UnicodeError):
         return set()
 
