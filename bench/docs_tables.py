@@ -171,6 +171,17 @@ def verdicts(samples: Samples) -> str:
     return table(("", *programs), lines)
 
 
+def inside(samples: Samples) -> str:
+    """Return the mean time that each gate adds to a pod's start, in both places."""
+    row = samples.row("start/inside")
+    places = {"as an init container": "", "inside the application's container": " inside"}
+    lines = (
+        (place, *(f"{row.figure(name + suffix, 'mean'):.2f}" for name in (GATE, WAIT4X)))
+        for place, suffix in places.items()
+    )
+    return table(("seconds added to a pod's start", GATE, WAIT4X), lines)
+
+
 def migrations(samples: Samples) -> str:
     """Return the early starts and the blocked pods of all rounds, and the steps that had any."""
     ways: list[str] = []
@@ -274,6 +285,7 @@ def machine(samples: Samples) -> str:
 
 TABLES: dict[str, Callable[[Samples], str]] = {
     "stacks": partial(compared, STACKS, (WAIT4X, NSLOOKUP, "no gates")),
+    "inside": inside,
     "airflow": partial(compared, AIRFLOW, ("Airflow's chart",)),
     "migrations": migrations,
     "lateness": partial(compared, LATENESS, (WAIT4X, ""), figure="mean"),
