@@ -54,7 +54,8 @@ def check_compose_service(client: ComposeService, stack: Stack) -> Iterator[Find
 
 def _unknown_prerequisites(client: ComposeService, stack: Stack) -> Iterator[Finding]:
     for name, entry in client.compose.depends_on.items():
-        if entry.required and name not in stack.compose_services and not stack.has_unseen_parts:
+        may_exist = name in stack.compose_services or stack.has_unseen_parts or "$" in name
+        if entry.required and not may_exist:
             problem = f"it depends on {name}, but there is no such service"
             yield Finding(Level.ERROR, Rule.MISSING, client, problem, "correct its depends_on")
 
@@ -64,6 +65,8 @@ def _of_connection(
 ) -> Iterator[Finding]:
     action = f"it {action_of(edge)}"
     if not share_network(client, server, stack):
+        if client.has_variable_network or server.has_variable_network:
+            return
         problem = f"{action}, but shares no network with {server.name}"
         level = Level.of(is_sure=edge.waits)
         yield Finding(level, Rule.NETWORK, client, problem, "add both to one network", server.name)

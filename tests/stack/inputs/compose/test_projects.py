@@ -341,3 +341,35 @@ def test_without_compose() -> None:
 def test_texts_with_passwords(line: str) -> None:
     """A text with a variable may still contain a password or a token."""
     assert not may_be_printed(*line.split("=", 1))
+
+
+@pytest.mark.system
+def test_no_value_is_copied_from_other_fields(run: Run) -> None:
+    """Links, networks and ports in commands show no value from `.env`."""
+    project(
+        DB,
+        f"a: {{{USES_DB}, links: ['db:$NAME']}}",
+        f"b: {{{USES_DB}, networks: [default, $NAME]}}",
+        f"c: {{{USES_DB}, network_mode: 'service:$NAME'}}",
+        "d: {image: app, command: 'serve --database-url=postgres://db:$PORT/shop'}",
+        "e: {image: app, volumes: [{type: volume, target: /data, read_only: $UNSET}]}",
+    )
+    write({".env": "NAME=hush\nPORT=5999"})
+    output = run("suggest").output
+    assert "db:$NAME" in output
+    assert "5999" not in output
+    assert run("lint").status == 0
+
+
+@pytest.mark.system
+def test_depends_on_decides_what_is_required(run: Run) -> None:
+    """A gate never opens without a store in `depends_on`, and never requires an optional one."""
+    project(
+        DB,
+        f"a: {{{USES_DB}, depends_on: [db]}}",
+        f"b: {{{USES_DB}, depends_on: {{db: {{condition: service_started, required: false}}}}}}",
+        f"c: {{{USES_DB}, deploy: {{replicas: 0}}}}",
+    )
+    found = gates(run)
+    assert found["a-ready"]["command"][1:] == ["--timeout=5m", "postgresql://db:5432"]
+    assert not found.keys() & {"b-ready", "c-ready"}

@@ -47,13 +47,9 @@ _HARMLESS = (
     "hostname",
     "image",
     "labels",
-    "links",
-    "network_mode",
-    "networks",
-    "secrets",
-    "volumes",
-    "volumes_from",
 )
+# A gate copies these fields, so they must not get values from `.env`.
+_VERBATIM = ("links", "network_mode", "networks", "profiles", "secrets")
 _REMOTE = re.compile(r"\w+://|git@|github\.com/")
 _EMPTY = "empty.env"
 
@@ -213,7 +209,8 @@ class CleanCopy:
         service = self._mapping(value, "a service")
         cleaners: dict[str, Callable[[object], object]] = {
             **dict.fromkeys(_HARMLESS, partial(_texts, with_defaults)),
-            "profiles": partial(_texts, _verbatim),
+            **dict.fromkeys(_VERBATIM, partial(_texts, _verbatim)),
+            "volumes": _volumes,
             "environment": self._environment,
             "healthcheck": partial(self._only, ("test", "disable"), "false"),
             "deploy": partial(self._only, ("replicas",), "1"),
@@ -282,6 +279,17 @@ class CleanCopy:
                 if syntax:
                     copies[-1]["format"] = syntax
         return copies
+
+
+def _volumes(value: object) -> object:
+    """Drop the options of the long syntax, because a mark is neither true nor false."""
+    volumes = []
+    for volume in listed(value):
+        if isinstance(volume, dict):
+            volumes.append({"type": "volume", "target": volume.get("target")})
+        else:
+            volumes.append(volume)
+    return _texts(with_defaults, volumes)
 
 
 def _ports(value: object) -> list[str]:

@@ -36,6 +36,11 @@ class ComposeService(Workload):
         kind, _, name = self.compose.network_mode.partition(":")
         return name if kind == "service" else self.name
 
+    @property
+    def has_variable_network(self) -> bool:
+        """True if a variable chooses one of its networks. We never insert these values."""
+        return any("$" in name for name in (self.compose.network_mode, *self.compose.networks))
+
     def inner_port(self, port: int | None) -> int | None:
         """Return the container's port behind a port that only the host has, or else None."""
         if port in self.compose.ports:

@@ -8,6 +8,7 @@ from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.routing.compose import compose_service_at
 from service_precheck.stack.suggest.settings.client import ClientSettings
 from service_precheck.stack.suggest.settings.variables import port_variable
 
@@ -16,6 +17,8 @@ def gate_address(client: ClientSettings) -> str:
     """Return `HOST:PORT` or a variable in its place, or "" if a part is secret or unknown."""
     if reference := _by_reference(client):
         return reference
+    if _may_have_port_from_dot_env(client):
+        return ""
     host = public_host(client.edge, client.container.stack)
     if not host or _may_have_other_port(client):
         return ""
@@ -28,6 +31,15 @@ def _port(client: ClientSettings) -> str:
     name = port_variable(client.address_name, client.container)
     is_shared = name in client.shared and client.variable(name).value == port
     return f"env({name})" if is_shared and client.container.stack.compose_services else port
+
+
+def _may_have_port_from_dot_env(client: ClientSettings) -> bool:
+    """Return True if only a text with Compose's variables shows the port."""
+    edge, stack = client.edge, client.container.stack
+    server = compose_service_at(edge.address, client.container.workload, stack)
+    if server is None or edge.port is None or edge.port in server.compose.ports:
+        return False
+    return _has_secret_host(edge, stack) and _port(client).isdigit()
 
 
 def is_renamed(client: ClientSettings) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from service_precheck.stack.model.api.compose import DependsOn
 from service_precheck.stack.model.needs.servers import Server
 from service_precheck.stack.model.objects.compose import ComposeService
 from service_precheck.stack.model.objects.stack import Stack
@@ -12,8 +13,10 @@ from service_precheck.stack.model.routing.compose import compose_service_at, sha
 from .stores import risks_between_stores
 
 
-def risks_of_network(client: ComposeService) -> Iterator[str]:
-    """Yield the reason why a gate cannot join the network of a service."""
+def risks_of_service(client: ComposeService) -> Iterator[str]:
+    """Yield the reasons why a service cannot have a gate."""
+    if client.inactivity:
+        yield "the service has no replicas"
     if client.compose.network_mode.partition(":")[0] not in ("", "bridge", "host", "service"):
         yield "the gate cannot share this network_mode"
 
@@ -34,6 +37,8 @@ def risks_in_project(
     yield from risks_between_stores(backend, server, client, stack)
     if not backend.runs_with(client):
         yield "the server has another profile, or does not keep running"
+    if not client.compose.depends_on.get(backend.name, DependsOn()).required:
+        yield "depends_on calls this server optional"
     if not share_network(client, backend, stack):
         yield "the services share no network"
     if backend.inner_port(server.port):

@@ -29,7 +29,7 @@ from service_precheck.stack.model.routing.faults import (
 from service_precheck.stack.model.routing.policies import blocking_egress
 from service_precheck.stack.model.routing.route import Outside, Route, route
 
-from .compose import risks_in_project, risks_of_network
+from .compose import risks_in_project, risks_of_service
 from .lost_fields import LOST_FIELD, partly_read
 from .order import is_created_in_time, may_run_alone, risks_of_order
 from .stores import may_serve_itself, risks_between_stores
@@ -75,7 +75,7 @@ def risks_of_hidden_server(
 def _of_client(setting: str, container: ResolvedContainer) -> Iterator[str]:
     client, stack = container.workload, container.stack
     if isinstance(client, ComposeService):
-        yield from risks_of_network(client)
+        yield from risks_of_service(client)
     if client in partly_read(stack):
         yield LOST_FIELD
     if is_turned_off(setting, container):
