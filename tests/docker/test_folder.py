@@ -156,6 +156,15 @@ def test_migrations_and_health(engine: Engine, base: str) -> None:
     engine.docker("rm", "--force", container)
 
 
+def test_an_image_that_demands_fips(engine: Engine) -> None:
+    """The gate neither ignores the image's policy for TLS, nor crashes."""
+    config = engine.folder() / "openssl.cnf"
+    config.write_text("openssl_conf=a\n[a]\nalg_section=b\n[b]\ndefault_properties=fips=yes\n")
+    mount = f"-v{config}:/usr/lib/ssl/openssl.cnf"
+    done = check(engine, "in-scratch", "rediss://cache#insecure", mount)
+    assert (done.returncode, "OpenSSL does not start" in done.stdout) == (1, True), done.stdout
+
+
 def test_a_volume_of_another_user(engine: Engine) -> None:
     """A new volume belongs to root, and the message says so."""
     done = check(engine, "in-scratch", "file:///data#writable", "--volume=/data")

@@ -336,8 +336,12 @@ def refuse_pipes(settings: Settings) -> None:
 
 
 def _create_context(settings: Settings) -> ssl.SSLContext:
-    # `create_default_context` would make the verdicts depend on the version of Python.
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    try:
+        # `create_default_context` would make the verdicts depend on the version of Python.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    except ssl.SSLError as error:
+        hint = "check openssl.cnf and OPENSSL_CONF; the gate brings no module for FIPS"
+        raise blocked(Cause.LOCAL, f"OpenSSL does not start: {error.reason}", hint) from None
     observe(context)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     context.options |= ssl.OP_IGNORE_UNEXPECTED_EOF
