@@ -18,7 +18,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 SUITE = "trixie"
-# A machine with Debian 12 also has the keys for Debian 13, and its mirror has the packages.
+# Debian 12.11 and later also have the keys for Debian 13, and their mirrors have the packages.
 _MACHINE_SUITE = rf"(?<=\s)(?:bookworm|{SUITE})(?=(?:-updates|-security)?(?:\s|$))"
 # Debian's name for each architecture, and the kernel's.
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}

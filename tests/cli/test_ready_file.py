@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
+import select
 import signal
 import socket
-import threading
 import time
 from pathlib import Path
 
 import pytest
 
-from service_precheck.cli import ready_file
-from service_precheck.core.runtime import Runtime
-from service_precheck.engine.state import ExitStatus, State
+from service_precheck.cli.ready_file import INTERVAL_SECONDS
 from tests.bed.process import Gate
 
 
@@ -24,9 +22,7 @@ def test_the_file_follows_the_gate(tmp_path: Path) -> None:
         gate.wait_output("waiting")
         assert not ready.exists()
         target.touch()
-        while not ready.exists():
-            assert gate.running()
-            time.sleep(0.01)
+        wait_for(ready, gate)
         gate.signal(signal.SIGTERM)
         assert gate.wait().status == 143
     assert not ready.exists()
@@ -51,27 +47,36 @@ def test_mistakes(tmp_path: Path, words: str, problem: str) -> None:
     assert (tmp_path / "notes").read_text() == "mine"
 
 
-@pytest.mark.parametrize("is_silent", [False, True], ids=["denied", "silent"])
-def test_a_stopped_container(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, *, is_silent: bool
-) -> None:
-    """The gate ends even if no denial arrives. It ignores optional and external servers."""
-    ready, ended, asked = tmp_path / "ready", threading.Event(), set()
+def test_a_stopped_server(tmp_path: Path) -> None:
+    """The gate ends when a required server stops. The watching stays hidden from the server."""
+    ready = tmp_path / "ready"
+    with (
+        socket.create_server(("127.0.0.1", 0)) as db,
+        socket.create_server(("127.0.0.1", 0)) as cache,
+    ):
+        targets = f"localhost:{db.getsockname()[1]}", f"localhost:{cache.getsockname()[1]}#optional"
+        with Gate(f"--ready-file={ready}", *targets) as gate:
+            wait_for(ready, gate)
+            cache.close()
+            assert accept_all(db) > 0
+            time.sleep(20 * INTERVAL_SECONDS)
+            # The kernel sends the last ACK itself if the gate gets no CPU for 200 ms.
+            assert accept_all(db) < 10
+            assert gate.running()
+            db.close()
+            done = gate.wait()
+    assert (done.status, "localhost has stopped" in done.stderr, ready.exists()) == (1, True, False)
 
-    def getaddrinfo(name: str, _port: None) -> list[tuple[str]]:
-        asked.add(name)
-        if name != "db." or not ready.exists():
-            return [("172.18.0.2",)]
-        if is_silent:
-            ended.wait()
-        raise socket.gaierror
 
-    monkeypatch.setattr(socket, "getaddrinfo", getaddrinfo)
-    monkeypatch.setattr(ready_file, "detect_runtime", lambda: Runtime.CONTAINER)
-    states = (
-        State("", "", ready=True, optional=True, host="cache"),
-        State("", "", ready=True, host="db.example:5432,[::1]:5432,db:5432"),
-    )
-    assert ready_file.stay(str(ready), states) == ExitStatus.FAILED
-    ended.set()
-    assert asked - {f"{socket.gethostname()}."} == {"db."}
+def wait_for(file: Path, gate: Gate) -> None:
+    while not file.exists():
+        assert gate.running()
+        time.sleep(0.01)
+
+
+def accept_all(listener: socket.socket) -> int:
+    count = 0
+    while select.select([listener], [], [], 0)[0]:
+        listener.accept()[0].close()
+        count += 1
+    return count

@@ -6,7 +6,9 @@ import itertools
 import shutil
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -39,15 +41,30 @@ class Project:
         self._engine, self._program = engine, program
         self._document = yaml.safe_load((self.folder / "compose.yaml").read_text())
         self.services = self._document["services"]
+        self.services["db"]["volumes"] = [".:/late"]
+        self.hold = self.folder / "hold"
 
     def compose(self, *words: str) -> Result:
         """Run Compose in the project's folder."""
         (self.folder / "compose.yaml").write_text(yaml.safe_dump(self._document))
         return self._engine.run("env", f"--chdir={self.folder}", *self._program, *words)
 
-    def use_late_server(self, then: str = "exit 7") -> None:
-        """Delay the database. The application tries to log in once, and then runs a command."""
-        self.services["db"]["environment"]["DELAY"] = "4"
+    def late(self, *words: str, gate: str = "ready") -> Result:
+        """Run Compose. A database that starts meanwhile is late, until the gate has noticed."""
+        logs = ("docker", "logs", f"--since={time.time()}", f"{self.folder.name}-{gate}-1")
+        self.hold.touch()
+        with ThreadPoolExecutor() as pool:
+            running = pool.submit(self.compose, *words)
+            try:
+                self._engine.until(
+                    lambda: running.done() or "[refused]" in self._engine.run(*logs).stdout
+                )
+            finally:
+                self.hold.unlink()
+            return running.result()
+
+    def log_in(self, then: str) -> None:
+        """Let the application try to log in once, and then run a command."""
         command = ["sh", "-c", f"{LOGIN} && {then}"]
         self.services["app"] |= {"image": "postgres:17", "secrets": ["db"], "command": command}
 
@@ -72,7 +89,7 @@ def project(request: pytest.FixtureRequest, engine: Engine) -> Iterator[Project]
 
 
 def test_the_guide(project: Project) -> None:
-    """The unchanged example works with the guide's commands."""
+    """The example works with the guide's commands."""
     lines = [words[2:] for words in commands(guide("compose")) if words[1] == "compose"]
     results = [project.compose(*words) for words in lines]
     assert {done.returncode for done in results} == {0}, results
@@ -82,16 +99,16 @@ def test_the_guide(project: Project) -> None:
 @pytest.mark.parametrize("words", [RUN, TESTS], ids=" ".join)
 def test_the_status_is_that_of_the_application(project: Project, words: tuple[str, ...]) -> None:
     """The application waits for a late server, and runs to its end."""
-    project.use_late_server(then="sleep 1; exit 7")
-    done = project.compose(*words)
+    project.log_in(then="sleep 1; exit 7")
+    done = project.late(*words)
     assert (done.returncode, "logged in" in done.stdout) == (7, True), done.stdout
 
 
 def test_up(project: Project) -> None:
     """A plain `up` waits for a late server. It ends after the application has stopped that."""
     stop = "psql -h db -U app shop -c \"COPY (SELECT) TO PROGRAM 'kill -INT 1'\""
-    project.use_late_server(then=f"PGPASSWORD=$$(cat /run/secrets/db) {stop}")
-    output = project.compose(*UP).stdout
+    project.log_in(then=f"PGPASSWORD=$$(cat /run/secrets/db) {stop}")
+    output = project.late(*UP).stdout
     assert output.index("[refused]") < output.index("logged in")
 
 
@@ -99,18 +116,17 @@ def test_wait_and_day_two(project: Project, engine: Engine) -> None:
     """`up --wait` waits for a late server. So does `run`, after a stop, a restart or an upgrade."""
 
     def can_log_in() -> None:
-        done = project.compose(*RUN, "sh", "-c", LOGIN.replace("$$", "$"))
+        done = project.late(*RUN, "sh", "-c", LOGIN.replace("$$", "$"))
         assert (done.returncode, "logged in" in done.stdout) == (0, True), done.stdout
 
-    project.use_late_server(then="sleep 600")
-    assert project.compose(*WAIT).returncode == 0
+    project.log_in(then="sleep 600")
+    assert project.late(*WAIT).returncode == 0
     engine.until(lambda: "logged in" in project.compose("logs", "app").stdout)
-    project.compose("stop", "db")
-    engine.until(lambda: "ready" in project.compose("ps", "--status=exited", "--services").stdout)
-    assert "db has stopped" in project.compose("logs", "ready").stdout
-    can_log_in()
-    project.compose("restart", "db")
-    can_log_in()
+    for verb in ("stop", "kill", "restart"):
+        project.hold.touch()
+        engine.docker(verb, f"{project.folder.name}-db-1")
+        assert engine.docker("wait", f"{project.folder.name}-ready-1") == "1"
+        can_log_in()
     project.services["db"]["environment"]["VERSION"] = "2"
     can_log_in()
 
@@ -120,10 +136,10 @@ def test_a_wrong_password(project: Project, words: tuple[str, ...]) -> None:
     """Each command fails, the application never starts, and the gate's log has the reason."""
     project.services["db"]["environment"]["POSTGRES_PASSWORD"] = "another"
     project.services["ready"]["command"][1] = "--timeout=5s"
+    assert project.compose("run", "--rm", "ready", "postgres://db").returncode == 0
     done = project.compose(*words)
     assert done.returncode != 0, done.stdout
     assert "The database is ready." not in done.stdout + project.compose("logs", "app").stdout
-    assert "`docker compose logs ready`" in guide("compose")
     assert "auth-refused" in project.compose("logs", "ready").stdout
 
 
@@ -131,19 +147,19 @@ def test_a_suggested_gate(project: Project) -> None:
     """The application fails without `suggest`'s override file, and logs in with it."""
     (project.folder / ".env").write_text("PASSWORD=canary\n")
     del project.services["ready"]
-    project.services["db"]["environment"] |= {"POSTGRES_PASSWORD": "${PASSWORD}", "DELAY": "600"}
+    project.services["db"]["environment"]["POSTGRES_PASSWORD"] = "${PASSWORD}"
     project.services["app"] = {
         "image": "shop",
         "command": ["sh", "-c", 'psql "$$DATABASE_URL" -c SELECT'],
         "environment": {"DATABASE_URL": "postgres://app:${PASSWORD}@db/shop"},
         "depends_on": ["db"],
     }
-    assert "Connection refused" in project.compose(*RUN).stdout
+    assert "Connection refused" in project.late(*RUN).stdout
+    project.compose("stop")
     tools = Path(need_cached("docker-compose")).parent
     suggest = [str(Path(sys.executable).with_name("precheck")), "suggest", "compose.yaml"]
     override = subprocess.check_output(suggest, cwd=project.folder, env={"PATH": tools}, text=True)
     assert "canary" not in override
     (project.folder / "compose.override.yaml").write_text(override)
-    project.services["db"]["environment"]["DELAY"] = "4"
-    assert "(1 row)" in project.compose(*RUN).stdout
+    assert "(1 row)" in project.late(*RUN, gate="app-ready").stdout
     assert "ready: postgresql://app:***@db" in project.compose("logs", "app-ready").stdout

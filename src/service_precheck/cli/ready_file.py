@@ -1,32 +1,61 @@
 """`--ready-file`: a gate that stays, so that Docker's health check can report its state.
 
 Compose never restarts a healthy gate. So an open gate must end when a server's container stops, or
-the next `docker compose up` would start the application early. Docker's DNS server knows only the
-containers that run. Watching their names costs the servers nothing, and lets tests drop a database.
+the next `docker compose up` would start the application early. It watches only the ports, so tests
+may drop a database. Names would not do: in a restart, Docker drops one for mere milliseconds.
 """
 
 from __future__ import annotations
 
 import os
+import re
 import socket
+import struct
+import sys
 import time
 from collections.abc import Iterator
-from contextlib import suppress
 from pathlib import Path
 
 from service_precheck.command_line import GATE
 from service_precheck.core.errors import Mistake, OperatorError
-from service_precheck.core.runtime import Runtime
 from service_precheck.engine.state import ExitStatus, State
 from service_precheck.report import output
-from service_precheck.system import cleanup, threads
-from service_precheck.system.environment import detect_runtime
+from service_precheck.system import cleanup
 from service_precheck.targets.masking import mask
 
-# Docker needs longer than this to restart a container.
 INTERVAL_SECONDS = 0.1
-# A look-up has left Docker's DNS server if this many later ones overtake it.
-MAX_OVERTAKEN = 3
+CONNECT_TIMEOUT_SECONDS = 0.2
+# A name without a dot, and a port.
+_CONTAINER = re.compile(r"(?P<name>[\w-]+):(?P<port>\d+)")
+
+
+class _Server:
+    """The port of another container, at the addresses that its name has now."""
+
+    def __init__(self, name: str, port: int) -> None:
+        self.name, self._port = name, port
+        self._addresses = self._look_up()
+
+    def is_running(self) -> bool:
+        """Return True if one of these addresses still has a server."""
+        for address in self._addresses:
+            try:
+                _connect_half_open(address, self._port)
+            except TimeoutError:
+                # A server with a full backlog is silent, too.
+                if address in self._look_up():
+                    return True
+            except OSError:
+                continue
+            else:
+                return True
+        return False
+
+    def _look_up(self) -> set[str]:
+        try:
+            return {str(address[0]) for *_, address in socket.getaddrinfo(self.name, None)}
+        except OSError:
+            return set()
 
 
 def prepare(path: str) -> None:
@@ -49,59 +78,43 @@ def stay(path: str, states: tuple[State, ...]) -> ExitStatus:
 
     Raises OperatorError if the file cannot be created.
     """
-    containers = {}
-    if detect_runtime() is Runtime.CONTAINER:
-        containers = {name: _addresses(name) for name in _container_names(states)}
+    servers = list(_servers(states)) if sys.platform == "linux" else []
     cleanup.registry.files.add(path)
     try:
         Path(path).touch(exist_ok=False)
     except OSError as error:
         raise _mistake(path, f"cannot create the file: {error.strerror}") from None
     while True:
-        time.sleep(INTERVAL_SECONDS)
-        for name, addresses in containers.items():
-            if addresses and addresses.isdisjoint(_addresses(name)):
-                message = f"{name} has stopped, so the gate ends; its next start will wait again"
-                output.write(output.STDERR, f"{GATE}: {message}\n")
+        for server in servers:
+            if not server.is_running():
+                message = "has stopped, so the gate ends; its next start will wait again"
+                output.write(output.STDERR, f"{GATE}: {server.name} {message}\n")
                 return ExitStatus.FAILED
+        time.sleep(INTERVAL_SECONDS)
 
 
-def _container_names(states: tuple[State, ...]) -> Iterator[str]:
-    """Yield the hosts without a dot that have opened the gate."""
+def _servers(states: tuple[State, ...]) -> Iterator[_Server]:
+    """Yield the containers whose connections have opened the gate."""
     for state in states:
         if not state.ready or state.optional:
             continue
-        yield from _container_names(state.members)
-        for server in state.host.split(","):
-            name = server.partition(":")[0]
-            if name[:1].isalnum() and "." not in name and name != "localhost":
-                yield name
+        yield from _servers(state.members)
+        found = _CONTAINER.fullmatch(state.host)
+        if found and state.ip:
+            yield _Server(found["name"], int(found["port"]))
 
 
-def _addresses(name: str) -> set[object]:
-    """Return the addresses of the running containers with this name.
+def _connect_half_open(address: str, port: int) -> None:
+    """Reset a connection instead of sending the last ACK, as HAProxy's checks do. Raises OSError.
 
-    Docker forwards an unknown name, and the denial can take many seconds. A time limit would take a
-    busy machine for a stopped server. So compare with look-ups of this container's own name.
+    Only the server's kernel sees this, so the server neither logs nor counts it.
     """
-    reply: threads.Mailbox[set[object]] = threads.Mailbox()
-    threads.spawn(lambda: reply.put(_look_up(name)), "look-up")
-    overtaken = 0
-    while True:
-        with suppress(TimeoutError):
-            return reply.get(INTERVAL_SECONDS)
-        if overtaken == MAX_OVERTAKEN:
-            return set()
-        if _look_up(socket.gethostname()):
-            overtaken += 1
-
-
-def _look_up(name: str) -> set[object]:
-    try:
-        # The dot bypasses /etc/hosts and the search list.
-        return {address for *_, address in socket.getaddrinfo(f"{name}.", None)}
-    except (OSError, UnicodeError):
-        return set()
+    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET) as sock:
+        if sys.platform == "linux":
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        sock.settimeout(CONNECT_TIMEOUT_SECONDS)
+        sock.connect((address, port))
 
 
 def _mistake(path: str, problem: str) -> OperatorError:
