@@ -28,6 +28,7 @@ class Verdict:
     urgent: True if the user may have to change the target. The log then shows the hint at once.
     absence: replaces `seen` if the verdict makes `not(...)` ready, where "yet" would be wrong.
     summary: for a group that is not ready, `seen` without the reasons of its members.
+    read_only: True if the server is ready, but rejects writes. The monitor shows it as degraded.
     """
 
     cause: Cause | None
@@ -41,6 +42,7 @@ class Verdict:
     urgent: bool = False
     absence: str = dataclasses.field(default="", kw_only=True, repr=False, compare=False)
     summary: str = ""
+    read_only: bool = dataclasses.field(default=False, kw_only=True, repr=False)
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "seen", escaped(self.seen))

@@ -43,7 +43,7 @@ class _OpenSpan:
 
     outer_id: the span of another instrumentation within which this one began.
     handled_id: the identity of the exception that the caller was already handling.
-    counted: the dependencies for which an inner span has recorded this call.
+    counted: the dependencies for which an inner span has recorded this call's error.
     """
 
     span: weakref.ref[Span]
@@ -111,18 +111,24 @@ class MonitorSpanProcessor(SpanProcessor):
         error = sys.exception()
         with suppress(Exception):
             if span.context and (call := self._open.pop(span.context.span_id, None)):
+                if self._latest_id.get() == span.context.span_id:
+                    self._latest_id.set(call.outer_id)
                 own_error = None if id(error) == call.handled_id else error
                 self._record(span.context.span_id, call, span, own_error)
 
     def _record(
         self, span_id: int, call: _OpenSpan, span: ReadableSpan, error: BaseException | None
     ) -> None:
+        outer = self._open.get(call.outer_id)
         for route in self._match(span):
-            if outer := self._open.get(call.outer_id):
+            result, label = _result(span, error, self._ignore)
+            if outer and self._goes_to(outer, route.name):
+                if result in (Result.OK, Result.SKIPPED):
+                    # This may be only a first step, such as BEGIN. The outer span has the result.
+                    continue
                 outer.counted.add(route.name)
             if route.name in call.counted:
                 continue
-            result, label = _result(span, error, self._ignore)
             if result is Result.OK and not route.suffices:
                 # One member's success must not hide the loss of another.
                 result = Result.IGNORED
@@ -136,11 +142,14 @@ class MonitorSpanProcessor(SpanProcessor):
             span_id: call
             for span_id, call in self._open.copy().items()
             if call.began < limit and call.pid == pid and recorder.name not in call.counted
-            if (span := call.span()) is not None
-            if any(route.name == recorder.name for route in self._match(span))
+            if self._goes_to(call, recorder.name)
         }
         outer_ids = {call.outer_id for call in calls.values()}
         return [(span_id, calls[span_id].began) for span_id in calls.keys() - outer_ids]
+
+    def _goes_to(self, call: _OpenSpan, name: str) -> bool:
+        span = call.span()
+        return span is not None and any(route.name == name for route in self._match(span))
 
     def _match(self, span: ReadableSpan) -> list[Route]:
         """Return the routes for which a span counts. A bad URL or a broken `skip` gives none."""
@@ -198,8 +207,11 @@ def _blocks_by_design(span: ReadableSpan) -> bool:
 def _result(span: ReadableSpan, error: BaseException | None, ignore: Ignored) -> tuple[Result, str]:
     """Return the result of a call, and the type or the status of its failure."""
     status = int(_attribute(span, "http.response.status_code", "http.status_code") or 0)
+    if status >= 500 or status == 429:
+        return Result.FAILED, f"HTTP {status}"
     if status >= 400:
-        return (Result.FAILED, f"HTTP {status}") if status >= 500 else (Result.IGNORED, "")
+        # Even a 401 may concern only one user's token.
+        return Result.IGNORED, ""
     if error is not None:
         if isinstance(error, Exception) and (span.status.is_ok or is_callers_fault(error)):
             return Result.IGNORED, ""
@@ -210,5 +222,5 @@ def _result(span: ReadableSpan, error: BaseException | None, ignore: Ignored) ->
         return Result.FAILED, name.rpartition(".")[2] if is_class else "an error"
     if _system(span) and not _statement(span):
         # An empty pipeline, or SQLAlchemy's `connect` from a pool, succeeds without the server.
-        return Result.CANCELLED, ""
+        return Result.SKIPPED, ""
     return Result.OK, ""

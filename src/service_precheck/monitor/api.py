@@ -19,12 +19,13 @@ from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, pa
 from service_precheck.targets.target import DESCRIPTION, ON_LOST, RUNBOOK, URGENCY, Option, Target
 from service_precheck.targets.values import PORT, ValueKind
 
-from .calls import CallLimits, require_number
+from .calls import REQUESTS, CallLimits, require_number
 from .changes import Event, Listener, log_change, state_of, warn
 from .checks import LOOP_ADVICE, Checks, is_async
 from .health import Health
+from .requests import RequestRecorder
 from .runner import Runner
-from .settings import DEFAULT_LIMITS, Settings, Site
+from .settings import DEFAULT_LIMITS, REQUESTS_KEY, Settings, Site
 from .tracking import Ignored, Recorder, Tracker, require_ignored
 from .worker import Worker, wait_until
 from .wrap import App, FlaskApp, StarletteApp, wrapped
@@ -48,8 +49,8 @@ class Monitor:
     Without targets, the monitor reads them from the variable `PRECHECK_TARGETS`, one per line.
     Mistakes in the targets raise `OperatorError`. `every` is the time between two probes of a
     dependency, in seconds. `limits` decides when failed calls make a dependency degraded, for all
-    dependencies or by name. The monitor logs a warning for each change. If there is a function
-    `changed`, it receives the new `State` instead.
+    dependencies or by name. The name `requests` selects the application's own requests and tasks.
+    The monitor logs a warning for each change.
 
     A process is passive until it calls `start`, `serve`, `wrap` or `wait`, and so is a forked
     child. A passive process only reads the results of the others.
@@ -60,17 +61,15 @@ class Monitor:
         *targets: str,
         every: float = 10,
         limits: CallLimits | Mapping[str, CallLimits] = DEFAULT_LIMITS,
-        changed: Callable[[State], None] | None = None,
     ) -> None:
         require_positive(every=every)
-        if changed is not None:
-            _require_listener("changed", changed)
         for value in limits.values() if isinstance(limits, Mapping) else (limits,):
             if not isinstance(value, CallLimits):
                 raise TypeError('limits must be CallLimits(...), or {"NAME": CallLimits(...)}')
-        report = log_change if changed is None else lambda dependency: changed(state_of(dependency))
         self._settings = Settings(self._read_targets(targets), every, limits=limits)
-        self._runner = Runner(self._settings, report)
+        self._runner = Runner(self._settings, log_change)
+        self._requests = RequestRecorder(self._settings.limits_of(REQUESTS))
+        self._runner.recorders[REQUESTS] = self._requests
         self._checks = Checks()
         self._has_wrapped = False
         self._has_warned = False
@@ -141,9 +140,9 @@ class Monitor:
     ) -> Tracker:
         """Record calls to a dependency: in `with` or `async with`, or as a decorator.
 
-        A call fails if it raises an exception, or once it has taken longer than `slow_seconds`
-        (default: that of the limits). Cancellation is not a failure. Neither are the exceptions
-        that `ignore` selects: a class, a tuple of classes, or a function that tests them.
+        A call fails if it raises an exception, except those that `ignore` selects: a class, a tuple
+        of classes, or a function that tests them. It hangs after `slow_seconds` (default: that of
+        the limits). A cancelled call fails if it has used 15% of that time.
 
         This never blocks or swallows an exception. Only the calls of a process that has started
         the monitor count. Raises KeyError for an unknown name.
@@ -161,8 +160,13 @@ class Monitor:
         recorders = self._runner.recorders
         if name not in recorders:
             _require_name(name, self._tracked_names())
-            recorders.setdefault(name, Recorder(name, self._settings.limits_of(name)))
+            limits = self._settings.limits_of(name)
+            recorders.setdefault(name, Recorder(name, limits, self._requests.pulse))
         return recorders[name]
+
+    def request_recorder(self) -> RequestRecorder:
+        """Return the recorder of the application's requests and tasks, for our integrations."""
+        return self._requests
 
     def targets(self) -> tuple[Target | Group, ...]:
         """Return the parsed target of each dependency, for our integrations."""
@@ -177,7 +181,7 @@ class Monitor:
         Each listener has its own thread and queue, so one that fails or hangs harms nothing. Only
         the process that probes a dependency calls its listeners, so register them in all workers.
         """
-        _require_listener("a listener", function)
+        _require_listener(function)
         self._runner.listeners.append(Listener(lambda dependency: function(Event.of(dependency))))
         return function
 
@@ -283,17 +287,16 @@ class Monitor:
     def wrap(self, app: App) -> App: ...
 
     def wrap(self, app: App | StarletteApp | FlaskApp) -> object:
-        """Start, and let an ASGI or WSGI application also answer `/livez` and `/readyz`.
+        """Start, and count the requests of an ASGI or WSGI application.
 
         For FastAPI, Starlette and Flask, this adds a middleware and returns the same application.
-        For others, it returns a new one. Call it after adding other middleware, so that no rule
-        about hosts, logins or redirects applies to the two pages.
+        For others, it returns a new one. Call it after adding other middleware, so that it sees
+        their responses, too.
 
-        Use this on platforms with a single port. In Kubernetes, use `serve`: it also answers while
-        all workers of the application are busy.
+        The application then also answers `/livez` and `/readyz`, for platforms with a single port.
         """
         self._has_wrapped = True
-        return wrapped(app, self.start, self.health)
+        return wrapped(app, self.start, self.health, self._requests)
 
     def wait(self, timeout: float | None = None) -> Outcome:
         """Start to watch, and block until all targets are ready, like `service_precheck.wait`.
@@ -327,7 +330,7 @@ class Monitor:
             self._checks.reset()
             if isinstance(self._settings.limits, Mapping):
                 for name in self._settings.limits:
-                    _require_name(name, self._tracked_names())
+                    _require_name(name, [*self._tracked_names(), REQUESTS_KEY])
 
     def _require_loop(self) -> None:
         """Give the caller's event loop to the checks. Raise OperatorError if they lack one."""
@@ -377,13 +380,13 @@ def _require_name(name: object, names: list[str]) -> None:
         )
 
 
-def _require_listener(role: str, function: object) -> None:
+def _require_listener(function: object) -> None:
     """Raise TypeError unless a thread can call this function."""
     if not callable(function):
-        raise TypeError(f"{role} must be a function, not {type(function).__name__}")
+        raise TypeError(f"a listener must be a function, not {type(function).__name__}")
     if is_async(function):
         raise TypeError(
-            f"{role} must not be an async function, because it runs in a thread; "
+            "a listener must not be an async function, because it runs in a thread; "
             "pass a plain function that calls asyncio.run or asyncio.run_coroutine_threadsafe"
         )
 

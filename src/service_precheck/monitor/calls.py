@@ -8,21 +8,28 @@ from __future__ import annotations
 import functools
 import math
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import NamedTuple
 
 MAX_WINDOW_CALLS = 1000
 MAX_SECONDS = 86_400
+# The name of the tally for the application's own requests. No dependency can have it.
+REQUESTS = ""
+# After a slow success, the next calls may take this many times as long before they hang.
+PATIENCE_FACTOR = 1.5
+MAX_SLOW_CALLS = 20
 
 
 @dataclass(frozen=True, kw_only=True)
 class CallLimits:
-    """The limits at which failed calls make a dependency degraded.
+    """The limits at which failed calls make a dependency degraded, or requests count as failing.
 
     The window contains the last `window_calls` calls of all workers, if they have ended within
     `window_seconds`. At least `failures` of them must fail, and at least the share `failure_ratio`.
-    A call that takes longer than `slow_seconds` has failed, and hangs until it returns. `hanging`
+    It is enough if this is true of the window's last ten seconds.
+
+    A call hangs after `slow_seconds`, and counts as failed unless it succeeds in the end. `hanging`
     such calls are enough, if no call has succeeded since they began. So are `failures` writes that
     a read-only or full server has rejected.
 
@@ -65,8 +72,10 @@ class Result(StrEnum):
     REJECTED = "rejected"
     # The error was the caller's fault. It is not a failure, but it does not prove a success.
     IGNORED = "ignored"
-    # The call does not count at all.
+    # The caller gave up. If the call had hung, it is FAILED. Otherwise, it does not count.
     CANCELLED = "cancelled"
+    # The call does not count at all.
+    SKIPPED = "skipped"
 
 
 class Call(NamedTuple):
@@ -108,11 +117,12 @@ NO_CALLS = Totals()
 class Tally:
     """The calls to one dependency, from one worker or from all.
 
-    recent: the window. The call that ended last comes last.
+    recent: the last calls that have ended, in that order.
     hanging: the calls that are too slow and still run. Each counts as ended at its slow limit.
     last_success: when the newest successful call began, or 0.
     rejected: the last few rejected writes, even if other calls have pushed them out of the window.
-    rejection_gap: the longest time between two of them, since `rejected` was last empty.
+    slow: the last few calls that exceeded the slow limit, but did not fail.
+    is_blocked: True if a hanging request keeps its process from accepting another one.
     counted: for each worker, the part of its totals that `totals` already contains.
     """
 
@@ -122,8 +132,29 @@ class Tally:
     last_success: float = 0.0
     totals: Totals = NO_CALLS
     rejected: tuple[Call, ...] = ()
-    rejection_gap: float = 0.0
+    slow: tuple[Call, ...] = ()
+    is_blocked: bool = False
     counted: tuple[tuple[str, Totals], ...] = ()
+
+    def window(self, limits: CallLimits, now: float) -> tuple[Call, ...]:
+        """Return the last calls that have ended or begun to hang."""
+        calls = (*self.hanging, *self.recent)
+        return newest(calls, limits.window_calls, after=now - limits.window_seconds)
+
+    def since(self, start: float) -> Tally:
+        """Return this tally without the ended calls that began before a time."""
+        return replace(
+            self,
+            recent=tuple(call for call in self.recent if call.began >= start),
+            rejected=tuple(call for call in self.rejected if call.began >= start),
+        )
+
+    def abandoned(self, now: float) -> Tally:
+        """Return the tally of a worker that has ended. Its hanging calls have failed."""
+        lost = [call._replace(ended=now) for call in self.hanging]
+        seconds = sum(now - call.began for call in lost)
+        totals = self.totals.plus(Totals(len(lost), len(lost), seconds))
+        return replace(self, recent=(*self.recent, *lost), hanging=(), totals=totals)
 
     def merged(self, workers: Mapping[str, Tally], limits: CallLimits, now: float) -> Tally:
         """Return this tally with the workers' new calls added. Each call counts only once.
@@ -135,29 +166,42 @@ class Tally:
         # If the new calls overflow the window, each worker gets its share of it. Otherwise, the
         # window would contain only the calls of the worker that reported last.
         share = limits.window_calls / max(limits.window_calls, sum(new.calls for new in news))
-        hanging = [call for part in parts for call in part.hanging]
-        recent = [*(self.recent if share == 1 else ()), *hanging]
+        recent = list(self.recent) if share == 1 else []
         for part, new in zip(parts, news, strict=True):
             if new.calls:
                 recent += part.recent[-math.ceil(share * new.calls) :]
         oldest = now - limits.window_seconds
         rejections = (call for part in (self, *parts) for call in part.rejected)
-        rejected, gap = newest(rejections, limits.failures, after=oldest), 0.0
-        if rejected and self.rejected:
-            gap = max(self.rejection_gap, rejected[-1].ended - self.rejected[-1].ended)
+        slow = newest((call for part in (self, *parts) for call in part.slow), MAX_SLOW_CALLS)
+        overdue = (call for part in parts for call in part.hanging)
+        hanging = [call for call in overdue if not is_usual(call.began, now, slow, limits)]
         return Tally(
             self.name,
             newest(recent, limits.window_calls, after=oldest),
             newest(hanging, MAX_WINDOW_CALLS),
             max(part.last_success for part in (self, *parts)),
             functools.reduce(Totals.plus, news, self.totals),
-            rejected,
-            gap,
+            newest(rejections, limits.failures, after=oldest),
+            slow,
+            any(part.is_blocked for part in parts),
             tuple((key, part.totals) for key, part in sorted(workers.items())),
         )
 
 
 Tallies = tuple[Tally, ...]
+
+
+def is_usual(began: float, now: float, slow: Iterable[Call], limits: CallLimits) -> bool:
+    """Return True if a call overlaps or soon follows a success that took about as long.
+
+    So a series of reports or long polls hangs only until the first one succeeds.
+    """
+    for success in slow:
+        took = success.ended - success.began
+        follows = began < success.ended + min(took, limits.window_seconds)
+        if follows and now - began < PATIENCE_FACTOR * took:
+            return True
+    return False
 
 
 def newest(calls: Iterable[Call], count: int, after: float = 0.0) -> tuple[Call, ...]:

@@ -13,7 +13,6 @@ decides. Otherwise, every outage would begin and end with a moment of `degraded`
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
@@ -21,6 +20,7 @@ from service_precheck.core.causes import Cause
 
 from .calls import Call, CallLimits, Tally, failures
 from .health import CallCounts, Condition, Dependency, Evidence
+from .trouble import find_trouble
 
 # Calls trigger at most one probe in this time.
 TRIGGER_PAUSE_SECONDS = 1.0
@@ -28,12 +28,6 @@ TRIGGER_PAUSE_SECONDS = 1.0
 CONFIRMATION_SECONDS = 1.5
 # News of a call reaches the watcher within this time.
 SHARING_SECONDS = 1.0
-# The calls have recovered once their failures have stayed below this share of the limit for so
-# long. So a rate of failures near the limit does not make the condition flap.
-RECOVERY_SHARE = 0.25
-RECOVERY_SECONDS = 5.0
-# Rejected writes are over after a pause this many times as long as the longest so far.
-REJECTION_PAUSE_FACTOR = 5
 
 REFUSALS = (Cause.REFUSED, Cause.OVERLOADED, Cause.AUTH_REFUSED)
 
@@ -51,12 +45,15 @@ class Rules:
     is_shared: bool
 
 
-def after_probe(before: Dependency, probed: Condition, began: float, now: float) -> Evidence:
+def after_probe(
+    before: Dependency, after: Dependency, probed: Condition, began: float, now: float
+) -> Evidence:
     """Return the evidence after a probe that began at `began`, and led to this condition."""
     evidence = replace(before.evidence, probe_began=began)
     if probed != Condition.UP:
         return replace(evidence, probes_failing_since=evidence.probes_failing_since or now)
-    if before.condition == before.probed == Condition.DOWN:
+    takes_writes_again = bool(before.write_problem) and not after.write_problem
+    if takes_writes_again or before.condition == before.probed == Condition.DOWN:
         # The outage explains all failed calls so far.
         return Evidence(probe_began=began, outage_ended=now)
     return replace(evidence, probes_failing_since=None)
@@ -72,8 +69,12 @@ def weighed(
         if now < evidence.outage_ended + CONFIRMATION_SECONDS:
             return replace(before, evidence=replace(evidence, probed=probed))
         evidence = replace(evidence, outage_ended=0.0, disputed_since=evidence.probe_began)
-    calls = [call for call in tally.recent if call.began >= evidence.outage_ended]
-    evidence = _with_trouble(evidence, calls, tally, rules.limits, now)
+    tally = tally.since(evidence.outage_ended)
+    if now < evidence.outage_ended + SHARING_SECONDS:
+        # These calls may have just returned.
+        tally = replace(tally, hanging=())
+    calls = tally.window(rules.limits, now)
+    evidence = replace(evidence, trouble=find_trouble(evidence.trouble, tally, rules.limits, now))
     disputed = _disputed_since(evidence, probed, calls, tally, rules, now)
     if disputed is not None and probed == before.probed:
         disputed = evidence.disputed_since or disputed
@@ -92,60 +93,14 @@ def last_surprise(dependency: Dependency, tally: Tally) -> float:
     """Return when a call last suggested another condition. A probe should follow that time."""
     if dependency.condition == Condition.DOWN:
         return tally.last_success
-    times = (call.ended for call in failures(tally.recent))
+    times = (call.ended for call in failures((*tally.recent, *tally.hanging)))
     return max((dependency.evidence.disputed_since or 0.0, *times))
-
-
-def _with_trouble(
-    evidence: Evidence, calls: Sequence[Call], tally: Tally, limits: CallLimits, now: float
-) -> Evidence:
-    """Record that many calls fail, or that they have recovered."""
-    failed = failures(calls)
-    # Rounding keeps 0.2 times 35 from being more than 7.
-    many = max(limits.failures, round(limits.failure_ratio * len(calls), 9))
-    lacks_success = len(failed) > 1 and failed[-1].began > tally.last_success
-    if _is_stalled(tally, limits) and now > evidence.outage_ended + SHARING_SECONDS:
-        trouble = f"{len(tally.hanging)} calls hang" if len(tally.hanging) > 1 else "1 call hangs"
-    elif len(failed) >= many:
-        trouble = _described(failed, len(calls))
-    elif _rejects_writes(evidence, tally, limits, now):
-        trouble = f"writes fail with {tally.rejected[-1].error}"
-    elif evidence.trouble and (len(failed) > RECOVERY_SHARE * many or lacks_success):
-        trouble = _described(failed, len(calls))
-    else:
-        has_recovered = now >= evidence.trouble_seen + RECOVERY_SECONDS
-        return replace(evidence, trouble="") if has_recovered else evidence
-    return replace(evidence, trouble=trouble, trouble_seen=now)
 
 
 def _still_fail(tally: Tally, now: float) -> bool:
     """Return True if several calls have only just failed."""
     latest = [call for call in failures(tally.recent) if call.ended > now - SHARING_SECONDS]
     return len(latest) > 1
-
-
-def _rejects_writes(evidence: Evidence, tally: Tally, limits: CallLimits, now: float) -> bool:
-    """Return True if the server keeps rejecting writes, however many reads succeed."""
-    rejected = [call for call in tally.rejected if call.began >= evidence.outage_ended]
-    if len(rejected) < (1 if evidence.trouble else limits.failures):
-        return False
-    pause = now - rejected[-1].ended
-    return pause <= SHARING_SECONDS + REJECTION_PAUSE_FACTOR * tally.rejection_gap
-
-
-def _is_stalled(tally: Tally, limits: CallLimits) -> bool:
-    """Return True if several calls hang, and no call has succeeded since they all began."""
-    return len(tally.hanging) >= limits.hanging and any(
-        call.began > tally.last_success for call in tally.hanging
-    )
-
-
-def _described(failed: Sequence[Call], total: int) -> str:
-    """Return how many calls have failed, with the most frequent error."""
-    ((error, count),) = Counter(call.error for call in failed).most_common(1)
-    mostly = "" if count == len(failed) else ", mostly"
-    how = f"with {error}" if error else "by taking too long"
-    return f"{len(failed)} of {total} calls failed{mostly} {how}"
 
 
 def _disputed_since(
@@ -169,10 +124,13 @@ def _disputed_since(
 
 def _degradation(before: Dependency, evidence: Evidence, rules: Rules, now: float) -> str:
     """Return why a dependency is degraded, or "" if it is not."""
+    if evidence.probed == Condition.UP and before.write_problem:
+        return before.write_problem
+    trouble = evidence.trouble.text if evidence.trouble else ""
     was_degraded = before.condition == Condition.DEGRADED
-    if evidence.probed == Condition.DOUBTFUL and was_degraded and evidence.trouble:
+    if evidence.probed == Condition.DOUBTFUL and was_degraded and trouble:
         # More bad news must not make the condition look better.
-        return f"{evidence.trouble}, and the last probe failed"
+        return f"{trouble}, and the last probe failed"
     if evidence.disputed_since is None:
         return ""
     is_confirmed = evidence.probe_began >= evidence.disputed_since
@@ -183,14 +141,14 @@ def _degradation(before: Dependency, evidence: Evidence, rules: Rules, now: floa
             is_confirmed = is_confirmed and has_lasted
         if before.condition == Condition.DOWN and not is_confirmed:
             return ""
-        if evidence.trouble:
-            return f"{evidence.trouble}, and the probes fail"
+        if trouble:
+            return f"{trouble}, and the probes fail"
         if rules.connects and before.cause in REFUSALS:
             return "open connections work, but new ones are refused"
         return "calls still succeed, but the probes fail"
     if is_confirmed:
         proof = "a new connection works" if rules.connects else "the probes succeed"
-        return f"{evidence.trouble}, but {proof}"
+        return f"{trouble}, but {proof}"
     if was_degraded or now >= evidence.disputed_since + CONFIRMATION_SECONDS:
-        return f"{evidence.trouble}, and no probe has finished since"
+        return f"{trouble}, and no probe has finished since"
     return ""

@@ -11,10 +11,11 @@ CALLER_ERRORS = {
     *("NoScriptError", "WatchError"),
 }
 # mysqlclient has no SQLSTATE, and raises OperationalError for these faults of the same kinds.
-CALLER_MYSQL_ERRORS = (1052, 1054, 1213, 1242, 1267, 1292, 1364, 1366, 1644, 3819, 4025)
-# A missing privilege or table makes the database unusable, as after a forgotten migration.
-MISSING_SQLSTATES = ("42501", "42P01")
-MISSING_MYSQL_ERRORS = (1142, 1146)
+CALLER_MYSQL_ERRORS = (1052, 1213, 1242, 1267, 1292, 1364, 1366, 1644, 3819, 4025)
+# A missing privilege, table or column makes the database unusable, as after a forgotten migration.
+MISSING_SQLSTATES = ("42501", "42P01", "42703")
+MISSING_MYSQL_ERRORS = (1054, 1142, 1143, 1146)
+MISSING_SQLITE_TEXTS = ("no such table", "no such column", "has no column named")
 # The database is read-only or full: the codes of PostgreSQL, MySQL, SQLite and redis-py.
 NO_WRITES = (
     *("25006", "53100"),
@@ -39,7 +40,7 @@ def is_callers_fault(error: BaseException) -> bool:
     if state in MISSING_SQLSTATES or number in MISSING_MYSQL_ERRORS:
         return False
     if _sqlite_code(error) == "SQLITE_ERROR":
-        return not str(error).startswith("no such table")
+        return not any(text in str(error) for text in MISSING_SQLITE_TEXTS)
     if number in CALLER_MYSQL_ERRORS:
         return True
     if state:

@@ -14,15 +14,17 @@ from typing import NamedTuple
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import NO_ANSWER
 from service_precheck.engine.state import State
+from service_precheck.report import words
 
 from .calls import NO_CALLS, Totals
+from .trouble import Trouble
 
 
 class Condition(StrEnum):
     """The condition of a dependency.
 
     After a few failed probes in a row, a doubtful dependency is down. It is degraded if the
-    application's calls contradict the probes.
+    application's calls contradict the probes, or if it is ready but rejects writes.
     """
 
     UP = "up"
@@ -113,6 +115,22 @@ class CallCounts:
 
 
 @dataclass(frozen=True)
+class Requests:
+    """The application's requests and tasks. `total` counts those in the window, and stalled ones."""
+
+    total: int = 0
+    failed: int = 0
+    stalled: int = 0
+    totals: Totals = NO_CALLS
+    trouble: Trouble | None = None
+
+    @property
+    def are_failing(self) -> bool:
+        """True from when many requests fail or stall, until they have recovered."""
+        return self.trouble is not None
+
+
+@dataclass(frozen=True)
 class Evidence:
     """The memory of the rules in `degradation`. Times come from `monotonic()`.
 
@@ -127,8 +145,7 @@ class Evidence:
     probe_began: float = 0.0
     probes_failing_since: float | None = None
     outage_ended: float = 0.0
-    trouble: str = ""
-    trouble_seen: float = 0.0
+    trouble: Trouble | None = None
     disputed_since: float | None = None
 
 
@@ -186,6 +203,14 @@ class Dependency:
         if not self.degradation:
             return seen
         return self.degradation if self.cause is None else f"{self.degradation}: {seen}"
+
+    @property
+    def write_problem(self) -> str:
+        """Why the server rejects writes although its probe has succeeded, or ""."""
+        for state in words.leaves((self.state,)):
+            if state.verdict is not None and state.verdict.read_only:
+                return state.verdict.seen
+        return ""
 
     @property
     def usable(self) -> bool | None:
@@ -267,6 +292,7 @@ class Health:
     was_ready: bool = False
     expires: float | None = None
     timelines: tuple[Timeline, ...] = ()
+    requests: Requests = Requests()
 
     def has_expired(self, now: float) -> bool:
         """Return True if the results are too old at this `monotonic()` time."""
@@ -276,7 +302,8 @@ class Health:
         """Return the results that are still valid at this `monotonic()` time."""
         if not self.has_expired(now):
             return self
-        return Health(tuple(map(Dependency.expired, self.dependencies)), self.was_ready)
+        dependencies = tuple(map(Dependency.expired, self.dependencies))
+        return Health(dependencies, self.was_ready, requests=Requests(totals=self.requests.totals))
 
     @property
     def is_up(self) -> bool:
@@ -295,14 +322,18 @@ class Health:
         """
         if not self.was_ready or any(dependency.keeps_out for dependency in self.dependencies):
             return Status.FAIL
+        if self.requests.are_failing:
+            return Status.WARN
         if self.dependencies and all(dependency.is_up for dependency in self.dependencies):
             return Status.PASS
         return Status.WARN
 
     @property
     def severity(self) -> Severity:
-        """The worst severity of a dependency."""
-        severities = (dependency.severity for dependency in self.dependencies)
+        """The worst severity of a dependency, and at least `major` while requests are failing."""
+        severities = [dependency.severity for dependency in self.dependencies]
+        if self.requests.are_failing:
+            severities.append(Severity.MAJOR)
         return max(severities, key=Severity.rank, default=SEVERITY[Condition.UNKNOWN])
 
     def by_name(self) -> dict[str, Dependency]:

@@ -40,6 +40,14 @@ HELP = {
     ),
     ("severity", "gauge"): "1 for the current severity of this replica, 0 for the others.",
     ("dependency_info", "gauge"): "Always 1. The labels contain the options of the dependency.",
+    ("requests", "counter"): (
+        "The number of requests and tasks that have ended. The result is ok or failed."
+    ),
+    ("stalled_requests", "gauge"): "The number of requests and tasks that are stalled now.",
+    (
+        "requests_failing",
+        "gauge",
+    ): "1 if too many recent requests have failed or stalled, 0 if not.",
 }
 
 
@@ -63,6 +71,11 @@ class HealthCollector(Collector):
         add("ready", "", {}, _gauge(health.status != Status.FAIL))
         for severity in Severity:
             add("severity", "", {"severity": severity}, _gauge(severity == health.severity))
+        totals = health.requests.totals
+        add("requests", "_total", {"result": "ok"}, totals.calls - totals.failed)
+        add("requests", "_total", {"result": "failed"}, totals.failed)
+        add("stalled_requests", "", {}, health.requests.stalled)
+        add("requests_failing", "", {}, _gauge(health.requests.are_failing))
         # A name from the command line may contain bytes that are not UTF-8.
         named = {name.encode(errors="replace").decode(): d for name, d in health.by_name().items()}
         for label, dependency in named.items():

@@ -19,6 +19,7 @@ from http import HTTPStatus
 from service_precheck.engine.state import State
 from service_precheck.report.output import rfc3339
 
+from .headline import headline
 from .health import Condition, Dependency, Health, Status
 
 PROBE_PATHS = ("/livez", "/readyz")
@@ -76,7 +77,20 @@ def page(path: str, health: Callable[[], Health], *, openmetrics: bool = False) 
 def _healthz(health: Health) -> bytes:
     """Return all results in the format of draft-inadarei-api-health-check-06."""
     checks = {name: [_check(dependency)] for name, dependency in health.by_name().items()}
-    document = {"status": health.status, "severity": health.severity, "checks": checks}
+    document: dict[str, object] = {
+        "status": health.status,
+        "severity": health.severity,
+        "output": headline(health),
+    }
+    requests = health.requests
+    if requests.total or requests.totals.calls:
+        document["requests"] = {
+            "status": Status.FAIL if requests.are_failing else Status.PASS,
+            "total": requests.total,
+            "failed": requests.failed,
+            "stalled": requests.stalled,
+        }
+    document["checks"] = checks
     return json.dumps(document, separators=(",", ":")).encode() + b"\n"
 
 

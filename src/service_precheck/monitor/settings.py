@@ -10,9 +10,11 @@ from service_precheck.net.addresses import host_port
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.values import VARIABLE
 
-from .calls import CallLimits
+from .calls import REQUESTS, CallLimits
 
 DEFAULT_LIMITS = CallLimits()
+# The key in `limits` for the application's own requests and tasks.
+REQUESTS_KEY = "requests"
 
 
 @dataclass(frozen=True)
@@ -55,10 +57,10 @@ class Settings:
         return [] if self.checks is None else [check.name for check in self.checks.members]
 
     def limits_of(self, name: str) -> CallLimits:
-        """Return the limits for the calls to a dependency."""
+        """Return the limits for the calls to a dependency, or for REQUESTS."""
         if isinstance(self.limits, CallLimits):
             return self.limits
-        return self.limits.get(name, DEFAULT_LIMITS)
+        return self.limits.get(REQUESTS_KEY if name == REQUESTS else name, DEFAULT_LIMITS)
 
     def public_key(self) -> str:
         """Return a text that identifies the settings, except for site, limits and secrets."""

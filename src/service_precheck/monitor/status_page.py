@@ -1,4 +1,4 @@
-"""The page for people: what is wrong, since when, whether this replica serves, and what to do.
+"""The page for people: what is wrong, since when, whether this replica is ready, and what to do.
 
 The first sentence is the whole answer. This module chooses and orders the facts, and the files in
 `templates/` show them.
@@ -21,12 +21,8 @@ from service_precheck.engine.state import State
 from service_precheck.report import words
 from service_precheck.system.environment import detect_runtime
 
-from . import chart, timeline
+from . import chart, headline, timeline
 from .health import Condition, Dependency, Health, Severity
-
-# The first sentence names at most this many dependencies. It counts them if there are more.
-MAX_NAMED = 2
-ORDER = (Condition.DOWN, Condition.DEGRADED, Condition.UNKNOWN, Condition.DOUBTFUL, Condition.UP)
 
 TEMPLATES = resources.files("service_precheck.monitor") / "templates"
 STYLE = (TEMPLATES / "status.css").read_text("utf-8")
@@ -52,25 +48,24 @@ def render(health: Health) -> str:
     """Return the page."""
     now = time.time()
     healthy = [dependency for dependency in health.dependencies if dependency.is_up]
-    problems = [dependency for dependency in health.dependencies if not dependency.is_up]
-    # The dependency that failed first may be the reason for the others.
-    problems.sort(key=lambda problem: (_rank(problem, health), _since(problem) or now))
-    worst = [
-        problem for problem in problems if _rank(problem, health) == _rank(problems[0], health)
-    ]
+    problems, worst = headline.problems(health), headline.worst_problems(health)
     subjects = worst or healthy
     condition = subjects[0].condition if subjects else Condition.UNKNOWN
     is_minor = condition in (Condition.DOWN, Condition.DEGRADED) and (
         subjects[0].severity in (Severity.OK, Severity.MINOR)
     )
+    colour = Condition.DOUBTFUL if is_minor else condition
+    if health.requests.are_failing:
+        colour = Condition.DOWN
     # The last period ends now, so that the charts agree with the text.
     timelines = timeline.extended(health, now)
     return TEMPLATE.render(
         health=health,
-        headline=_headline(subjects, len(health.dependencies)),
+        headline=headline.headline(health),
+        request_summary=headline.request_summary(health.requests),
         condition=condition,
-        colour=Condition.DOUBTFUL if is_minor else condition,
-        beginnings=[since for since in map(_since, worst) if since is not None],
+        colour=colour,
+        beginnings=[since for since in map(headline.since, worst) if since is not None],
         problems=problems,
         healthy=healthy,
         remedies=_remedies(problems),
@@ -85,44 +80,11 @@ def render(health: Health) -> str:
         name_of=words.name,
         members_of=_members,
         summary_of=words.brief_reason,
-        since_of=_since,
+        since_of=headline.since,
         duration=_duration,
         latency=_latency,
         utc=lambda at: datetime.fromtimestamp(at, UTC),
     )
-
-
-def _rank(problem: Dependency, health: Health) -> tuple[bool, int, bool, int]:
-    """Return a sort key. Problems that make the replica unready come first, then severe ones."""
-    optional = problem.state.optional
-    is_awaited = problem.probed == Condition.DOWN and not (health.was_ready or optional)
-    decides = problem.keeps_out or is_awaited
-    return not decides, -problem.severity.rank(), optional, ORDER.index(problem.condition)
-
-
-def _since(dependency: Dependency) -> float | None:
-    """Return when a condition began or, for a doubtful dependency, when it was last up."""
-    if dependency.condition == Condition.DOUBTFUL:
-        return dependency.last_good
-    if dependency.condition == Condition.UNKNOWN and not dependency.cannot_probe:
-        return dependency.checked
-    return dependency.since
-
-
-def _headline(subjects: list[Dependency], total: int) -> str:
-    """Return a few words about the most important dependencies, which have the same condition."""
-    if not subjects:
-        return "Nothing is known yet"
-    count, first = len(subjects), subjects[0]
-    if count > MAX_NAMED:
-        prefix = "all " if count == total else f"{count} of "
-        names = f"{total} dependencies"
-    else:
-        prefix = "the optional " if first.state.optional and not first.is_up else ""
-        names = words.listed([dependency.state for dependency in subjects], MAX_NAMED)
-    if first.condition == Condition.UNKNOWN:
-        return f"No news about {prefix}{names}"
-    return f"{prefix.capitalize()}{names} {'is' if count == 1 else 'are'} {first.condition}"
 
 
 def _members(state: State) -> tuple[State, ...]:

@@ -18,7 +18,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from service_precheck.system import clock
 
@@ -29,7 +29,7 @@ from .health import Health, Timeline, combined
 from .settings import Settings
 
 # Raise this when a shared dataclass changes, so that different versions use different folders.
-FORMAT_VERSION = 2
+FORMAT_VERSION = 3
 
 
 @dataclass(frozen=True)
@@ -76,9 +76,10 @@ class Snapshot:
     def health(self, settings: Settings) -> Health:
         """Return the results for all dependencies."""
         health = self.without_app(settings)
-        if settings.app is None:
-            return health
-        return combined([health, self.app.at(clock.monotonic())])
+        now = clock.monotonic()
+        if settings.app is not None:
+            health = combined([health, self.app.at(now)])
+        return replace(health, requests=self.probes.at(now).requests)
 
 
 class Store:
@@ -210,10 +211,13 @@ class Store:
                 continue
             has_ended = not folder.is_locked(f"{self._prefix}worker-{worker}.lock")
             data = folder.read(name)
+            old_data, calls = self._calls.get(worker, (b"", ()))
+            if data != old_data:
+                calls = records.decode(Tallies, data) or ()
             if has_ended:
                 folder.remove(name)
-            old_data, calls = self._calls.get(worker, (b"", ()))
-            yield worker, (data, calls if data == old_data else records.decode(Tallies, data) or ())
+                calls = tuple(tally.abandoned(clock.monotonic()) for tally in calls)
+            yield worker, (data, calls)
 
     def _read(self, name: str) -> bytes:
         if self._folder is not None:

@@ -22,17 +22,33 @@ from typing import Any, TypeVar, cast
 from service_precheck.core.text import escaped
 from service_precheck.system import clock
 
-from .calls import MAX_WINDOW_CALLS, Call, CallLimits, Result, Tally, Totals, newest
+from .calls import (
+    MAX_SLOW_CALLS,
+    MAX_WINDOW_CALLS,
+    Call,
+    CallLimits,
+    Result,
+    Tally,
+    Totals,
+    is_usual,
+    newest,
+)
 from .checks import is_async
 from .faults import is_rejected_write
+from .pulse import Pulse
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 # The exceptions that are not the dependency's fault: their classes, or a test for them.
 Ignored = type[BaseException] | tuple[type[BaseException], ...] | Callable[[Exception], bool]
+# For each id: when the call began, and its slow limit.
+OpenCalls = dict[int, tuple[float, float]]
 
 # Further calls count only when they end.
 MAX_OPEN_CALLS = 10_000
 MAX_ERROR_LENGTH = 80
+# A cancelled call has hung if it has used this share of its slow limit. By default, this includes
+# a caller's timeout of one second.
+HUNG_SHARE = 0.15
 # Python 3.11 looks up the members of an enum slowly.
 OK = Result.OK
 
@@ -44,22 +60,23 @@ class Recorder:
         seen. The monitor calls them four times a second. They must not block or raise.
     """
 
-    def __init__(self, name: str, limits: CallLimits) -> None:
+    def __init__(self, name: str, limits: CallLimits, pulse: Pulse | None = None) -> None:
         self.name = name
         self.limits = limits
+        self.pulse = pulse or Pulse()
         self.sources: list[Callable[[], Iterable[tuple[int, float]]]] = []
         self.reset()
 
     def reset(self) -> None:
         """Forget the calls of an earlier start, or of the parent process."""
         self._ids = itertools.count(secrets.randbits(60))
-        # For each id: when the call began, and its slow limit.
-        self._open: dict[int, tuple[float, float]] = {}
+        self._open: OpenCalls = {}
         # The fields of each `Call`. A plain tuple is much quicker to build.
         self._recent: deque[tuple[int, float, float, Result, str]] = deque(
             maxlen=self.limits.window_calls
         )
         self._rejected: deque[Call] = deque(maxlen=self.limits.failures)
+        self._slow: deque[Call] = deque(maxlen=MAX_SLOW_CALLS)
         self._calls = self._failed = 0
         self._seconds = self._last_success = 0.0
 
@@ -75,16 +92,18 @@ class Recorder:
         ended = clock.monotonic()
         self._open.pop(call_id, None)
         seconds = ended - began
-        if result is OK and seconds <= slow:
-            if began > self._last_success:  # noqa: PLR1730 quicker than `max`
+        if result is OK or result is Result.IGNORED:
+            if result is OK and began > self._last_success:
                 self._last_success = began
-        elif seconds > slow or result in (Result.FAILED, Result.REJECTED):
+            if seconds > slow:
+                self._slow.append(Call(call_id, began, ended, result))
+        elif result is not Result.SKIPPED and self._counts_as_failure(result, began, ended, slow):
             error = escaped(error, MAX_ERROR_LENGTH)
             if result is Result.REJECTED:
                 self._rejected.append(Call(call_id, began, ended, result, error))
             result = Result.FAILED
             self._failed += 1
-        elif result is Result.CANCELLED:
+        else:
             return
         self._calls += 1
         self._seconds += seconds
@@ -92,9 +111,7 @@ class Recorder:
 
     def tally(self) -> Tally | None:
         """Return the calls so far, or None if no call has ended or hangs."""
-        now, open_calls = clock.monotonic(), self._open.copy()
-        for source in self.sources:
-            open_calls |= {key: (began, self.limits.slow_seconds) for key, began in source()}
+        now, open_calls = clock.monotonic(), self._open_calls()
         hanging = [
             Call(call_id, began, began + slow, Result.FAILED)
             for call_id, (began, slow) in open_calls.items()
@@ -111,7 +128,27 @@ class Recorder:
             self._last_success,
             Totals(*totals),
             tuple(self._rejected.copy()),
+            tuple(self._slow.copy()),
         )
+
+    def _open_calls(self) -> OpenCalls:
+        if self.pulse.blocked_since() is not None:
+            # The replies may have arrived long ago.
+            return {}
+        calls = self._open.copy()
+        for source in self.sources:
+            calls |= {key: (began, self.limits.slow_seconds) for key, began in source()}
+        resumed = self.pulse.resumed
+        return {key: (max(began, resumed), slow) for key, (began, slow) in calls.items()}
+
+    def _counts_as_failure(self, result: Result, began: float, ended: float, slow: float) -> bool:
+        if began < self.pulse.resumed:
+            # A blocked loop has used up the call's time.
+            return False
+        return result is not Result.CANCELLED or self._has_hung(began, ended, HUNG_SHARE * slow)
+
+    def _has_hung(self, began: float, ended: float, limit: float) -> bool:
+        return ended - began > limit and not is_usual(began, ended, self._slow.copy(), self.limits)
 
 
 class Tracker:
@@ -161,7 +198,7 @@ class Tracker:
                 raise
             if type(result) is CoroutineType:
                 # The real call begins when somebody awaits the result.
-                self._recorder.end(call_id, began, self._slow, Result.CANCELLED)
+                self._recorder.end(call_id, began, self._slow, Result.SKIPPED)
                 return self._await(result)
             self._recorder.end(call_id, began, self._slow, OK)
             return result

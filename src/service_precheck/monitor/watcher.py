@@ -27,8 +27,9 @@ from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
 from . import degradation
-from .calls import CallLimits, Tallies, Tally
+from .calls import REQUESTS, CallLimits, Tallies, Tally
 from .health import Change, Condition, Dependency, Health, Urgency
+from .requests import weigh_requests
 
 # A dependency is down after this many failures in a row. Until then, it is doubtful.
 FAILURES_UNTIL_DOWN = 3
@@ -98,6 +99,8 @@ class Watcher:
             node: _rules(node, limits_of(dependency.state.name), every, is_shared)
             for node, dependency in self._dependencies.items()
         }
+        self._requests = before.requests
+        self._request_limits = limits_of(REQUESTS)
         self._tallies: dict[str, Tally] = {}
         self._has_new_tallies = False
         # When the last finished probe of each leaf began.
@@ -119,7 +122,8 @@ class Watcher:
 
     def health(self) -> Health:
         """Return everything that is known. Any thread may call this."""
-        return Health(tuple(self._dependencies.values()), self._was_ready, self._expires)
+        dependencies = tuple(self._dependencies.values())
+        return Health(dependencies, self._was_ready, self._expires, requests=self._requests)
 
     def note_calls(self, tallies: Tallies) -> None:
         """Take the calls of all workers into account. Any thread may call this.
@@ -154,6 +158,7 @@ class Watcher:
             if self._has_new_tallies:
                 self._has_new_tallies = False
                 self._weigh_calls(now)
+                self._weigh_requests(now)
             for leaf in self._prober.due(now):
                 self._starts[leaf] = now
                 self._prober.start(leaf, FOREVER)
@@ -186,6 +191,18 @@ class Watcher:
             for leaf in _leaves(node):
                 if self._last_starts.get(leaf, now) < surprise:
                     self._trigger(leaf, now)
+
+    def _weigh_requests(self, now: float) -> None:
+        """Update the requests. When they begin to fail, probe everything to find the reason."""
+        if REQUESTS not in self._tallies:
+            return
+        before = self._requests
+        self._requests = weigh_requests(before, self._tallies[REQUESTS], self._request_limits, now)
+        if self._requests != before:
+            self._next_post = min(self._next_post, now + POST_DELAY_SECONDS)
+        if self._requests.are_failing and not before.are_failing:
+            for leaf in self._last_starts:
+                self._trigger(leaf, now)
 
     def _trigger(self, leaf: Leaf, now: float) -> None:
         """Probe a leaf soon. A regular probe that has just succeeded does not delay this."""
@@ -270,7 +287,7 @@ class Watcher:
         )
         is_decided = node.ready or not _is_undecided(node)
         if is_decided:
-            evidence = degradation.after_probe(before, probed, now - took, now)
+            evidence = degradation.after_probe(before, after, probed, now - took, now)
             after = replace(after, evidence=evidence)
         tally = self._tallies.get(state.name) or Tally(state.name)
         after = degradation.weighed(after, probed, tally, self._rules[node], now)

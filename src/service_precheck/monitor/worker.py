@@ -19,7 +19,8 @@ from dataclasses import replace
 from service_precheck.system import clock, threads
 from service_precheck.targets.groups import Group
 
-from . import folder, timeline
+from . import folder, headline, timeline
+from .calls import REQUESTS
 from .changes import Listener, warn
 from .health import Dependency, Health, Timeline
 from .ledger import Ledger
@@ -44,6 +45,7 @@ LEADER_SILENT = (
     "check whether that worker is frozen, or {folder} is full"
 )
 LEADER_BACK = "the workers share their results again, so process {pid} no longer probes for itself"
+REQUESTS_BACK = "requests no longer fail"
 
 # Guards all workers and their stores. A fork waits for it, so the child knows every descriptor
 # that it must close. Nobody holds it during a probe or a check.
@@ -75,6 +77,8 @@ class Worker:
         self._probes: Watcher | None = None
         self._app: Watcher | None = None
         self._was_ready = False
+        # The explanation for failing requests that the log has last shown.
+        self._explanation = ""
         self._app_grace_ends = 0.0
         self._health = Health()
         self._health_expires = 0.0
@@ -191,8 +195,9 @@ class Worker:
             tallies = self._store.read_calls()
         else:
             return
+        calls = tuple(tally for tally in tallies if tally.name != REQUESTS)
         for watcher in self._watchers:
-            watcher.note_calls(tallies)
+            watcher.note_calls(tallies if watcher is self._probes else calls)
 
     def _sample(self) -> None:
         """Extend the timelines if it is time, and if this worker serves the pages."""
@@ -237,7 +242,7 @@ class Worker:
     def _start_probes(self) -> None:
         """Continue the history of the last leader."""
         snapshot = self.snapshot()
-        before = Health(snapshot.probes.at(clock.monotonic()).dependencies, snapshot.was_ready)
+        before = replace(snapshot.probes.at(clock.monotonic()), was_ready=snapshot.was_ready)
         watcher = self._new_watcher(self._settings.targets, self._post_probes, before)
         watcher.note_calls(self._store.read_calls())
         try:
@@ -258,6 +263,14 @@ class Worker:
             if self._role is Role.LEADER:
                 self._store.write_probes(health)
             self.snapshot()
+            self._log_requests(self._health)
+
+    def _log_requests(self, health: Health) -> None:
+        """Log that requests fail, that there is another explanation, or that it is over."""
+        explanation = headline.explanation(health) if health.requests.are_failing else ""
+        if explanation != self._explanation:
+            self._explanation = explanation
+            self._log.notify(headline.headline(health) if explanation else REQUESTS_BACK)
 
     def _post_checks(self, health: Health) -> None:
         with LOCK:

@@ -1,14 +1,18 @@
-"""Middleware that answers `/livez` and `/readyz` on the application's own port."""
+"""Middleware that counts requests, and answers `/livez` and `/readyz` on the application's port."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable, MutableMapping
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Iterable, Iterator, MutableMapping
+from dataclasses import dataclass, field
+from itertools import chain
 from typing import Any, Protocol, runtime_checkable
 
+from .calls import Result
 from .checks import is_async
 from .health import Health
 from .pages import PROBE_PATHS, page
+from .pulse import running_loop
+from .requests import COUNTED, RequestRecorder, is_probe
 
 App = Callable[..., Any]
 Scope = MutableMapping[str, Any]
@@ -37,23 +41,26 @@ class FlaskApp(Protocol):
 
 
 def wrapped(
-    app: App | StarletteApp | FlaskApp, start: Callable[[], None], health: Callable[[], Health]
+    app: App | StarletteApp | FlaskApp,
+    start: Callable[[], None],
+    health: Callable[[], Health],
+    recorder: RequestRecorder,
 ) -> object:
-    """Return an application with the two pages.
+    """Return an application with the middleware.
 
     `fastapi run` and `flask run` find an application by its class, so those stay the same objects.
     """
     if isinstance(app, StarletteApp):
-        app.add_middleware(AsgiMiddleware, start=start, health=health)
+        app.add_middleware(AsgiMiddleware, start=start, health=health, recorder=recorder)
         return app
     if callable(app) and is_async(app):
-        return AsgiMiddleware(app, start, health)
+        return AsgiMiddleware(app, start, health, recorder)
     # WSGI has no event for the start of a server.
     start()
     if isinstance(app, FlaskApp):
-        app.wsgi_app = WsgiMiddleware(app.wsgi_app, health)  # type: ignore[misc]
+        app.wsgi_app = WsgiMiddleware(app.wsgi_app, health, recorder)  # type: ignore[misc]
         return app
-    return WsgiMiddleware(app, health)
+    return WsgiMiddleware(app, health, recorder)
 
 
 @dataclass(eq=False)
@@ -63,15 +70,49 @@ class AsgiMiddleware:
     app: App
     start: Callable[[], None]
     health: Callable[[], Health]
+    recorder: RequestRecorder
+    _loop: object = field(default=None, init=False)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Handle a request. The first call, for `lifespan`, comes when the event loop starts."""
-        self.start()
+        loop = running_loop()
+        if loop is None or loop is not self._loop or scope["type"] == "lifespan":
+            self.start()
+            self._loop = loop
         # Behind a proxy, the path may start with a prefix that the proxy has removed.
         path = scope.get("path", "").removeprefix(scope.get("root_path", ""))
-        if scope["type"] != "http" or path not in PROBE_PATHS:
+        if scope["type"] != "http":
             await self.app(scope, receive, send)
-            return
+        elif path in PROBE_PATHS:
+            await self._send_page(path, send)
+        elif COUNTED in scope or is_probe(path, _user_agent(scope)):
+            await self.app(scope, receive, send)
+        else:
+            self.recorder.pulse.watch(loop)
+            await self._count(scope, receive, send)
+
+    async def _count(self, scope: Scope, receive: Receive, send: Send) -> None:
+        scope[COUNTED] = True
+        request, is_open = self.recorder.open(), True
+
+        async def note_status(message: Scope) -> None:
+            nonlocal is_open
+            if is_open and message["type"] == "http.response.start":
+                self.recorder.answer(request, message["status"])
+                is_open = False
+            await send(message)
+
+        try:
+            await self.app(scope, receive, note_status)
+        except BaseException as error:
+            if is_open:
+                self.recorder.abort(request, error)
+            raise
+        if is_open:
+            # Django returns without a response if the client has left.
+            self.recorder.close(request, Result.CANCELLED)
+
+    async def _send_page(self, path: str, send: Send) -> None:
         reply = page(path, self.health)
         headers = [(name.lower().encode(), value.encode()) for name, value in reply.headers]
         await send({"type": "http.response.start", "status": int(reply.status), "headers": headers})
@@ -84,6 +125,7 @@ class WsgiMiddleware:
 
     app: Callable[..., Iterable[bytes]]
     health: Callable[[], Health]
+    recorder: RequestRecorder
 
     def __call__(
         self, environ: dict[str, Any], start_response: Callable[..., object]
@@ -91,7 +133,63 @@ class WsgiMiddleware:
         """Handle a request."""
         path = environ.get("PATH_INFO", "")
         if path not in PROBE_PATHS:
+            if self.recorder.accepts(environ):
+                return self._count(environ, start_response)
             return self.app(environ, start_response)
         reply = page(path, self.health)
         start_response(f"{reply.status.value} {reply.status.phrase}", reply.headers)
         return [] if environ["REQUEST_METHOD"] == "HEAD" else [reply.body]
+
+    def _count(
+        self, environ: dict[str, Any], start_response: Callable[..., object]
+    ) -> Iterable[bytes]:
+        environ[COUNTED] = True
+        statuses: list[int] = []
+
+        def note_status(status: str, *args: object, **kwargs: object) -> object:
+            statuses.append(int(status[:3]))
+            return start_response(status, *args, **kwargs)
+
+        request = self.recorder.open()
+        try:
+            body = self.app(environ, note_status)
+        except BaseException as error:
+            self.recorder.abort(request, error)
+            raise
+        if not statuses:
+            self.recorder.close(request, Result.SKIPPED)
+            return _LazyBody(body, statuses, self.recorder)
+        self.recorder.answer(request, statuses[-1])
+        # The server must get the same object, or it would not recognise its `wsgi.file_wrapper`.
+        return body
+
+
+@dataclass(eq=False)
+class _LazyBody:
+    """The body of a generator, which handles the request when the server takes the first chunk."""
+
+    body: Iterable[bytes]
+    statuses: list[int]
+    recorder: RequestRecorder
+
+    def __iter__(self) -> Iterator[bytes]:
+        request = self.recorder.open()
+        try:
+            chunks = iter(self.body)
+            first = next(chunks, b"")
+        except BaseException as error:
+            self.recorder.abort(request, error)
+            raise
+        self.recorder.answer(request, self.statuses[-1] if self.statuses else 500)
+        return chain((first,), chunks)
+
+    def close(self) -> None:
+        if hasattr(self.body, "close"):
+            self.body.close()
+
+
+def _user_agent(scope: Scope) -> str:
+    for name, value in scope.get("headers", ()):
+        if name == b"user-agent":
+            return str(value, "latin-1")
+    return ""

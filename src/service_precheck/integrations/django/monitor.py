@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from django.db import connections
 from django.utils.functional import SimpleLazyObject
 
@@ -13,12 +15,14 @@ from service_precheck.monitor.settings import DEFAULT_LIMITS
 from service_precheck.monitor.tracking import Recorder
 from service_precheck.targets.groups import Group
 
+from .middleware import RequestMiddleware
 from .project import Project, name_of, read_project
 from .queries import QueryTracker
+from .writes import WRITTEN, noticing_writes
 
 
 class ProjectMonitor(Monitor):
-    """Watches the backends in the settings, and tracks the queries.
+    """Watches the backends in the settings, and tracks the queries and requests.
 
     Commands such as `migrate` import the views, which may use the monitor's decorators. So only
     the start raises the mistakes in the settings. The names of backends without a check stay valid,
@@ -54,7 +58,9 @@ class ProjectMonitor(Monitor):
         return self._error is not None or (name in self._project.unwatched and name not in self)
 
     def _read_targets(self, _targets: tuple[str, ...], /) -> Group:
-        return self._project.root()
+        root = self._project.root()
+        members = (noticing_writes(node) if node.name in WRITTEN else node for node in root.members)
+        return replace(root, members=tuple(members))
 
     def _tracked_names(self) -> list[str]:
         return [*super()._tracked_names(), *self._project.unwatched]
@@ -65,6 +71,7 @@ class ProjectMonitor(Monitor):
         super()._prepare()
         if self._runner.worker is None:
             self._queries.install()
+            RequestMiddleware.recorder = self.request_recorder()
             log_notes(self._project.root())
             for note in self._project.notes:
                 warn(note)

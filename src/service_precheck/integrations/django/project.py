@@ -15,6 +15,7 @@ from django.db import connections
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.monitor.calls import CallLimits
 from service_precheck.monitor.checks import Checks
+from service_precheck.monitor.settings import REQUESTS_KEY
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, as_member
 from service_precheck.targets.masking import mask
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
@@ -93,7 +94,7 @@ def read_project(*, excuses: bool = False) -> Project:
     for key in ("options", "skip"):
         require_known(config.get(key, ()), [name for name, *_ in backends], f'PRECHECK["{key}"]')
     if isinstance(limits := config.get("limits"), dict):
-        names = [*(backend.name for backend in backends), *sorted(replaced)]
+        names = [*(backend.name for backend in backends), *sorted(replaced), REQUESTS_KEY]
         require_known(limits, names, 'PRECHECK["limits"]')
     project.unwatched = dict.fromkeys(config.get("skip", ()))
     for backend in backends:

@@ -1,0 +1,54 @@
+"""Counts requests. This needs a middleware, because Django's signals lack the response's status."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, ClassVar
+
+from asgiref.sync import iscoroutinefunction, markcoroutinefunction
+from django.http import HttpRequest
+
+from service_precheck.monitor.pulse import running_loop
+from service_precheck.monitor.requests import COUNTED, RequestRecorder
+
+
+class RequestMiddleware:
+    """Does nothing until the monitor starts, and sets `recorder`."""
+
+    sync_capable = True
+    async_capable = True
+    recorder: ClassVar[RequestRecorder | None] = None
+
+    def __init__(self, get_response: Callable[[HttpRequest], Any]) -> None:
+        self._get_response = get_response
+        self._is_async = iscoroutinefunction(get_response)
+        if self._is_async:
+            markcoroutinefunction(self)
+
+    def __call__(self, request: HttpRequest) -> object:
+        """Return the response or, under ASGI, a coroutine for it."""
+        recorder = self.recorder
+        is_counted = COUNTED in getattr(request, "scope", ())
+        if recorder is None or is_counted or not recorder.accepts(request.META):
+            return self._get_response(request)
+        if self._is_async:
+            return self._count_async(request, recorder)
+        opened = recorder.open()
+        try:
+            response = self._get_response(request)
+            recorder.answer(opened, response.status_code)
+        except BaseException as error:
+            recorder.abort(opened, error)
+            raise
+        return response
+
+    async def _count_async(self, request: HttpRequest, recorder: RequestRecorder) -> object:
+        recorder.pulse.watch(running_loop())
+        opened = recorder.open()
+        try:
+            response = await self._get_response(request)
+            recorder.answer(opened, response.status_code)
+        except BaseException as error:
+            recorder.abort(opened, error)
+            raise
+        return response

@@ -1,0 +1,62 @@
+"""Lets the monitor's probes notice a backend that rejects writes.
+
+Such a backend is still ready, because a worker may have to drain a full queue.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from service_precheck.core.causes import NOT_REACHED, Cause
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
+from service_precheck.net.attempt import Attempt
+from service_precheck.targets.groups import Group, Node
+from service_precheck.targets.target import Target
+
+# The backends to which every project writes.
+WRITTEN = ("db", "cache", "broker")
+# The option with which each scheme checks that its server takes writes.
+WRITE_OPTIONS: dict[str, tuple[str, object]] = {
+    "postgresql": ("role", "primary"),
+    "mysql": ("role", "primary"),
+    "redis": ("role", "primary"),
+    "amqp": ("alarms", True),
+}
+# With one of these options, the user has already chosen what to expect.
+CHOICES = {"role", "alarms", "link", "max-lag"}
+REJECTIONS = (Cause.READ_ONLY, Cause.ALARM)
+# After these failures, a second try would lack the time, or repeat a refused login.
+CONCLUSIVE = (*NOT_REACHED, Cause.RESOLVER_TIMEOUT, Cause.NO_REPLY, Cause.AUTH_REFUSED)
+
+
+def noticing_writes(node: Node) -> Node:
+    """Return a target that is ready whenever `node` is, but whose verdicts can be `read_only`."""
+    if isinstance(node, Group):
+        # Django and Celery write to the first server.
+        first, *others = node.members
+        return replace(node, members=(noticing_writes(first), *others))
+    option = WRITE_OPTIONS.get(node.scheme.plain or node.scheme.name)
+    if option is None or CHOICES & dict(node.given).keys():
+        return node
+    strict = replace(node, given=(*node.given, option))
+    if strict.scheme.mistakes(strict):
+        return node
+    scheme = replace(node.scheme, probe=lambda _, attempt: _probe(node, strict, attempt))
+    return replace(node, scheme=scheme)
+
+
+def _probe(plain: Target, strict: Target, attempt: Attempt) -> Verdict:
+    try:
+        writes = strict.scheme.probe(strict, attempt)
+    except NotReady as error:
+        if error.verdict.cause in CONCLUSIVE:
+            raise
+        writes = error.verdict
+    if writes.ready:
+        return writes
+    # Only the plain probe decides on readiness. The user may lack a permission for the other.
+    verdict = plain.scheme.probe(plain, attempt)
+    if verdict.ready and writes.cause in REJECTIONS:
+        return verdict.replace(seen=writes.seen, read_only=True)
+    return verdict
