@@ -14,7 +14,6 @@ from typing import NamedTuple
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import NO_ANSWER
 from service_precheck.engine.state import State
-from service_precheck.report import words
 
 from .calls import NO_CALLS, Totals
 from .trouble import Trouble
@@ -116,7 +115,7 @@ class CallCounts:
 
 @dataclass(frozen=True)
 class Requests:
-    """The application's requests and tasks. `total` counts those in the window, and stalled ones."""
+    """The application's requests and tasks. `total` counts the recent and the stalled ones."""
 
     total: int = 0
     failed: int = 0
@@ -207,10 +206,7 @@ class Dependency:
     @property
     def write_problem(self) -> str:
         """Why the server rejects writes although its probe has succeeded, or ""."""
-        for state in words.leaves((self.state,)):
-            if state.verdict is not None and state.verdict.read_only:
-                return state.verdict.seen
-        return ""
+        return next(_write_problems(self.state), "")
 
     @property
     def usable(self) -> bool | None:
@@ -253,6 +249,13 @@ class Dependency:
         if self.keeps_out:
             return self
         return replace(self, condition=Condition.UNKNOWN, degradation="")
+
+
+def _write_problems(state: State) -> Iterator[str]:
+    if state.verdict is not None and state.verdict.read_only:
+        yield state.verdict.seen
+    for member in state.members:
+        yield from _write_problems(member)
 
 
 class Sample(NamedTuple):
