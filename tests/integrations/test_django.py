@@ -90,7 +90,7 @@ def work():
         connection.cursor().execute("SELECT 2")
     connection.close()
     with suppress(OperationalError):
-        connection.cursor().execute("SELECT nonsense")
+        connection.cursor().execute("SELEKT 1")
 
 connection.cursor().execute("SELECT 1")
 thread = threading.Thread(target=work)
@@ -113,3 +113,20 @@ def test_excused_targets(tmp_path: Path) -> None:
     done = DjangoProject(tmp_path, PRECHECK=config).manage("precheck")
     assert done.status == 0
     assert "started without db and env(NO_SUCH_URL)" in done.stderr
+
+
+def test_requests_count_once(tmp_path: Path) -> None:
+    """Requests count under WSGI and ASGI, with or without `wrap`. Probes do not."""
+    script = """
+import asyncio, httpx
+from shop import asgi, wsgi
+health.start()
+for wrap in (lambda app: app, health.wrap):
+    for url in ("http://shop/missing", "http://shop/?alias=missing", "http://shop/ht/"):
+        httpx.Client(transport=httpx.WSGITransport(wrap(wsgi.application))).get(url)
+        transport = httpx.ASGITransport(wrap(asgi.application))
+        asyncio.run(httpx.AsyncClient(transport=transport).get(url))
+print(*(request.result for request in health.request_recorder().tally().recent))
+"""
+    done = DjangoProject(tmp_path).shell(script)
+    assert done.stdout.split() == 2 * ["ok", "ok", "failed", "failed"], done.stderr

@@ -129,6 +129,28 @@ def test_nested_spans(library: str, address: str, count: int) -> None:
     assert (traced.hanging("api"), len(traced.results("api"))) == (0, count)
 
 
+@pytest.mark.parametrize("has_inner_failure", [False, True])
+def test_inner_success(has_inner_failure: bool) -> None:
+    """The driver's BEGIN hides neither that the ORM's query hangs, nor that it fails."""
+    traced = Traced(API, slow=INSTANT)
+    with start(traced, library="orm") as outer:
+        start(traced).end()
+        assert traced.hanging("api") == 1
+        if has_inner_failure:
+            with start(traced) as inner:
+                inner.set_status(StatusCode.ERROR)
+        outer.set_status(StatusCode.ERROR)
+    assert traced.results("api") == ["an error"]
+
+
+@pytest.mark.parametrize(("status", "result"), [(401, "ignored"), (429, "HTTP 429")])
+def test_client_errors(status: int, result: str) -> None:
+    """A rate limit concerns all users, but a refused token may concern only one."""
+    traced = Traced(API)
+    start(traced, {**url("http://api"), "http.response.status_code": status}).end()
+    assert traced.results("api") == [result]
+
+
 def test_abandoned_span() -> None:
     """The processor forgets a span that nobody can end."""
     traced = Traced(API, slow=INSTANT)

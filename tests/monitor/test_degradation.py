@@ -195,13 +195,44 @@ def test_hanging_calls(app: Application, count: int, end: int, changes: list[str
     assert app.message.startswith("2 calls hang") == bool(changes)
 
 
+@pytest.mark.parametrize(("takes", "every"), [(8, 0.5), (7, 3.5), (90, 20)])
+def test_slow_successes(app: Application, takes: float, every: float) -> None:
+    """Overlapping slow calls raise no alarm after the first success. A real hang still does."""
+    for step in range(int(400 / every)):
+        app.call(1 + step * every, OK, takes=takes if step * every < 200 else 1000)
+    at_first = app.run(takes + 2)
+    assert at_first in ([], ["degraded", "up"])
+    assert app.run(200) == at_first
+    assert app.run(205 + 2 * takes) == [*at_first, "degraded"]
+    assert app.tally.totals.failed == 0
+
+
+def test_little_traffic(app: Application) -> None:
+    """At two calls a second, the earlier successes do not hide that every third call fails."""
+    for step in range(100):
+        app.call(step / 2, FAILED if step >= 60 and step % 3 == 0 else OK)
+    assert app.run(37) == ["degraded"]
+
+
+@pytest.mark.parametrize(("takes", "changes"), [(0.1, []), (1, ["degraded"]), (3, ["degraded"])])
+def test_cancelled_calls(app: Application, takes: float, changes: list[str]) -> None:
+    """A caller's timeout is evidence if the call has hung."""
+    for at in range(1, 6):
+        app.call(at, Result.CANCELLED, takes=takes)
+    assert app.run(12) == changes
+
+
 def test_workers_hang_one_after_the_other(app: Application) -> None:
     """Each reads successfully, and then hangs. Killing them is not a recovery."""
     app.traffic(1, 10, lambda _: OK)
     for at in (11, 12):
         app.call(at, OK)
         app.call(at + 0.1, OK, takes=1000)
-    app.sim.at(30, app.recorder.reset)
+    assert app.run(30) == ["degraded"]
+    own = app.recorder.tally()
+    assert own is not None
+    app.tally = app.tally.merged({"w": own.abandoned(app.sim.now)}, app.limits, app.sim.now)
+    app.recorder.reset()
     assert app.run(60) == ["degraded"]
     app.call(61, OK)
     assert app.run(70) == ["degraded", "up"]
@@ -218,9 +249,9 @@ def test_reads_do_not_hide_rejected_writes(app: Application, share: float) -> No
 
 
 def test_bursts_of_rejected_writes(app: Application) -> None:
-    """After the first pause, the monitor knows how long to wait for the next write."""
+    """The pauses between them are not recoveries."""
     app.traffic(1, 300, lambda t: Result.REJECTED if t % 15 < 0.25 else OK)
-    assert app.run(300) == ["degraded", "up", "degraded"]
+    assert app.run(300) == ["degraded"]
 
 
 def test_some_failures_do_not_cancel_the_successes(app: Application) -> None:

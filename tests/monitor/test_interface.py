@@ -90,7 +90,7 @@ def test_wrong_types() -> None:
 
 
 def test_log(caplog: pytest.LogCaptureFixture, tmp_path: Path) -> None:
-    """Without `changed`, the application's log says what is down, and when it is up again."""
+    """The application's log says what is down, and when it is up again."""
     path = tmp_path / "ready"
     health = Monitor(f"file://{path}#name=disk", every=0.1)
     try:
@@ -231,17 +231,17 @@ def test_a_read_after_wait_agrees_with_it() -> None:
         assert (health["db"], health["either"], health.status()) == (True, True, "pass")
 
 
-def test_changed_must_be_a_plain_function() -> None:
+def test_a_listener_must_be_a_plain_function() -> None:
     """Nothing would await an asynchronous function, so all changes would be lost."""
 
     class Notifier:
         async def __call__(self, state: object) -> None: ...
 
-    for changed in (Notifier(), Notifier().__call__, partial(Notifier.__call__, Notifier())):
+    for listener in (Notifier(), Notifier().__call__, partial(Notifier.__call__, Notifier())):
         with pytest.raises(TypeError, match="pass a plain function"):
-            Monitor(TARGET, changed=changed)  # type: ignore[arg-type]
+            Monitor(TARGET).listen(listener)
     with pytest.raises(TypeError, match="must be a function, not str"):
-        Monitor(TARGET, changed="notify")  # type: ignore[arg-type]
+        Monitor(TARGET).listen("notify")  # type: ignore[type-var]
 
 
 def test_wait_logs_what_is_down(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:

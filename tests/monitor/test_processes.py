@@ -416,7 +416,8 @@ import os, signal
 from service_precheck import Monitor
 
 os.environ.pop("KUBERNETES_SERVICE_HOST", None)
-health = Monitor(every=0.1, changed=lambda state: os.write(1, b"up " if state.ready else b"down "))
+health = Monitor(every=0.1)
+health.listen(lambda event: os.write(1, f"{event.condition} ".encode()))
 for _ in range(3):
     if os.fork() == 0:
         health.start()

@@ -33,38 +33,38 @@ DB, WEB, CACHE = (
     dependency("cache", Condition.DOWN, 3),
 )
 SENTENCES = {
-    "api is degraded (since 0:04), but this replica still serves requests.": (
+    "api is degraded (since 0:04), but this replica is still ready.": (
         replace(DB, urgency=Urgency.WEAK),
         dependency("api", Condition.DEGRADED, 4),
     ),
-    "db is down (since 0:02), but this replica still serves requests.": (DB, WEB, CACHE),
-    "db is doubtful (last up 0:01), but this replica still serves requests.": (
+    "db is down (since 0:02), but this replica is still ready.": (DB, WEB, CACHE),
+    "db is doubtful (last up 0:01), but this replica is still ready.": (
         dependency("db", Condition.DOUBTFUL),
     ),
-    "a and db are doubtful (the first was last up 0:01), but this replica still serves requests.": (
+    "a and db are doubtful (the first was last up 0:01), but this replica is still ready.": (
         (dependency("db", Condition.DOUBTFUL, 2), dependency("a", Condition.DOUBTFUL))
     ),
-    "No news about db (since 0:01), but this replica still serves requests.": (
+    "No news about db (since 0:01), but this replica is still ready.": (
         dependency("db", Condition.UNKNOWN),
     ),
-    "The optional cache is down (since 0:03), but this replica still serves requests.": (
+    "The optional cache is down (since 0:03), but this replica is still ready.": (
         WEB,
         CACHE,
     ),
-    "web is up, and this replica serves requests.": (WEB,),
-    "All 3 dependencies are up, and this replica serves requests.": (
+    "web is up, and this replica is ready.": (WEB,),
+    "All 3 dependencies are up, and this replica is ready.": (
         WEB,
         dependency("a", Condition.UP),
         dependency("b", Condition.UP),
     ),
-    "a and db are down (the first since 0:01), but this replica still serves requests.": (
+    "a and db are down (the first since 0:01), but this replica is still ready.": (
         (DB, dependency("a", Condition.DOWN, 1), WEB)
     ),
     "3 of 4 dependencies are down (the first since 0:01), but this replica still serves "
     "requests.": (
         (DB, dependency("a", Condition.DOWN, 1), WEB, dependency("b", Condition.DOWN, 2))
     ),
-    "own is down (since 0:03), so this replica does not serve requests.": (
+    "own is down (since 0:03), so this replica is not ready.": (
         (DB, WEB, CACHE, dependency("own", Condition.DOWN, 3, leaves=True))
     ),
 }
@@ -96,7 +96,7 @@ def test_first_sentence_before_the_replica_is_ready() -> None:
             "db and app are down (the first since 0:02), so",
         ),
     ):
-        sentence = f"{reason} this replica does not serve requests yet."
+        sentence = f"{reason} this replica is not ready yet."
         assert first_sentence(Health(dependencies)) == sentence
 
 

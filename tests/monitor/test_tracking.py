@@ -104,8 +104,8 @@ def test_async(health: Monitor) -> None:
     assert recorded(health) == ["ok", "ZeroDivisionError", "TimeoutError"]
 
 
-def test_a_slow_call_fails_once(health: Monitor) -> None:
-    """It counts before it returns, and not again afterwards."""
+def test_a_slow_success(health: Monitor) -> None:
+    """It counts as failed only until it returns."""
 
     def calls() -> object:
         return json.loads(page("/healthz", health.health).body)["checks"]["db"][0].get("calls")
@@ -113,7 +113,7 @@ def test_a_slow_call_fails_once(health: Monitor) -> None:
     health.wait(30)
     with health.track("db", slow_seconds=0.01):
         until(lambda: calls() == {"recent": 1, "failed": 1, "hanging": 1})
-    until(lambda: calls() == {"recent": 1, "failed": 1, "hanging": 0})
+    until(lambda: calls() == {"recent": 1, "failed": 0, "hanging": 0})
 
 
 def test_a_shared_tracker(health: Monitor) -> None:

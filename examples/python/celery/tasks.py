@@ -1,4 +1,4 @@
-"""A Celery worker that reports whether it can reach what its tasks need.
+"""A Celery worker that reports whether its tasks fail, and why.
 
 celery --app tasks worker
 """
@@ -7,12 +7,14 @@ from celery import Celery, Task
 from celery.signals import worker_process_init
 
 from service_precheck import Monitor
+from service_precheck.integrations.celery import track_tasks
 
 health = Monitor(
     "redis://queue.shop.svc#name=queue",
     "postgresql://app@db.shop.svc/orders#name=db",
 )
 app = Celery("tasks", broker="redis://queue.shop.svc", backend="redis://queue.shop.svc")
+track_tasks(health)
 
 
 @worker_process_init.connect

@@ -100,7 +100,7 @@ for alias, name in (("default", "db"), ("legacy", "db-legacy")):
     insert = "INSERT INTO orders VALUES (1)"
     for sql in (
         "CREATE TABLE orders (id int PRIMARY KEY)", insert,
-        "BEGIN", insert, "SELECT nonsense", "ROLLBACK",
+        "BEGIN", insert, "SELEKT 1", "ROLLBACK",
         "START TRANSACTION READ ONLY", insert,
     ):
         with suppress(Error):
@@ -143,3 +143,36 @@ def test_requests(
     assert statuses == [500, 200, 500, 500]
     until(lambda: "3 of 3 calls failed, mostly with PoolTimeout" in get(pages, "/healthz")[1])
     assert get(pages, "/readyz") == (200, "warn\n")
+    until(lambda: "3 of 5 requests failed; db" in get(pages, "/healthz")[1])
+
+
+def test_rejected_writes(tmp_path: Path, enter: Enter) -> None:
+    """Backends that reject writes are degraded without any call, and do not block the start."""
+    database = enter(PostgreSQL())
+    database.sql(f"CREATE ROLE app LOGIN PASSWORD '{PASSWORD}'")
+    database.sql("CREATE DATABASE shop")
+    database.sql("ALTER DATABASE shop SET default_transaction_read_only = on")
+    cache, broker = enter(Redis()), enter(Redis())
+    cache.tell("REPLICAOF", "127.0.0.1", "1")
+    broker.tell("CONFIG", "SET", "maxmemory", "1")
+    config = {"ENGINE": "django.db.backends.postgresql", "PORT": database.port, **LOGIN}
+    backend = {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": f"redis://{cache.place}"}
+    project = DjangoProject(
+        tmp_path,
+        DATABASES={"default": config, "replica": config},
+        CACHES={"default": backend},
+        CELERY_BROKER_URL=f"redis://{broker.place}",
+        PRECHECK={"every": 0.2},
+    )
+    assert project.manage("precheck").status == 0
+    pages = free_port()
+    project.serve_on(pages)
+    enter(project.python("-m", "gunicorn", "shop.wsgi", f"--bind=127.0.0.1:{free_port()}"))
+    until(lambda: "3 of 4 dependencies are read-only" in get(pages, "/healthz")[1])
+    until(lambda: get(pages, "/readyz") == (200, "warn\n"))
+    database.sql("ALTER DATABASE shop RESET default_transaction_read_only")
+    broker.tell("CONFIG", "SET", "maxmemory", "0")
+    until(lambda: "cache is read-only" in get(pages, "/healthz")[1])
+    # Without the permission for INFO, the plain probe decides.
+    cache.tell("ACL", "SETUSER", "default", "-info")
+    until(lambda: get(pages, "/readyz") == (200, "pass\n"))

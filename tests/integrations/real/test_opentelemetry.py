@@ -96,7 +96,8 @@ def test_psycopg(instrument: Instrument, dsn: str) -> None:
         "SELECT 1": "ok",
         "INSERT INTO orders VALUES (NULL)": "ignored",
         "SELECT 1 / 0": "ignored",
-        "SELECT typo": "ignored",
+        "SELEKT 1": "ignored",
+        "SELECT not_migrated FROM orders": "UndefinedColumn",
         "SELECT * FROM not_migrated": "UndefinedTable",
         "SET TRANSACTION READ ONLY; DELETE FROM orders": "ReadOnlySqlTransaction",
         "SET ROLE guest; DELETE FROM orders": "InsufficientPrivilege",
@@ -194,7 +195,7 @@ def test_hanging_calls(instrument: Instrument, cache: Redis) -> None:
             await calls
 
     asyncio.run(call())
-    assert (traced.hanging("cache"), traced.results("cache")) == (0, ["failed"])
+    assert (traced.hanging("cache"), traced.results("cache")) == (0, ["ok"])
 
 
 def test_httpx(instrument: Instrument, api: str) -> None:

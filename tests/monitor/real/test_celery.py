@@ -1,4 +1,4 @@
-"""The application's own checks in the pools of Celery."""
+"""The application's own checks and tasks in the pools of Celery."""
 
 from __future__ import annotations
 
@@ -37,3 +37,36 @@ def test_the_hook(tmp_path: Path, pool: str, in_parent: bool) -> None:
     with Replica("file:///etc", argv=argv) as worker:
         worker.wait_for("/readyz", "pass")
         assert (str(worker.pid) in (tmp_path / "callers").read_text().split()) == in_parent
+
+
+JOBS = """
+from celery.exceptions import Ignore
+from service_precheck.integrations.celery import track_tasks
+
+track_tasks(health)
+track_tasks(health)
+
+@app.task(bind=True, throws=(KeyError,))
+def job(self, kind):
+    if kind == "retry" and not self.request.retries:
+        raise self.retry(countdown=0)
+    if kind == "eager":
+        job.apply(["bug"])
+    if error := {"bug": OSError, "expected": KeyError, "ignore": Ignore}.get(kind):
+        raise error
+
+@signals.worker_ready.connect
+def send(**_):
+    job.apply_async(["bug"], expires=-1)
+    for kind in ("retry", "eager", "expected", "ignore", *5 * ["bug"]):
+        job.delay(kind)
+"""
+
+
+def test_tasks(tmp_path: Path) -> None:
+    """Only unexpected exceptions are failures. Revoked and eager tasks do not count."""
+    (tmp_path / "tasks.py").write_text(TASKS + JOBS)
+    program = str(Path(sys.executable).with_name("celery"))
+    argv = (program, f"--workdir={tmp_path}", "--app=tasks", "worker", "--pool=solo")
+    with Replica("file:///etc", argv=argv) as worker:
+        worker.wait_for("/healthz", "5 of 10 requests failed; no dependency explains it")

@@ -14,7 +14,7 @@ from typing import Self
 
 import pytest
 
-from service_precheck import Monitor, State
+from service_precheck import Event, Monitor
 from tests.bed.fixtures import Enter
 from tests.bed.ports import free_port
 from tests.bed.sockets import Server
@@ -47,13 +47,14 @@ def get(port: int, path: str) -> tuple[int, str]:
 class Application:
     """An application that uses the monitor.
 
-    `changes` contains each state that its listener received.
+    `changes` contains each event that its listener received.
     """
 
     def __init__(self, *targets: str) -> None:
         self.port = free_port()
-        self.changes: list[State] = []
-        self.health = Monitor(*targets, every=0.5, changed=self.changes.append)
+        self.changes: list[Event] = []
+        self.health = Monitor(*targets, every=0.5)
+        self.health.listen(self.changes.append)
 
     def __enter__(self) -> Self:
         self.health.serve(self.port)
@@ -95,7 +96,7 @@ def test_dies(database: PostgreSQL, tmp_path: Path) -> None:
         until(lambda: health["db"] is True)
         assert get(application.port, "/readyz") == (200, "pass\n")
         until(lambda: len(application.changes) == 2)
-        assert [state.ready for state in application.changes] == [False, True]
+        assert [event.condition for event in application.changes] == ["down", "up"]
 
 
 def test_silent(database: PostgreSQL, tmp_path: Path) -> None:

@@ -1,0 +1,194 @@
+"""The application's own requests: what counts, and when too many fail."""
+
+from __future__ import annotations
+
+import asyncio
+import io
+import json
+import os
+import signal
+import socket
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import Any
+from wsgiref.util import FileWrapper
+
+import flask
+import pytest
+from fastapi import FastAPI, Request, Response
+from fastapi.responses import StreamingResponse
+
+from service_precheck import CallLimits, Monitor
+from service_precheck.monitor.headline import headline
+from service_precheck.monitor.pages import page
+from tests.bed.fixtures import Enter
+from tests.bed.ports import free_port
+from tests.monitor.replicas import Replica
+from tests.monitor.running import until
+from tests.monitor.test_wrap import call
+
+TARGET = "file:///etc#name=db"
+
+
+@pytest.fixture
+def health() -> Iterator[Monitor]:
+    """Return a ready monitor, for which each open request or call is too slow."""
+    with closing(Monitor(TARGET, limits=CallLimits(slow_seconds=1e-9))) as health:
+        health.wait(30)
+        yield health
+
+
+def results(health: Monitor) -> list[str]:
+    tally = health.request_recorder().tally()
+    if tally is None:
+        return []
+    return [*(request.result for request in tally.recent), *("stalled" for _ in tally.hanging)]
+
+
+def shop(health: Monitor) -> flask.Flask:
+    app = flask.Flask(__name__)
+    app.add_url_rule("/<int:status>", "status", lambda status: ("", status))
+    app.add_url_rule("/api/health/", "health", lambda: ("", 503))
+    app.add_url_rule("/stream", "stream", lambda: iter(lambda: "for ever", None))
+    return health.wrap(app)
+
+
+async def get(app: FastAPI, path: str, agent: bytes = b"") -> None:
+    """Send a request from a client that leaves before it has sent the body."""
+
+    async def receive() -> dict[str, str]:
+        return {"type": "http.disconnect"}
+
+    async def send(_: object) -> None: ...
+
+    scope = {"type": "http", "asgi": {"spec_version": "2.4"}, "method": "GET", "path": path}
+    await app({**scope, "query_string": b"", "headers": [(b"user-agent", agent)]}, receive, send)
+
+
+def test_wsgi(health: Monitor) -> None:
+    """A 5xx fails, but not a 4xx, a stream or a probe. Two wrappers count only once."""
+    client = health.wrap(shop(health)).test_client()
+    for path in ("/200", "/404", "/503", "/api/health/", "/readyz"):
+        client.get(path)
+    client.get("/500", headers={"User-Agent": "kube-probe/1.33"})
+    with client.get("/stream"):
+        assert results(health) == ["ok", "ok", "failed", "ok"]
+
+
+def test_file_wrapper(health: Monitor) -> None:
+    """The server gets its own wrapper back, so that it can use sendfile."""
+    body = FileWrapper(io.BytesIO())
+
+    def app(_: object, start_response: Callable[..., object]) -> object:
+        start_response("200 OK", [])
+        return body
+
+    assert health.wrap(app)({}, lambda *_: None) is body
+
+
+def test_generator(health: Monitor) -> None:
+    """An application may do all its work when the server takes the first chunk."""
+
+    def app(environ: dict[str, Any], start_response: Callable[..., object]) -> Iterator[bytes]:
+        start_response({"/": "200 OK"}[environ["PATH_INFO"]], [("Content-Type", "text/plain")])
+        yield from (b"a", b"b")
+
+    assert call(health.wrap(app), "/") == ("200 OK", b"ab")
+    with pytest.raises(KeyError):
+        list(health.wrap(app)({"PATH_INFO": "/other"}, print))
+    assert results(health) == ["ok", "failed"]
+
+
+def test_asgi(health: Monitor) -> None:
+    """A 5xx and an exception fail, but not a 4xx, a stream, a probe or a broken upload."""
+    app = health.wrap(FastAPI())
+    during_stream: list[str] = []
+
+    def events() -> Iterator[str]:
+        yield "data: 1\n\n"
+        during_stream.extend(results(health))
+        raise OSError
+
+    @app.get("/upload")
+    async def upload(request: Request) -> None:
+        await request.body()
+
+    app.get("/503")(lambda: Response(status_code=503))
+    app.get("/bug")(lambda: 1 / 0)
+    app.get("/events")(lambda: StreamingResponse(events()))
+    asyncio.run(get(app, "/503", b"kube-probe/1.33"))
+    for path in ("/404", "/503", "/bug", "/upload", "/healthz", "/events"):
+        with suppress(Exception):
+            asyncio.run(get(app, path))
+    assert results(health) == during_stream == ["ok", "failed", "failed", "ok"]
+
+
+def test_reports(tmp_path: Path, enter: Enter, caplog: pytest.LogCaptureFixture) -> None:
+    """Failing requests appear everywhere, and trigger probes. The replica stays ready."""
+    (tmp_path / "db").touch()
+    health = enter(closing(Monitor(f"file://{tmp_path}/db#name=db", every=86_400)))
+    health.wait(30)
+    client = shop(health).test_client()
+    assert b"requests" not in page("/healthz", health.health).body
+    (tmp_path / "db").unlink()
+    for status in 5 * (200, 500):
+        client.get(f"/{status}")
+    text = "5 of 10 requests failed; db is down"
+    until(lambda: text in caplog.text)
+    document = json.loads(page("/healthz", health.health).body)
+    assert (document["status"], document["output"]) == ("warn", text)
+    assert document["requests"] == {"status": "fail", "total": 10, "failed": 5, "stalled": 0}
+    assert f"<title>{text}" in page("/", health.health).body.decode()
+    metrics = page("/metrics", health.health).body.decode().splitlines()
+    assert 'precheck_requests_total{result="failed"} 5.0' in metrics
+    assert "precheck_requests_failing 1.0" in metrics
+
+
+def test_blocked_loop(health: Monitor) -> None:
+    """One stalled request is enough. The calls that wait for the loop are not to blame."""
+    app = health.wrap(FastAPI())
+
+    async def query() -> None:
+        with suppress(TimeoutError), health.track("db", slow_seconds=0.01):
+            await asyncio.sleep(0.5)
+            raise TimeoutError
+
+    @app.get("/")
+    async def block() -> None:
+        queries = asyncio.gather(query(), query())
+        await asyncio.sleep(0)
+        text = "1 of 1 request stalled; no dependency explains it"
+        until(lambda: headline(health.health()) == text)
+        assert health.severity() == "major"
+        await queries
+
+    asyncio.run(get(app, "/"))
+    until(lambda: health.severity() == "ok")
+    assert health.recorder("db").tally() is None
+
+
+STUCK = """
+import os, time
+from service_precheck import CallLimits, Monitor
+
+health = Monitor(limits={"requests": CallLimits(slow_seconds=0.1)})
+app = health.wrap(lambda *_: time.sleep(600))
+health.serve(int(os.environ["PORT"]))
+"""
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("ending", [signal.SIGABRT, signal.SIGKILL])
+def test_killed_worker(tmp_path: Path, enter: Enter, ending: int) -> None:
+    """A stall becomes a failure when gunicorn's timeout ends the worker, with either signal."""
+    (tmp_path / "stuck.py").write_text(STUCK)
+    port = free_port()
+    options = (f"--chdir={tmp_path}", f"--bind=127.0.0.1:{port}")
+    replica = enter(Replica(TARGET, argv=(sys.executable, "-m", "gunicorn", *options, "stuck:app")))
+    replica.wait_for("/readyz", "pass")
+    enter(socket.create_connection(("127.0.0.1", port))).sendall(b"GET / HTTP/1.0\r\n\r\n")
+    replica.wait_for("/healthz", "1 of 1 request stalled; no dependency explains it")
+    os.kill(replica.workers()[0], ending)
+    replica.wait_for("/healthz", "1 of 1 request failed; no dependency explains it")
