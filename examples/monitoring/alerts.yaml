@@ -1,26 +1,81 @@
-# Alerts for Prometheus about the dependencies that monitors watch. See docs/reference/monitor.md.
+# Alerts for Prometheus about applications and their dependencies. See docs/reference/monitor.md.
+#
+# An outage can block or close the monitor's port, and each lost scrape would reset `for: 5m`. So most alerts use
+# `count_over_time(CONDITION[7m:15s]) > 20`: one replica has met the condition for 5 of the last 7 minutes.
 groups:
   - name: service-precheck
+    interval: 15s
     rules:
+      # The last known state counts while scrapes fail. `up` ends when the pod is gone.
+      - record: instance:precheck_dependency_down
+        expr: last_over_time(precheck_dependency_up[1h]) == 0 and on (namespace, pod, instance) up
+      - record: instance:precheck_dependency_degraded
+        expr: last_over_time(precheck_dependency_state{state="degraded"}[1h]) == 1 and on (namespace, pod, instance) up
+
+      # A restarted worker reports no problem at first. Only a successful request shows that the problem is over.
+      - record: instance:precheck_requests_succeeding
+        expr: sum without (result) (rate(precheck_requests_total{result="ok"}[2m])) > 0
+      - record: instance:precheck_requests_failing
+        expr: >-
+          (last_over_time(precheck_requests_failing[1h]) == 1 and up)
+          or (max_over_time(precheck_requests_failing[2m]) == 1 and up unless instance:precheck_requests_succeeding)
+      - record: instance:precheck_silent
+        expr: >-
+          up{job="precheck"} == 0
+          or (min_over_time(up{job="precheck"}[1m]) == 0 and up unless instance:precheck_requests_succeeding)
+
+      - record: instance:precheck_severe
+        expr: max without (severity) (last_over_time(precheck_severity{severity=~"outage|major"}[1h])) == 1 and up
+      - record: instance:precheck_severe_or_silent
+        expr: instance:precheck_severe or instance:precheck_requests_failing or instance:precheck_silent
+
+      # Only this alert needs to wake somebody. Use #urgency= to choose the dependencies that can cause it.
+      # Silence counts only if the replica has also reported a severe problem.
+      - alert: SevereProblem
+        expr: >-
+          count by (namespace) (
+            count_over_time(instance:precheck_severe_or_silent[7m:15s]) > 20
+            and count_over_time(instance:precheck_severe[15m])
+          )
+        labels: {severity: critical}
+        annotations:
+          summary: "Requests or an important dependency fail in the namespace {{ $labels.namespace }}"
+          description: "Replicas with the severity major or outage: {{ $value }}."
+
+      - alert: RequestsFailing
+        expr: count by (namespace) (count_over_time(instance:precheck_requests_failing[7m:15s]) > 20)
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests or tasks fail or stall in the namespace {{ $labels.namespace }}"
+          description: "Affected replicas: {{ $value }}. The monitor's page shows whether a dependency explains it."
+
+      # Occasional failures do not raise the severity.
+      - alert: SomeRequestsFailing
+        expr: >-
+          sum by (namespace) (rate(precheck_requests_total{result="failed"}[5m]))
+          / sum by (namespace) (rate(precheck_requests_total[5m])) > 0.05
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests and tasks in the namespace {{ $labels.namespace }} fail"
+
       # There is one alert for each dependency, even if a hundred replicas report it. The value is their number.
       - alert: DependencyDown
-        expr: sum by (namespace, dependency) (precheck_dependency_up == bool 0) > 0
-        for: 5m
+        expr: count by (namespace, dependency) (count_over_time(instance:precheck_dependency_down[7m:15s]) > 20)
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.dependency }} is down"
           description: >-
             Replicas in the namespace {{ $labels.namespace }} that cannot use it: {{ $value }}. Causes:
-            {{- range query (printf "count by (cause) (precheck_dependency_cause{namespace=%q,dependency=%q} == 1)" $labels.namespace $labels.dependency) }}
+            {{- range query (printf "count by (cause) (last_over_time(precheck_dependency_cause{namespace=%q,dependency=%q}[7m]) == 1)" $labels.namespace $labels.dependency) }}
             {{ .Labels.cause }} ({{ .Value }})
             {{- end }}. To learn what to do, run `precheck causes CAUSE`.
           runbook_url: >-
-            {{ with query (printf "precheck_dependency_info{namespace=%q,dependency=%q,runbook!=''}" $labels.namespace $labels.dependency) }}
+            {{ with query (printf "last_over_time(precheck_dependency_info{namespace=%q,dependency=%q,runbook!=''}[1h])" $labels.namespace $labels.dependency) }}
             {{- (first .).Labels.runbook }}{{ end }}
 
       - alert: DependencyDegraded
-        expr: sum by (namespace, dependency) (precheck_dependency_state{state="degraded"}) > 0
-        for: 5m
+        expr: count by (namespace, dependency) (count_over_time(instance:precheck_dependency_degraded[7m:15s]) > 20)
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.dependency }} is degraded"
@@ -28,7 +83,7 @@ groups:
             Replicas in the namespace {{ $labels.namespace }} whose calls or new connections fail: {{ $value }}.
             The monitor's page and the log show the reason.
           runbook_url: >-
-            {{ with query (printf "precheck_dependency_info{namespace=%q,dependency=%q,runbook!=''}" $labels.namespace $labels.dependency) }}
+            {{ with query (printf "last_over_time(precheck_dependency_info{namespace=%q,dependency=%q,runbook!=''}[1h])" $labels.namespace $labels.dependency) }}
             {{- (first .).Labels.runbook }}{{ end }}
 
       # Occasional failures do not make a dependency degraded.
@@ -41,31 +96,25 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.dependency }} fail"
 
-      # Only this alert needs to wake somebody. Use #urgency= to choose the dependencies that can cause it.
-      - alert: SevereDependencyProblem
-        expr: sum by (namespace) (precheck_severity{severity=~"outage|major"}) > 0
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: "An important dependency in the namespace {{ $labels.namespace }} is down or degraded"
-          description: "Replicas with the severity major or outage: {{ $value }}."
-
       - alert: ReplicaNotReady
-        expr: precheck_ready == 0
+        expr: last_over_time(precheck_ready[1h]) == 0 and up
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.pod }} is not ready"
           description: >-
-            This replica gets no requests. It cannot use these dependencies:
-            {{- range query (printf "precheck_dependency_up{instance=%q} == 0" $labels.instance) }}
+            This replica cannot use these dependencies:
+            {{- range query (printf "instance:precheck_dependency_down{instance=%q}" $labels.instance) }}
             {{ .Labels.dependency }}
             {{- end }}.
 
+      - record: job:precheck_absent
+        expr: absent(up{job="precheck"})
       - alert: MonitorNotScraped
-        expr: up{job="precheck"} == 0 or absent(up{job="precheck"})
-        for: 5m
+        expr: >-
+          count_over_time(instance:precheck_silent[7m:15s]) > 20
+          or count_over_time(job:precheck_absent[7m:15s]) > 20
         labels: {severity: warning}
         annotations:
-          summary: "Prometheus gets no metrics from {{ or $labels.pod `any monitor` }}"
-          description: While this lasts, no other alert reports a dependency that is down.
+          summary: "Prometheus gets few or no metrics from {{ or $labels.pod `any monitor` }}"
+          description: This can be an outage, because blocked or restarting workers cannot answer.

@@ -1,10 +1,12 @@
 # Tests of examples/monitoring/alerts.yaml for `promtool test rules`. `test_prometheus.py` runs them.
 rule_files: [../../examples/monitoring/alerts.yaml]
-evaluation_interval: 1m
+evaluation_interval: 15s
 tests:
   # One of two dependencies is down for both replicas. The cause changes in between.
   - interval: 1m
     input_series:
+      - {series: 'up{namespace="shop",pod="a",instance="a:8081"}', values: 1x30}
+      - {series: 'up{namespace="shop",pod="b",instance="b:8081"}', values: 1x30}
       - {series: 'precheck_dependency_up{namespace="shop",pod="a",instance="a:8081",dependency="db"}', values: 1x3 0x20}
       - {series: 'precheck_dependency_up{namespace="shop",pod="b",instance="b:8081",dependency="db"}', values: 1x3 0x20}
       - {series: 'precheck_dependency_up{namespace="shop",pod="a",instance="a:8081",dependency="cache"}', values: 1x30}
@@ -29,6 +31,12 @@ tests:
   # A quarter of the calls fail. A minor problem in another namespace wakes nobody.
   - interval: 1m
     input_series:
+      - {series: 'up{namespace="shop"}', values: 1x20}
+      - {series: 'up{namespace="blog"}', values: 1x20}
+      - {series: 'precheck_requests_total{namespace="shop",result="failed"}', values: 0+10x20}
+      - {series: 'precheck_requests_total{namespace="shop",result="ok"}', values: 0+90x20}
+      - {series: 'precheck_requests_total{namespace="blog",result="failed"}', values: 0+2x20}
+      - {series: 'precheck_requests_total{namespace="blog",result="ok"}', values: 0+98x20}
       - {series: 'precheck_dependency_state{namespace="shop",dependency="db",state="degraded"}', values: 1x20}
       - {series: 'precheck_dependency_state{namespace="shop",dependency="cache",state="degraded"}', values: 0x20}
       - {series: 'precheck_dependency_info{namespace="shop",dependency="db",runbook="https://wiki/db"}', values: 1x20}
@@ -56,16 +64,23 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, namespace: shop, dependency: db}
             exp_annotations: {summary: 25% of the calls to db fail}
-      - alertname: SevereDependencyProblem
+      - alertname: SomeRequestsFailing
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: shop}
+            exp_annotations: {summary: 10% of the requests and tasks in the namespace shop fail}
+      - alertname: SevereProblem
         eval_time: 5m
         exp_alerts:
           - exp_labels: {severity: critical, namespace: shop}
             exp_annotations:
-              summary: An important dependency in the namespace shop is down or degraded
+              summary: Requests or an important dependency fail in the namespace shop
               description: "Replicas with the severity major or outage: 1."
   # A replica that is not ready because of its own volume.
   - interval: 1m
     input_series:
+      - {series: 'up{namespace="shop",pod="a",instance="a:8081"}', values: 1x30}
+      - {series: 'up{namespace="shop",pod="b",instance="b:8081"}', values: 1x30}
       - {series: 'precheck_ready{namespace="shop",pod="a",instance="a:8081"}', values: 0x20}
       - {series: 'precheck_ready{namespace="shop",pod="b",instance="b:8081"}', values: 1x20}
       - {series: 'precheck_dependency_up{namespace="shop",pod="a",instance="a:8081",dependency="volume"}', values: 0x20}
@@ -79,7 +94,7 @@ tests:
           - exp_labels: {severity: warning, namespace: shop, pod: a, instance: "a:8081"}
             exp_annotations:
               summary: a is not ready
-              description: "This replica gets no requests. It cannot use these dependencies: volume."
+              description: "This replica cannot use these dependencies: volume."
   # One monitor does not answer.
   - interval: 1m
     input_series:
@@ -92,8 +107,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: precheck, namespace: shop, pod: a, instance: "a:8081"}
             exp_annotations:
-              summary: Prometheus gets no metrics from a
-              description: While this lasts, no other alert reports a dependency that is down.
+              summary: Prometheus gets few or no metrics from a
+              description: This can be an outage, because blocked or restarting workers cannot answer.
   # Prometheus does not even know of a monitor.
   - interval: 1m
     input_series:
@@ -105,5 +120,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: precheck}
             exp_annotations:
-              summary: Prometheus gets no metrics from any monitor
-              description: While this lasts, no other alert reports a dependency that is down.
+              summary: Prometheus gets few or no metrics from any monitor
+              description: This can be an outage, because blocked or restarting workers cannot answer.
