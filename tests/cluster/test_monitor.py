@@ -50,8 +50,16 @@ def endpoints(namespace: Namespace) -> Iterator[Callable[[], list[set[str]]]]:
 
 @pytest.fixture(scope="module")
 def story(module_namespace: Namespace) -> Namespace:
-    """Apply the monitor example, and wait until all its workloads are ready."""
-    module_namespace.apply(STORY)
+    """Apply the monitor example, and wait until all its workloads are ready.
+
+    Each sidecar also watches its replica's own volume, as the reference suggests.
+    """
+    objects = module_namespace.rendered(STORY)
+    deployments = {o["metadata"]["name"]: o for o in objects if o["kind"] == "Deployment"}
+    _, sidecar = deployments["shop"]["spec"]["template"]["spec"]["initContainers"]
+    sidecar["args"].append("file:///served/index.html#name=volume#interval=2s#on-lost=leave")
+    sidecar["volumeMounts"] = [{"name": "served", "mountPath": "/served"}]
+    module_namespace.apply(*objects)
     module_namespace.wait_ready()
     return module_namespace
 
@@ -141,16 +149,17 @@ def test_restart_during_an_outage(story: Namespace, replicas: set[str]) -> None:
 
 
 def test_fault_in_one_replica_takes_out_only_that_one(story: Namespace, replicas: set[str]) -> None:
-    """If the app in one replica fails, only this replica leaves.
+    """If one replica loses its own files, only this replica leaves.
 
-    It returns when the app works again.
+    It returns when they are back.
     """
     pod = max(replicas)
     page = "/served/index.html"
     with endpoints(story) as history:
         story.kubectl("exec", pod, "--container=shop", "--", "sh", "-c", f"rm {page}")
         until(lambda: history()[-1] == replicas - {pod}, story.problems)
+        until(lambda: "down: shop: GET / returned 404" in log(story, pod), story.problems)
         story.kubectl("exec", pod, "--container=shop", "--", "sh", "-c", f"echo hello >{page}")
         until(lambda: history()[-1] == replicas, story.problems)
         assert all(ready >= replicas - {pod} for ready in history())
-    assert "down: shop: GET / returned 404" in log(story, pod)
+    assert "down: volume: " in log(story, pod)

@@ -187,10 +187,12 @@ def test_monitor_example() -> None:
     assert sidecar["command"] == alone["command"] == ["precheck", "monitor"]
     app, *others = monitor.SYNTAX.read_targets(sidecar["args"], needs).root.members
     assert tuple(others) == shared
-    assert app.option("on-lost") == "leave"
+    assert app.option("on-lost") == "stay"
     page = (ROOT / "docs/guides/sidecar.md").read_text()
     (block,) = re.findall(r"<!-- sidecar -->\n```yaml\n(.*?)```", page, re.DOTALL)
     assert yaml.safe_load(block) == {"initContainers": [sidecar]}
+    (probe,) = re.findall(r"```yaml\n(startupProbe:.*?)```", page, re.DOTALL)
+    assert yaml.safe_load(probe).items() <= pods["shop"]["containers"][0].items()
 
 
 def test_airflow_waits_for_the_migration_of_its_own_version() -> None:

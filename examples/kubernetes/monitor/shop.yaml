@@ -46,14 +46,15 @@ spec:
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command: [precheck, monitor]
-          # The application itself. If it stops answering, only this replica leaves.
-          args: ["http://127.0.0.1:8000/#name=shop#interval=2s#on-lost=leave"]
+          # The application itself. No #on-lost=leave: a shared outage can block all replicas.
+          args: ["http://127.0.0.1:8000/#name=shop#interval=2s"]
           envFrom:
             - configMapRef: {name: shop-needs}
           ports: [{name: monitor, containerPort: 8081}]
           readinessProbe:
             httpGet: {path: /readyz, port: monitor}
             periodSeconds: 2
+            timeoutSeconds: 5
           resources:
             requests: {cpu: 10m, memory: 48Mi}
             limits: {memory: 48Mi}
@@ -62,10 +63,14 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
       containers:
-        # The application. It needs no probes of its own.
+        # The application. After a restart, it gets no requests until it listens.
         - name: shop
           image: busybox:1.37
           command: [sh, -c, echo hello >/served/index.html && exec httpd -f -p 8000 -h /served]
+          startupProbe:
+            tcpSocket: {port: 8000}
+            periodSeconds: 2
+            failureThreshold: 1000000
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

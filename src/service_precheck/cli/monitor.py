@@ -50,7 +50,7 @@ OPTIONS = (
 DESCRIPTION = """\
 Watch each TARGET until SIGTERM, and serve pages about them:
 
-  /livez    for the liveness probe: always 200
+  /livez    always 200, even if the application hangs
   /readyz   for the readiness probe: 503 until all targets except optional ones
             have been ready, and while a target with #on-lost=leave is down
   /healthz  all states as JSON
