@@ -126,7 +126,9 @@ def test_outage_fires(tmp_path: Path, name: str, seconds: int) -> None:
 @pytest.mark.parametrize("name", HARMLESS)
 def test_harmless_case_never_fires(tmp_path: Path, name: str, seconds: int) -> None:
     """Short problems fire no alert at any time, even if they recur or move between replicas."""
-    check(tmp_path, HARMLESS[name], seconds, 'max_over_time(ALERTS{alertstate="firing"}[1h])', set())
+    check(
+        tmp_path, HARMLESS[name], seconds, 'max_over_time(ALERTS{alertstate="firing"}[1h])', set()
+    )
 
 
 @pytest.mark.parametrize(

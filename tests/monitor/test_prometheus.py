@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import json
 import re
+import signal
 import subprocess
 import sys
 import time
@@ -25,22 +26,34 @@ from tests.bed.world import Pod
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "monitoring"
 DASHBOARD: dict[str, Any] = json.loads((EXAMPLES / "dashboard.json").read_text())
-ALERTS = yaml.safe_load((EXAMPLES / "alerts.yaml").read_text())["groups"][0]["rules"]
+# The real Prometheus runs the rules this many times as fast.
+SPEED = 30
+SECONDS = {"s": 1, "m": 60, "h": 3600}
+RULES = re.sub(
+    r"\b(\d+)([smh])\b",
+    lambda match: f"{int(match[1]) * SECONDS[match[2]] * 1000 // SPEED}ms",
+    (EXAMPLES / "alerts.yaml").read_text(),
+)
+ALERTS = [rule for rule in yaml.safe_load(RULES)["groups"][0]["rules"] if "alert" in rule]
 # Grafana replaces these variables.
 VARIABLES = {"$namespace": "sho.*", "$__rate_interval": "1m"}
-QUERIES = {alert["alert"]: alert["expr"] for alert in ALERTS} | {
-    panel["title"]: target["expr"] for panel in DASHBOARD["panels"] for target in panel["targets"]
-}
+PANELS = [target["expr"] for panel in DASHBOARD["panels"] for target in panel["targets"]]
 APPLICATION = """
 import contextlib, sys, time
 from service_precheck import Monitor
 
 health = Monitor(*sys.argv[2:], every=0.5)
 health.serve(int(sys.argv[1]))
-while True:
-    with contextlib.suppress(TimeoutError), health.track("api"):
+
+def application(environ, start_response):
+    with health.track("api"):
         time.sleep(0.05)
         raise TimeoutError
+
+app = health.wrap(application)
+while True:
+    with contextlib.suppress(TimeoutError):
+        app({"REQUEST_METHOD": "GET", "PATH_INFO": "/"}, print)
 """
 
 
@@ -75,16 +88,25 @@ def test_variables_are_defined() -> None:
 
 
 @pytest.fixture
-def prometheus(enter: Enter, tmp_path: Path) -> str:
-    """Return the address of a Prometheus that scrapes a monitor.
+def port() -> int:
+    return free_port()
 
-    One of the monitor's dependencies is down, and one is degraded. A second monitor does not run.
-    """
-    good, port, web = enter(Server(hang)), free_port(), free_port()
+
+@pytest.fixture
+def monitor(enter: Enter, port: int) -> Gate:
+    """Return an application whose requests fail. One dependency is down, and one is degraded."""
+    good = enter(Server(hang))
     arguments = (str(port), f"{good.address}#name=api", "127.0.0.1:1#name=db")
     command, env = [sys.executable, "-c", APPLICATION], {"PYTHONPATH": str(SOURCE)}
     monitor = enter(Gate(*arguments, command=command, env=env, inside=[enter(Pod())]))
     monitor.wait_output("degraded: api")
+    return monitor
+
+
+@pytest.fixture
+def prometheus(enter: Enter, tmp_path: Path, port: int) -> str:
+    """Return the address of a Prometheus that scrapes the monitor, and one that does not run."""
+    web = free_port()
     config = yaml.safe_load((EXAMPLES / "prometheus.yaml").read_text())
     (scrape,) = config["scrape_configs"]
     # Debian's Prometheus cannot find pods in Kubernetes. So describe two pods as Kubernetes would.
@@ -96,7 +118,7 @@ def prometheus(enter: Enter, tmp_path: Path) -> str:
     }
     scrape["static_configs"] = [{"targets": [f"127.0.0.1:{port}", "127.0.0.1:1"], "labels": labels}]
     scrape |= {"scrape_interval": "500ms", "scrape_timeout": "500ms"}
-    config["rule_files"] = [str(EXAMPLES / "alerts.yaml")]
+    (tmp_path / "alerts.yaml").write_text(RULES)
     (tmp_path / "prometheus.yaml").write_text(json.dumps(config))
     server = enter(
         Daemon(
@@ -120,11 +142,25 @@ def result(prometheus: str, query: str) -> list[Any]:
     return found
 
 
-@pytest.mark.system
-def test_every_query_finds_data(prometheus: str) -> None:
-    """Each query of the alerts and of the dashboard finds data that a real monitor serves."""
-    missing = set(QUERIES)
-    end = time.monotonic() + 40
-    while missing := {name for name in missing if not result(prometheus, QUERIES[name])}:
+def wait_for_data(prometheus: str, *queries: str) -> None:
+    """Wait until each query has found data."""
+    missing = set(queries)
+    end = time.monotonic() + 60
+    while missing := {query for query in missing if not result(prometheus, query)}:
         assert time.monotonic() < end, missing
         time.sleep(0.2)
+
+
+@pytest.mark.system
+@pytest.mark.timeout(180)
+def test_every_query_finds_data(monitor: Gate, prometheus: str) -> None:
+    """Each query finds data from a real monitor. The alerts fire although it then freezes."""
+    rates = [alert["expr"] for alert in ALERTS if "for" in alert]
+    wait_for_data(prometheus, *PANELS, *rates, "precheck_requests_failing == 1")
+    monitor.process.send_signal(signal.SIGSTOP)
+    try:
+        wait_for_data(prometheus, "absent(precheck_severity)")
+        names = [alert["alert"] for alert in ALERTS if "for" not in alert]
+        wait_for_data(prometheus, *(f'ALERTS{{alertname="{name}"}}' for name in names))
+    finally:
+        monitor.process.send_signal(signal.SIGCONT)
