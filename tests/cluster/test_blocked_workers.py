@@ -161,7 +161,9 @@ def test_shared_outage_neither_restarts_nor_removes_replicas(shops: Namespace) -
         return all(restarts[name] > restarts_before[name] for name in old_containers)
 
     signal_store(shops, "STOP")
-    addresses = [p["status"]["podIP"] for p in pods(shops, *RECIPES, "old-in-process", "old-sidecar")]
+    addresses = [
+        p["status"]["podIP"] for p in pods(shops, *RECIPES, "old-in-process", "old-sidecar")
+    ]
     requests = " ".join(f"wget -qO- http://{address}:8000/orders &" for address in addresses)
     users = {"name": "users", "image": IMAGES["busybox"], "args": ["-c", f"{requests} wait"]}
     shops.apply(new("Pod", "users", spec={"containers": [users], "restartPolicy": "Never"}))
