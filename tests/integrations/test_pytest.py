@@ -57,7 +57,7 @@ def run(tmp_path: Path) -> Run:
 
 @pytest.mark.parametrize("workers", ["0", "2"])
 def test_tests_wait_once(run: Run, pages: ScriptedHTTP, workers: str) -> None:
-    """All tests and workers share one wait, which ends before the first fixture starts."""
+    """All tests and workers share one visible wait, which ends before the first fixture."""
     pages.on("/ready", page(503), page(503), page(200))
     pages.on("/fixture", page(200))
     fixture = f"""
@@ -70,6 +70,7 @@ def client():
     tests = MANY.format(marker=repr(f"{pages.url}/ready")).replace("(number)", "(number, client)")
     done = run(tests + fixture, "-n", workers)
     assert "7 passed" in done.stdout
+    assert done.stdout.count(f"precheck: waiting up to 60 s for {pages.url}/ready\n") == 1
     paths = [request.target for request in pages.requests]
     assert paths[:3] == ["/ready"] * 3
     assert set(paths[3:]) == {"/fixture"}
@@ -222,7 +223,29 @@ def test_an_interrupted_wait(run: Run, enter: Enter) -> None:
     assert "hunter2" not in done.stdout
 
 
-def test_mistakes(run: Run) -> None:
+@pytest.mark.parametrize("workers", ["0", "2"])
+def test_skip_on_request(run: Run, enter: Enter, workers: str) -> None:
+    """With --precheck-skip, only the marked tests are skipped. The report has the cause."""
+    closed = enter(Server(hang, opened=False)).address
+    tests = MANY.format(marker=f"'redis://:hunter2@{closed}', timeout=1")
+    done = run(tests, "--precheck-skip", "-rs", "-n", workers)
+    assert done.returncode == 0
+    assert "1 passed, 6 skipped" in done.stdout
+    assert "[refused]" in done.stdout
+
+
+def test_skip_all_tests(run: Run, enter: Enter) -> None:
+    """If a target of all tests is not ready, --precheck-skip skips them all after one wait."""
+    closed = enter(Server(hang, opened=False)).address
+    options = "--precheck-skip", f"-oprecheck_targets={closed}", "-oprecheck_timeout=200ms"
+    done = run("def test_one(): pass\ndef test_two(): pass", *options)
+    assert done.returncode == 0
+    assert "2 skipped" in done.stdout
+    assert done.stdout.count("precheck: waiting") == 1
+
+
+@pytest.mark.parametrize("options", [[], ["--precheck-skip"]])
+def test_mistakes(run: Run, options: list[str]) -> None:
     """A mistake fails the test without a traceback, and says what to write."""
     remedies = {
         "": "write @pytest.mark.precheck(",
@@ -235,7 +258,7 @@ def test_mistakes(run: Run) -> None:
         f"@pytest.mark.precheck({marker})\ndef test_{number}(): pass\n"
         for number, marker in enumerate(remedies)
     )
-    done = run(tests, "--showlocals")
+    done = run(tests, "--showlocals", *options)
     reports = done.stdout.split("ERROR at setup")[1:]
     for report, remedy in zip(reports, remedies.values(), strict=True):
         assert remedy in report

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 import sys
 import tempfile
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -16,19 +18,32 @@ TARGETS, TIMEOUT, MARKER = "precheck_targets", "precheck_timeout", "precheck"
 _folders: dict[pytest.Config, Path] = {}
 # The runs in which the targets of all tests are ready. A fixture may then change their variables.
 _ready_runs: set[pytest.Config] = set()
+# Copies of standard error, which pytest does not capture. They also work in xdist's workers.
+_terminals: dict[pytest.Config, int] = {}
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Declare the settings."""
     parser.addini(TARGETS, "targets that all tests wait for, one per line", "linelist")
     parser.addini(TIMEOUT, "how long tests wait for a target (default: 60s)", default="60s")
+    parser.addoption(
+        "--precheck-skip", action="store_true", help="skip tests whose targets are not ready"
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Declare the marker."""
+    """Declare the marker, and keep access to the terminal."""
     config.addinivalue_line(
         "markers", f"{MARKER}(*targets, timeout=SECONDS): wait until these targets are ready"
     )
+    with suppress(OSError):
+        _terminals[config] = os.dup(2)
+
+
+def pytest_unconfigure(config: pytest.Config) -> None:
+    """Close the copy of standard error."""
+    if config in _terminals:
+        os.close(_terminals.pop(config))
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -81,11 +96,25 @@ def _stop(item: pytest.Item, failure: str) -> BaseException:
 
 
 def _wait(item: pytest.Item, source: str, targets: Sequence[object], timeout: object) -> str:
+    """Return why the test must fail, or "". With --precheck-skip, only mistakes fail it."""
     if sys.platform == "win32":
         return "service-precheck cannot wait on Windows; run the tests in WSL"
-    from .waiting import wait_once  # noqa: PLC0415 it loads the gate
+    from .waiting import UsageError, wait_once  # noqa: PLC0415 it loads the gate
 
-    return wait_once(targets, str(timeout), source, _folder(item.config))
+    config = item.config
+    try:
+        failure = wait_once(targets, str(timeout), source, _folder(config), partial(_show, config))
+    except UsageError as error:
+        return str(error)
+    if failure and config.getoption("precheck_skip"):
+        pytest.skip(failure)
+    return failure
+
+
+def _show(config: pytest.Config, line: str) -> None:
+    if config in _terminals:
+        with suppress(OSError):
+            os.write(_terminals[config], f"\n{line}\n".encode(errors="replace"))
 
 
 def _folder(config: pytest.Config) -> Path:

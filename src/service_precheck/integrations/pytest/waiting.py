@@ -11,7 +11,7 @@ import fcntl
 import hashlib
 import json
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -29,22 +29,29 @@ from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.values import DURATION, Wrong
 
 
-def wait_once(targets: Sequence[object], timeout: str, source: str, folder: Path) -> str:
-    """Return why the targets are not ready, or "" if they are. Mistakes are failures, too.
+class UsageError(Exception):
+    """A mistake in the targets or the time limit. Its text contains no secrets."""
+
+
+def wait_once(
+    targets: Sequence[object], timeout: str, source: str, folder: Path, show: Callable[[str], None]
+) -> str:
+    """Return why the targets are not ready, or "" if they are. Raise UsageError for a mistake.
 
     `timeout` is a duration like `30s`, and `source` names the origin of the targets in errors.
+    `show` receives a line before each new wait.
     """
     texts = [target for target in targets if isinstance(target, str)]
     if len(texts) != len(targets):
-        return f"each target of {source} must be a str; to pass a list, write *targets"
+        raise UsageError(f"each target of {source} must be a str; to pass a list, write *targets")
     places = {text: f"target {number} of {source}" for number, text in enumerate(texts, 1)}
     try:
         seconds = cast("float", DURATION.read(timeout))
         nodes = parse_all(places.items(), os.environ, excuses=True).members
     except OperatorError as error:
-        return str(error)
+        raise UsageError(str(error)) from None
     except Wrong as error:
-        return f"the timeout of {source}: {error}"
+        raise UsageError(f"the timeout of {source}: {error}") from None
     by_key = {_key(node, seconds): node for node in nodes}
     with ExitStack() as stack:
         # All processes take the locks in the same order, so they cannot deadlock.
@@ -52,6 +59,8 @@ def wait_once(targets: Sequence[object], timeout: str, source: str, folder: Path
         failures = {key: json.loads(files[key].read() or "null") for key in by_key}
         new = {key: by_key[key] for key, failure in failures.items() if failure is None}
         if new and not any(failures.values()):
+            names = ", ".join(node.name for node in new.values())
+            show(f"precheck: waiting up to {seconds:g} s for {names}")
             results = _wait(new, seconds)
             for key, failure in results.items():
                 json.dump(failure, files[key])
