@@ -200,10 +200,9 @@ def test_slow_successes(app: Application, takes: float, every: float) -> None:
     """Overlapping slow calls raise no alarm after the first success. A real hang still does."""
     for step in range(int(400 / every)):
         app.call(1 + step * every, OK, takes=takes if step * every < 200 else 1000)
-    at_first = app.run(takes + 2)
-    assert at_first in ([], ["degraded", "up"])
-    assert app.run(200) == at_first
-    assert app.run(205 + 2 * takes) == [*at_first, "degraded"]
+    assert app.run(205 + 2 * takes) in (["degraded"], ["degraded", "up", "degraded"])
+    assert [change.condition for at, change in app.changes if at > 200] == ["degraded"]
+    assert not [at for at, _ in app.changes if takes + 2 < at <= 200]
     assert app.tally.totals.failed == 0
 
 

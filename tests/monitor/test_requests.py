@@ -146,6 +146,20 @@ def test_reports(tmp_path: Path, enter: Enter, caplog: pytest.LogCaptureFixture)
     assert "precheck_requests_failing 1.0" in metrics
 
 
+def test_recovery(tmp_path: Path, enter: Enter, caplog: pytest.LogCaptureFixture) -> None:
+    """The failures during an outage raise no alarm after it. Later failures do."""
+    health = enter(closing(Monitor(f"file://{tmp_path}/db#name=db")))
+    client = shop(health).test_client()
+    for _ in range(10):
+        client.get("/500")
+    until(lambda: "requests failed; db is down" in caplog.text)
+    (tmp_path / "db").touch()
+    until(lambda: "requests no longer fail" in caplog.text)
+    for _ in range(5):
+        client.get("/500")
+    until(lambda: "5 of 5 requests failed; no dependency explains it" in caplog.text)
+
+
 def test_blocked_loop(health: Monitor) -> None:
     """One stalled request is enough. The calls that wait for the loop are not to blame."""
     app = health.wrap(FastAPI())

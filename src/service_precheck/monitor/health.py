@@ -115,13 +115,18 @@ class CallCounts:
 
 @dataclass(frozen=True)
 class Requests:
-    """The application's requests and tasks. `total` counts the recent and the stalled ones."""
+    """The application's requests and tasks.
+
+    total: the number of the recent and the stalled ones.
+    outage_ended: the `monotonic()` time before which a dependency explains all failures.
+    """
 
     total: int = 0
     failed: int = 0
     stalled: int = 0
     totals: Totals = NO_CALLS
     trouble: Trouble | None = None
+    outage_ended: float = 0.0
 
     @property
     def are_failing(self) -> bool:

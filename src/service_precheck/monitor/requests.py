@@ -97,9 +97,11 @@ def is_probe(path: str, agent: str) -> bool:
 
 def weigh_requests(before: Requests, tally: Tally, limits: CallLimits, now: float) -> Requests:
     """Return the numbers of the requests of all workers, and whether too many fail."""
+    tally = tally.since(before.outage_ended)
     stalled = set(tally.hanging)
     ended = [call for call in tally.window(limits, now) if call not in stalled]
-    return Requests(
+    return replace(
+        before,
         total=len(ended) + len(stalled),
         failed=len(failures(ended)),
         stalled=len(stalled),

@@ -308,6 +308,11 @@ class Watcher:
             changes = (*before.changes, change)[-MAX_CHANGES:]
             after = replace(after, since=now if turned else after.since, changes=changes)
         self._dependencies[node] = after
+        has_recovered = after.is_up and last in (Condition.DOWN, Condition.DEGRADED)
+        if has_recovered and self._requests.are_failing and self.health().is_up:
+            # Otherwise, the failures that remain in the window would seem to have no explanation.
+            self._requests = replace(self._requests, trouble=None, outage_ended=clock.monotonic())
+            self._weigh_requests(clock.monotonic())
         is_news = condition != before.condition or after.state.cause != before.state.cause
         self._next_post = min(
             self._next_post, clock.monotonic() + (0 if is_news else POST_DELAY_SECONDS)

@@ -91,9 +91,7 @@ def test_page_follows_a_real_dependency(browser: Chrome) -> None:
             browser.get(f"http://127.0.0.1:{port}/")
             wait_for("db is up, and this replica is ready.")
             db.shut()
-            wait_for(
-                "db is down (since ", "), but this replica is still ready.", "[refused]"
-            )
+            wait_for("db is down (since ", "), but this replica is still ready.", "[refused]")
             db.open()
             wait_for("db is up, and this replica is ready.")
             assert "No reply" not in browser.page_source.split("<main>")[1]
