@@ -22,10 +22,12 @@ from service_precheck.monitor.health import (
     Condition,
     Dependency,
     Health,
+    Requests,
     Sample,
     Timeline,
 )
 from service_precheck.monitor.status_page import STYLE, render
+from service_precheck.monitor.trouble import Trouble
 
 PICTURE = Path(__file__).resolve().parent.parent / "docs/pictures/monitor.svg"
 # Some fonts need less space than this.
@@ -100,7 +102,9 @@ def outage() -> Health:
         timeline(payments, 0.08, 0.35),
         *(timeline(other, 0.003) for other in others),
     )
-    return Health((database, payments, *others), was_ready=True, timelines=timelines)
+    requests = Requests(total=50, failed=31, trouble=Trouble("", 0))
+    dependencies = (database, payments, *others)
+    return Health(dependencies, was_ready=True, timelines=timelines, requests=requests)
 
 
 @mock.patch.dict("os.environ", KUBERNETES_SERVICE_HOST="10.96.0.1")

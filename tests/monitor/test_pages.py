@@ -231,6 +231,9 @@ def test_metrics_are_in_the_requested_format(headers: str) -> None:
         "dependency_hanging_calls": "gauge",
         "severity": "gauge",
         "dependency_info": "gauge",
+        "requests": "counter",
+        "stalled_requests": "gauge",
+        "requests_failing": "gauge",
     }
     assert all(family.documentation.endswith(".") for family in families.values())
 

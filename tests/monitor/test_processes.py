@@ -412,11 +412,12 @@ sys.exit(7)
 
 # An application with three workers. It prints each change.
 REPORTER = """
-import os, signal
+import logging, os, signal
 from service_precheck import Monitor
 
 os.environ.pop("KUBERNETES_SERVICE_HOST", None)
 health = Monitor(every=0.1)
+logging.disable()
 health.listen(lambda event: os.write(1, f"{event.condition} ".encode()))
 for _ in range(3):
     if os.fork() == 0:

@@ -27,6 +27,7 @@ from tests.bed.fixtures import Enter
 from tests.bed.ports import free_port
 from tests.monitor.replicas import Replica
 from tests.monitor.running import until
+from tests.monitor.test_pages import VALIDATOR
 from tests.monitor.test_wrap import call
 
 TARGET = "file:///etc#name=db"
@@ -138,6 +139,7 @@ def test_reports(tmp_path: Path, enter: Enter, caplog: pytest.LogCaptureFixture)
     text = "5 of 10 requests failed; db is down"
     until(lambda: text in caplog.text)
     document = json.loads(page("/healthz", health.health).body)
+    VALIDATOR.validate(document)
     assert (document["status"], document["output"]) == ("warn", text)
     assert document["requests"] == {"status": "fail", "total": 10, "failed": 5, "stalled": 0}
     assert f"<title>{text}" in page("/", health.health).body.decode()

@@ -60,8 +60,7 @@ SENTENCES = {
     "a and db are down (the first since 0:01), but this replica is still ready.": (
         (DB, dependency("a", Condition.DOWN, 1), WEB)
     ),
-    "3 of 4 dependencies are down (the first since 0:01), but this replica still serves "
-    "requests.": (
+    "3 of 4 dependencies are down (the first since 0:01), but this replica is still ready.": (
         (DB, dependency("a", Condition.DOWN, 1), WEB, dependency("b", Condition.DOWN, 2))
     ),
     "own is down (since 0:03), so this replica is not ready.": (

@@ -147,15 +147,15 @@ def test_blocks_that_end_in_another_thread(health: Monitor) -> None:
 
 
 def test_errors_of_sqlite() -> None:
-    """A typo is the caller's fault, but a missing table and a read-only file are not."""
+    """A typo is the caller's fault, but a missing table or column and a read-only file are not."""
     found = []
     with closing(sqlite3.connect(":memory:")) as connection:
         connection.execute("PRAGMA query_only = on")
-        for query in ("SELECT typo", "SELECT * FROM orders", "CREATE TABLE orders (id)"):
+        for query in ("SELEKT 1", "SELECT id", "SELECT * FROM orders", "CREATE TABLE orders (id)"):
             with pytest.raises(sqlite3.Error) as raised:
                 connection.execute(query)
             found.append(classify(raised.value, is_callers_fault)[0])
-    assert found == [Result.IGNORED, Result.FAILED, Result.REJECTED]
+    assert found == [Result.IGNORED, Result.FAILED, Result.FAILED, Result.REJECTED]
 
 
 def test_calls_do_not_excuse_a_failed_check(enter: Enter) -> None:
@@ -284,7 +284,7 @@ def test_listeners(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
     """One listener hangs, and one fails. The third gets all events in order."""
     errors: list[object] = []
     monkeypatch.setattr(sys, "excepthook", lambda kind, *_: errors.append(kind))
-    monkeypatch.setattr("service_precheck.monitor.degradation.RECOVERY_SECONDS", 0)
+    monkeypatch.setattr("service_precheck.monitor.trouble.RECOVERY_SECONDS", 0)
     target = f"{TARGET}#description=Stores orders, carts#runbook=https://wiki/a?page=1%23db"
     health = enter(closing(Monitor(target)))
     events: list[Event] = []

@@ -18,11 +18,6 @@ health = Monitor(
 cache = Redis(host="cache.shop.svc")
 
 
-@health.check(on_lost="leave")
-async def event_loop() -> None:
-    """Fail if the event loop hangs, because then this function cannot run."""
-
-
 @asynccontextmanager
 async def lifespan(_: FastAPI) -> AsyncIterator[None]:
     health.serve(8081, app="127.0.0.1:8000")
