@@ -140,7 +140,7 @@ bench-cluster: .venv/dev.stamp servers cluster-servers image ## compare them on 
 	$(BIN)/python -m bench.cluster $(ARGS)
 
 .PHONY: bench-outages
-bench-outages: .venv/dev.stamp ## measure the monitor in ten outages of a real application (20 minutes)
+bench-outages: .venv/dev.stamp .venv/outages/stamp ## measure the monitor in outages of two public applications (18 minutes)
 	@$(BIN)/python -m tools.servers base services
 	$(BIN)/python -m bench.outages $(ARGS)
 
@@ -183,6 +183,7 @@ lock: python ## pin the packages in requirements (ARGS=--upgrade for newer versi
 	for name in airflow build docs fuzz; do \
 		$(LOCK) --universal --output-file requirements/$$name.txt requirements/$$name.in || exit; \
 	done
+	$(LOCK) --universal --output-file requirements/outages.txt requirements/outages.in pyproject.toml
 	$(LOCK) --python-platform linux --constraints requirements/dev.txt \
 		--output-file requirements/image.txt pyproject.toml
 	$(LOCK) --python-platform linux --constraints requirements/dev.txt --all-extras \
@@ -232,8 +233,8 @@ python:
 	@$(BIN)/python -m pip install --quiet --editable .
 	@touch $@
 
-.venv/lowest/bin/python: | .venv/bin/python
-	$(BIN)/python -m venv .venv/lowest
+.venv/lowest/bin/python .venv/outages/bin/python: | .venv/bin/python
+	$(BIN)/python -m venv $(@:/bin/python=)
 
 .venv/newest/bin/python: | .venv/dev.stamp
 	@$(BIN)/python -m tools.servers python

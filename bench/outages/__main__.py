@@ -1,69 +1,88 @@
-"""`python -m bench.outages`: measure the monitor in ten outages of a real application.
+"""`python -m bench.outages`: measure the monitor in two applications that we did not write.
 
-It stores each measure in `bench/results/outages.json`.
+It stores each measure in `bench/results/outages.json`. With `--quick`, the cases are too short for
+alerts.
 """
 
 from __future__ import annotations
 
 import os
+import re
 import sys
 from collections.abc import Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from functools import partial
+from importlib.metadata import distributions
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
+from bench.launch import Failed
 from bench.results import Row
-from bench.rivals import HEALTH_CHECK, PACKAGE, Field
-from bench.session import Session, parser
-from tests.monitor.shop.outages import OUTAGES
+from bench.rivals import HEALTH_CHECK
+from bench.session import FAILURES, Session, parser
 
+from .cases import CASES, Case
 from .cost import cost
-from .trials import false_alarms, play, rows
+from .deployments import ENVIRONMENT, install
+from .scores import case_row, goal_rows
+from .trials import play
 
-# The outages mostly wait, so this many shops run at the same time.
-SHOPS = 3
-TITLES = {
-    "cost": "The cost of tracking calls",
-    "outages": "Ten outages",
-    "healthy": "A healthy application with 2% user errors",
-}
+# The cases mostly wait, so this many run at the same time.
+DEPLOYMENTS = 13
+PACKAGES = "wagtail", "data-horizon", HEALTH_CHECK
+TITLES = {"cases": "Outages and healthy cases", "cost": "The time of a request"}
 
 
 def main() -> int:
     """Run the chosen measures. Return 1 if one of them fails. A missed goal is not a failure."""
-    options = parser("bench.outages", __doc__, TITLES).parse_args()
+    arguments = parser("bench.outages", __doc__, TITLES)
+    arguments.add_argument(
+        "--case",
+        default="",
+        metavar="REGEX",
+        help="play only the cases whose names match, and store them only with --output",
+    )
+    options = arguments.parse_args()
+    cases = [case for case in CASES if re.search(options.case, case.name)]
+    if not cases:
+        arguments.error("--case matches no case in bench/outages/cases.py")
     if os.geteuid() != 0:
-        print("bench.outages: needs root, for mount namespaces", file=sys.stderr)
-        return 2
-    session = Session("outages", options)
-    with Field([HEALTH_CHECK]) as field:
-        if field.missing:
-            session.failures |= field.missing
-            return session.finish()
-        session.versions = field.versions()
-        packages = field.of(PACKAGE)[HEALTH_CHECK]()
+        arguments.error("needs root, for mount namespaces")
+    session = Session("outages", options, is_trial=bool(options.case))
+    installed = distributions(path=[str(path) for path in ENVIRONMENT.glob("lib/*/site-packages")])
+    session.versions = {each.name: each.version for each in installed if each.name in PACKAGES}
+    with TemporaryDirectory(prefix="bench-outages-") as temporary:
+        folder = Path(temporary)
+        install(folder)
         measures = {
-            "cost": partial(cost, rounds=1 if options.quick else 5),
-            "outages": partial(outages, packages, quick=options.quick),
-            "healthy": partial(healthy, packages, quick=options.quick),
+            "cases": partial(play_all, cases, folder, quick=options.quick),
+            "cost": partial(cost, folder, rounds=1 if options.quick else 3),
         }
         for name in session.chosen(measures):
             session.measure(name, TITLES[name], measures[name])
     return session.finish()
 
 
-def outages(packages: Sequence[str], *, quick: bool) -> Iterator[Row]:
-    """Play each outage in each shop, or with `quick` in one of them."""
-    plans = [OUTAGES[shop::SHOPS] if quick else OUTAGES for shop in range(SHOPS)]
-    with ThreadPoolExecutor(SHOPS) as pool:
-        trials = [trial for part in pool.map(partial(play, packages), plans) for trial in part]
-    for outage in OUTAGES:
-        yield from rows([trial for trial in trials if trial.outage == outage.name])
-
-
-def healthy(packages: Sequence[str], *, quick: bool) -> Iterator[Row]:
-    """Count the false alarms in ten minutes, with and without `ignore=`."""
-    with ThreadPoolExecutor(SHOPS) as pool:
-        yield from pool.map(partial(false_alarms, packages, 30 if quick else 600), (True, False))
+def play_all(cases: Sequence[Case], folder: Path, *, quick: bool) -> Iterator[Row]:
+    """Play the cases side by side, the longest first. Print each result at once."""
+    records = {}
+    with ThreadPoolExecutor(DEPLOYMENTS) as pool:
+        names = {
+            pool.submit(play, case, folder, quick=quick): case.name
+            for case in sorted(cases, key=lambda case: -case.seconds)
+        }
+        for trial in as_completed(names):
+            try:
+                records[names[trial]] = trial.result()
+            except FAILURES as error:
+                print(f"  {names[trial]}: {error}", file=sys.stderr)
+                continue
+            row = case_row(trial.result())
+            print(f"  {row.note} {row.samples}", file=sys.stderr)
+    if len(records) < len(cases):
+        raise Failed(f"no result for {[case.name for case in cases if case.name not in records]}")
+    yield from (case_row(records[case.name]) for case in cases)
+    yield from goal_rows(list(records.values()))
 
 
 if __name__ == "__main__":

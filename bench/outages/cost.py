@@ -1,113 +1,64 @@
-"""The time that `track` adds to a query, and the CPU time of the monitor's own threads."""
+"""The time that the monitor adds to a request for an application's own page.
+
+Three servers share a database: one with the monitor, and two without. In each turn, all get one
+request, in a random order. So a slow moment of the machine affects all alike. The difference
+between the two plain servers shows the error of the method. Each round starts new processes,
+because two processes of one program differ a little in speed.
+
+All of Horizon's servers create spans, so the figure does not include OpenTelemetry's own cost.
+"""
 
 from __future__ import annotations
 
 import random
-import time
-import timeit
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, closing
+from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
 from statistics import median
 
-import psycopg
+from bench.launch import Failed
+from bench.results import MILLI, Goal, Row
 
-from bench.monitor import cpu_of
-from bench.results import Goal, Row
-from service_precheck import Monitor
-from tests.bed.pages import ScriptedHTTP, page
-from tests.monitor.replicas import Replica
-from tests.monitor.shop.scene import INTERVAL_SECONDS, PASSWORD, REQUESTS_PER_SECOND, WORKERS
-from tests.protocols.postgresql.server import PostgreSQL
-from tests.protocols.redis.server import Redis
+from .deployments import HORIZON, WAGTAIL, WITHOUT_MONITOR, Application, Deployment, Website
+from .scores import MONITOR
 
-from .trials import CALLS, PROBES
-
-QUERIES_PER_ROUND = 10_000
-# Each worker tracks as many calls as in the shop, but the calls do nothing.
-EMPTY_CALLS = f"""
-import threading, time
-
-def call():
-    while True:
-        time.sleep({WORKERS / REQUESTS_PER_SECOND})
-        with health.track("db"), health.track("cache"), health.track("api"):
-            pass
-
-os.register_at_fork(after_in_child=lambda: threading.Thread(target=call).start())
-"""
+PLAIN, CONTROL = "plain", "control"
+SERVERS = {MONITOR: {}, PLAIN: WITHOUT_MONITOR, CONTROL: WITHOUT_MONITOR}
+TURNS, WARM_UP_TURNS = 300, 20
 
 
-def cost(rounds: int) -> Iterator[Row]:
-    """Measure both costs, one after the other."""
-    with PostgreSQL() as database, Redis() as redis, ScriptedHTTP() as api:
-        database.sql(f"CREATE USER app PASSWORD '{PASSWORD}'")
-        api.on("*", page(200))
-        url = f"postgresql://app:{PASSWORD}@{database.address}/postgres"
-        yield from tracking(url, rounds)
-        targets = f"{url}#name=db", f"redis://{redis.place}#name=cache", f"{api.url}/#name=api"
-        yield background(targets, rounds)
-
-
-def tracking(url: str, rounds: int) -> Iterator[Row]:
-    """Compare `SELECT 1` with and without `track`, while the monitor runs."""
-    health = Monitor(f"{url}#name=db")
-    with closing(health), psycopg.connect(url, autocommit=True) as connection:
-        health.wait(timeout=30)
-
-        def plain() -> None:
-            connection.execute("SELECT 1").fetchone()
-
-        def block() -> None:
-            with health.track("db"):
-                connection.execute("SELECT 1").fetchone()
-
-        def ignoring() -> None:
-            with health.track("db", ignore=psycopg.IntegrityError):
-                connection.execute("SELECT 1").fetchone()
-
-        ways = {
-            "block": ('`with health.track("db"):`', block),
-            "ignore": ("the same with `ignore=`", ignoring),
-            "decorator": ('`@health.track("db")`', health.track("db")(plain)),
+def cost(folder: Path, rounds: int) -> Iterator[Row]:
+    """Yield the time of a request, and the added share. Each round gives one sample."""
+    for application in WAGTAIL, HORIZON:
+        name = application.name
+        results = [measure(application, folder) for _ in range(rounds)]
+        times = {server: [MILLI * median(each[server]) for each in results] for server in SERVERS}
+        yield Row(f"request-time/{name}", f"{name}: time of a request", "ms", times)
+        shares = {
+            server: [added(each[server], each[PLAIN]) for each in results]
+            for server in (MONITOR, CONTROL)
         }
-        queries = [plain, *(query for _, query in ways.values())]
-        times = [microseconds(queries) for _ in range(rounds)]
-    title = "time of `SELECT 1` without `track`"
-    yield Row("cost/query", title, "µs", {CALLS: [took[plain] for took in times]})
-    # This understates the cost: next to a real query, the same code takes several times as long.
-    loops = timeit.repeat('with health.track("db"): pass', globals={"health": health}, number=1000)
-    title = "time of an empty `track` in a loop"
-    yield Row("cost/loop", title, "µs", {CALLS: [seconds * 1000 for seconds in loops]})
-    for key, (title, query) in ways.items():
-        added = [100 * (took[query] / took[plain] - 1) for took in times]
-        yield Row(f"cost/{key}", f"time added by {title}", "%", {CALLS: added}, Goal(5))
+        yield Row(f"monitor-goal/{name}", f"{name}: time added to a request", "%", shares, Goal(2))
 
 
-def microseconds(queries: Sequence[Callable[[], None]]) -> dict[Callable[[], None], float]:
-    """Return the median time of each function. They take turns, so noise affects all alike."""
-    times: dict[Callable[[], None], list[float]] = {query: [] for query in queries}
-    for query in random.choices(queries, k=QUERIES_PER_ROUND * len(queries)):
-        began = time.perf_counter()
-        query()
-        times[query].append(time.perf_counter() - began)
-    return {query: median(samples) * 1e6 for query, samples in times.items()}
+def added(times: list[float], plain: list[float]) -> float:
+    """Return the median of the percentages that each turn adds."""
+    return median(100 * (ours / theirs - 1) for ours, theirs in zip(times, plain, strict=True))
 
 
-def background(targets: Sequence[str], rounds: int) -> Row:
-    """Measure workers that run only the monitor, with and without tracked calls."""
-    replicas = {
-        name: Replica(*targets, workers=WORKERS, every=INTERVAL_SECONDS, code=code)
-        for name, code in {CALLS: EMPTY_CALLS, PROBES: ""}.items()
-    }
-    samples: dict[str, list[float]] = {name: [] for name in replicas}
+def measure(application: Application, folder: Path) -> dict[str, list[float]]:
+    """Return the seconds of each server's request in each turn."""
+    times: dict[str, list[float]] = {name: [] for name in SERVERS}
     with ExitStack() as stack:
-        for replica in replicas.values():
-            stack.enter_context(replica).wait_for("/readyz", "pass")
-        # Let each worker fill its window of calls.
-        time.sleep(INTERVAL_SECONDS)
-        for _ in range(rounds):
-            before = {name: cpu_of(replica.workers()) for name, replica in replicas.items()}
-            time.sleep(INTERVAL_SECONDS)
-            for name, replica in replicas.items():
-                samples[name].append((cpu_of(replica.workers()) - before[name]) / INTERVAL_SECONDS)
-    return Row("cost/cpu", f"CPU time per second, in all {WORKERS} workers", "ms", samples)
+        deployment = Deployment(stack, application, folder)
+        deployment.restore()
+        sites = [(name, Website(deployment, env, "--workers=1")) for name, env in SERVERS.items()]
+        for _ in range(WARM_UP_TURNS + TURNS):
+            random.shuffle(sites)
+            for name, site in sites:
+                reply = site.get(application.page)
+                if reply.status != 200:
+                    raise Failed(f"{application.name} returned {reply.status}")
+                times[name].append(reply.ended - reply.sent)
+        deployment.kill_pods()
+    return {name: seconds[WARM_UP_TURNS:] for name, seconds in times.items()}

@@ -1,172 +1,122 @@
-"""Lets three watchers see the same outages, and the same healthy minutes."""
+"""Plays one case, and records the replies to the users and to all watchers."""
 
 from __future__ import annotations
 
+import itertools
 import random
-import sys
+import threading
 import time
-from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
-from dataclasses import dataclass
-from http.client import HTTPException
+from functools import partial
+from pathlib import Path
 
 from bench.launch import Failed
-from bench.results import Goal, Row
-from bench.rivals import HEALTH_CHECK
+from tests.bed.ports import free_port
 from tests.monitor.replicas import Replica
-from tests.monitor.shop.outages import Outage, changes, count_alarms, is_alarm, is_healthy, wait_for
-from tests.monitor.shop.scene import INTERVAL_SECONDS, SLOW_SECONDS, Report, Series, Shop, watch
+from tests.monitor.shop.scene import Series
 
-CALLS, PROBES = "monitor with calls", "probes alone"
-WATCHERS = CALLS, PROBES, HEALTH_CHECK
-DEPENDENCIES = "db", "cache", "api"
-# This is enough for one interval, and three probes that time out.
-OUTAGE_SECONDS = 30.0
-# The monitor should raise an alarm this soon after the first failed call.
-GOAL_SECONDS = 3.0
+from .cases import ALERT_SECONDS, PAGE, PAUSE, Case
+from .deployments import START_SECONDS, WAGTAIL, WITHOUT_MONITOR, Deployment, Reply, Website, get
+from .prometheus import Prometheus
+from .scores import Record, Report
 
-
-@dataclass(frozen=True)
-class Finding:
-    """One watcher's view of an outage.
-
-    delay: the seconds from the first failed call, or else from the start, to the first alarm.
-    alarms: how often an alarm began, up to the recovery.
-    """
-
-    delay: float | None
-    alarms: int
+REQUEST_SECONDS = 0.5
+POLL_SECONDS = 0.5
+# The monitor probes this often, so django-health-check gets the same interval.
+INTERVAL_SECONDS = 10
+# This fills the monitor's window with successes, which a failure then has to outweigh.
+WARM_UP_SECONDS = 30
+QUICK_SECONDS = 30
+# No request has to wait for an earlier one.
+THREADS = 150
+# A start needs a whole core. The other core is for the cases that already run.
+STARTING = threading.Lock()
 
 
-@dataclass(frozen=True)
 class Trial:
-    """One outage. `findings` follow the order of `WATCHERS`.
+    """A new deployment with its users and watchers. It runs until the stack closes."""
 
-    first_failure: the seconds from the start to the first failed call.
-    is_right: True if our monitor raised one alarm, with the right reason, and stayed ready.
-    """
+    def __init__(self, stack: ExitStack, case: Case, folder: Path) -> None:
+        self._case = case
+        self.deployment = Deployment(stack, case.application, folder)
+        self.deployment.restore()
+        self._site = Website(self.deployment, case.env, case.options)
+        self.pods = {"web": self._site.pod}
+        if case.application is WAGTAIL:
+            self.pods["worker"] = self._start_worker()
+        for pod in self.pods.values():
+            pod.wait_for("/readyz", "pass", START_SECONDS)
+        ports = {name: pod.port for name, pod in self.pods.items()}
 
-    outage: str
-    requests: int
-    failed: int
-    first_failure: float | None
-    is_right: bool
-    findings: tuple[Finding, ...]
-
-
-class Scene:
-    """A shop with django-health-check, and a second monitor that knows none of its calls."""
-
-    def __init__(self, stack: ExitStack, packages: Sequence[str], *, ignore: bool = True) -> None:
-        self.shop = Shop(
-            stack, module="bench.outages.application", packages=packages, ignore_user_errors=ignore
-        )
-        sidecar = stack.enter_context(Replica(*self.shop.targets, every=INTERVAL_SECONDS))
-        self.watchers = {
-            CALLS: self.shop.reports,
-            PROBES: watch(stack, sidecar),
-            HEALTH_CHECK: Series(stack, self._ask_health_check, INTERVAL_SECONDS, threads=2),
+        self._alerts = self._rival = None
+        if case.seconds == ALERT_SECONDS:
+            self._alerts = Series(stack, Prometheus(stack, ports).firing, 2)
+        # In a healthy case, its successful requests would make a quiet site easier for us.
+        if case.application is WAGTAIL and not case.is_healthy:
+            ask = partial(
+                get, self._site.port, "/health/?format=json", 10, {"User-Agent": "kube-probe/1.33"}
+            )
+            self._rival = Series(stack, ask, INTERVAL_SECONDS, THREADS)
+        self._pages = {
+            name: Series(stack, partial(get, port, "/healthz", 10), POLL_SECONDS, THREADS)
+            for name, port in ports.items()
         }
-        self._recover("the start")
+        self.paths = itertools.cycle(case.before)
+        self._requests = Series(stack, self._request, REQUEST_SECONDS, THREADS)
 
-    def _ask_health_check(self) -> Report:
-        """Request the page. Any failure counts as an alarm for the right dependency."""
-        try:
-            status, message = self.shop.replica.ask("/health/?format=json", self.shop.port)
-            condition = "up" if status == 200 else "error"
-        except (OSError, HTTPException):
-            condition, message = "no reply", ""
-        return Report(
-            time.monotonic(),
-            condition == "up",
-            dict.fromkeys(DEPENDENCIES, condition),
-            dict.fromkeys(DEPENDENCIES, message),
-        )
+    def _start_worker(self) -> Replica:
+        """Start Celery, and return the pod with its monitor."""
+        deployment = self.deployment
+        if not self._case.autoscales:
+            return deployment.start_worker("--concurrency=2", {})
+        deployment.start_worker("--autoscale=4,0", WITHOUT_MONITOR)
+        targets = *deployment.targets, "env(BROKER_URL)#name=broker"
+        port = free_port()
+        sidecar = deployment.start(f"service_precheck monitor --port={port}", {}, *targets)
+        sidecar.port = port
+        return sidecar
 
-    def _recover(self, event: str) -> None:
-        if not wait_for(lambda: is_healthy(self.shop, *self.watchers.values())):
-            last = {name: watcher.latest().conditions for name, watcher in self.watchers.items()}
-            raise Failed(f"the shop is not healthy after {event}: {last}")
+    def _request(self) -> Reply | None:
+        path = next(self.paths)
+        if path == PAUSE:
+            return None
+        return self._site.get(self._case.application.page if path == PAGE else path)
 
-    def play(self, outage: Outage) -> Trial:
-        """Cause an outage at a random moment of the interval, and wait for the recovery."""
-        time.sleep(random.uniform(0, INTERVAL_SECONDS))
+    def record(self, began: float, ended: float) -> Record:
+        """Wait for the requests of this period, and return all that happened in it."""
+        requests = [reply for reply in self._requests.between(began, ended) if reply]
+        record = Record(self._case, began, ended, requests)
+        for pod, pages in self._pages.items():
+            replies = pages.between(began, ended)
+            record.reports[pod] = [Report.of(reply) for reply in replies if reply.ended < ended]
+        if self._rival:
+            record.rival = [
+                reply for reply in self._rival.between(began, ended) if reply.ended < ended
+            ]
+        if self._alerts:
+            record.alerts = list(itertools.chain(*self._alerts.between(began, ended)))
+        return record
+
+
+def play(case: Case, folder: Path, *, quick: bool) -> Record:
+    """Start the case at a random moment of the interval. Raise `Failed` if it proves nothing."""
+    with ExitStack() as stack:
+        with STARTING:
+            trial = Trial(stack, case, folder)
+        time.sleep(WARM_UP_SECONDS + random.uniform(0, INTERVAL_SECONDS))
+        now = time.monotonic()
+        if not trial.record(now - INTERVAL_SECONDS, now).is_calm():
+            raise Failed(f"not healthy before the case: {trial.pods['web'].log[-2000:]}")
         began = time.monotonic()
-        with outage.cause(self.shop):
-            time.sleep(OUTAGE_SECONDS)
+        with case.fault(trial.deployment):
+            trial.paths = itertools.cycle(case.paths)
+            time.sleep(QUICK_SECONDS if quick else case.seconds)
             ended = time.monotonic()
-            last_report = self.shop.reports.latest()
-        self._recover(f"'{outage.name}'")
-        # The repair may rescue later requests, before they reach the slow limit.
-        orders = self.shop.orders.between(began, ended - SLOW_SECONDS)
-        failure = self.shop.first_failed_call(began)
-        reports = [watcher.between(began, time.monotonic()) for watcher in self.watchers.values()]
-        findings = tuple(find(each, outage.dependency, failure or began, ended) for each in reports)
-        stayed_ready = all(report.is_ready for report in reports[0])
-        print(f"  {outage.name}: done", file=sys.stderr, flush=True)
-        return Trial(
-            outage.name,
-            len(orders),
-            orders.count(False),
-            None if failure is None else round(failure - began, 3),
-            outage.matches(last_report) and findings[0].alarms == 1 and stayed_ready,
-            findings,
-        )
-
-
-def find(reports: Sequence[Report], dependency: str, origin: float, repair: float) -> Finding:
-    """Return a watcher's view of an outage. The delay counts from `origin`."""
-    during = [report for report in reports if report.time < repair]
-    alarms = [report for report in during if is_alarm(report.conditions[dependency])]
-    return Finding(
-        round(alarms[0].time - origin, 3) if alarms else None,
-        count_alarms(changes(reports, dependency)),
-    )
-
-
-def play(packages: Sequence[str], outages: Sequence[Outage]) -> list[Trial]:
-    """Play these outages in a new shop, in a random order."""
-    with ExitStack() as stack:
-        scene = Scene(stack, packages)
-        return [scene.play(outage) for outage in random.sample(outages, len(outages))]
-
-
-def rows(trials: Sequence[Trial]) -> Iterator[Row]:
-    """Yield the rows for the trials of one outage. A trial without an alarm has no delay."""
-    name = trials[0].outage
-    failed = [100 * trial.failed / trial.requests for trial in trials]
-    yield Row(f"outage-failed/{name}", f"{name}: failed requests", "%", {CALLS: failed})
-    delays = {
-        watcher: [delay for trial in trials if (delay := trial.findings[index].delay) is not None]
-        for index, watcher in enumerate(WATCHERS)
-    }
-    has_failed_calls = any(trial.first_failure is not None for trial in trials)
-    goals = [Goal(GOAL_SECONDS, subject=CALLS, figure="max")] if has_failed_calls else []
-    title = f"{name}: time until the alarm"
-    yield Row(f"outage-alarm/{name}", title, "s", delays, *goals, paired=False)
-    wrong = {CALLS: [float(not trial.is_right) for trial in trials]}
-    title = f"{name}: wrong or missing reports"
-    yield Row(f"outage-wrong/{name}", title, "reports", wrong, Goal(0, figure="max"))
-
-
-def false_alarms(packages: Sequence[str], seconds: int, ignore: bool) -> Row:
-    """Count the alarms in a healthy shop. Without `ignore`, user errors count as failed calls."""
-    with ExitStack() as stack:
-        scene = Scene(stack, packages, ignore=ignore)
-        began = time.monotonic()
-        time.sleep(seconds)
-        orders = scene.shop.orders.between(began, began + seconds)
-        alarms: dict[str, list[float]] = {}
-        for name, watcher in scene.watchers.items():
-            reports = watcher.between(began, began + seconds)
-            worst = (max(report.conditions.values(), key=is_alarm) for report in reports)
-            alarms[name] = [count_alarms(worst)]
-    how = "with" if ignore else "without"
-    return Row(
-        f"healthy/{how}-ignore",
-        f"alarms in {seconds} s, {how} `ignore=`",
-        "alarms",
-        alarms,
-        Goal(0, figure="max"),
-        note=f"{how.title()} `ignore=`, {orders.count(False)} of {len(orders)} requests failed.",
-    )
+            trial.deployment.kill_pods()
+        record = trial.record(began, ended)
+        if case.is_healthy:
+            if any(reply.has_failed and reply.ended < ended for reply in record.requests):
+                raise Failed(f"a request failed: {trial.pods['web'].log[-2000:]}")
+            if any("raised unexpected" in pod.log for pod in trial.pods.values()):
+                raise Failed(f"a task failed: {trial.pods['worker'].log[-2000:]}")
+        return record

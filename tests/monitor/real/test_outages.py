@@ -1,4 +1,4 @@
-"""Ten outages of a real application under load. `make bench-outages` measures their times."""
+"""Ten outages of an application under load, which tracks its calls with `track`."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def play(shop: Shop, outage: Outage) -> Course:
         time.sleep(HOLD_SECONDS)
         ended = time.monotonic()
         during = shop.reports.between(began, ended)
-    wait_for(lambda: is_healthy(shop, shop.reports))
+    wait_for(lambda: is_healthy(shop))
     after = shop.reports.between(ended, time.monotonic())
     return Course(shop.orders.between(began, ended), during, after)
 
@@ -50,7 +50,7 @@ def shop() -> Iterator[Shop]:
 @pytest.mark.parametrize("outage", OUTAGES, ids=lambda outage: outage.name)
 def test_outage(shop: Shop, outage: Outage) -> None:
     """The monitor raises one alarm with the right reason, and recovers. The replica stays ready."""
-    assert wait_for(lambda: is_healthy(shop, shop.reports)), shop.reports.latest()
+    assert wait_for(lambda: is_healthy(shop)), shop.reports.latest()
     course = play(shop, outage)
     reports = course.during + course.after
     assert (False in course.orders) == outage.harms_users

@@ -1,14 +1,9 @@
-"""A Django application for gunicorn. Each order calls PostgreSQL, Redis and an HTTP service.
-
-The application logs its failed calls itself, so that their times do not depend on the monitor.
-"""
+"""A Django application for gunicorn. Each order calls PostgreSQL, Redis and an HTTP service."""
 
 from __future__ import annotations
 
 import os
-import time
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from urllib.request import urlopen
 
 from django.conf import settings
@@ -20,11 +15,9 @@ from django.urls import path
 from psycopg import Connection, IntegrityError
 from psycopg_pool import PoolTimeout
 
-from service_precheck import CallLimits, Monitor
+from service_precheck import Monitor
 
 API = os.environ["API"]
-SLOW_SECONDS = CallLimits().slow_seconds
-IGNORED = (IntegrityError,) if os.environ["IGNORE_USER_ERRORS"] == "True" else ()
 POOL = {"min_size": int(os.environ["POOL_SIZE"]), "timeout": 2}
 
 settings.configure(
@@ -54,11 +47,11 @@ def order(request: HttpRequest, quantity: int) -> HttpResponse:
     """Take an order. A quantity of 0 is the user's error, which the database refuses."""
     set_leak("leak" in request.GET)
     try:
-        with logged(), health.track("db", ignore=IGNORED), pool.connection() as database:
+        with health.track("db", ignore=IntegrityError), pool.connection() as database:
             database.execute("INSERT INTO orders VALUES (%s)", [quantity])
-        with logged(), health.track("cache"):
+        with health.track("cache"):
             cache.set("last order", quantity)
-        with logged(), health.track("api"), urlopen(f"{API}/pay", timeout=10) as reply:
+        with health.track("api"), urlopen(f"{API}/pay", timeout=10) as reply:
             reply.read()
     except IntegrityError:
         return HttpResponse(status=400)
@@ -74,20 +67,6 @@ def set_leak(is_leaking: bool) -> None:
             leaked.append(pool.getconn(timeout=0.01))
         while not is_leaking:
             pool.putconn(leaked.pop())
-
-
-@contextmanager
-def logged() -> Iterator[None]:
-    """Log the time at which a call has raised an error, or has passed the slow limit."""
-    limit, has_failed = time.monotonic() + SLOW_SECONDS, False
-    try:
-        yield
-    except Exception as error:
-        has_failed = not isinstance(error, IntegrityError)
-        raise
-    finally:
-        if has_failed or time.monotonic() > limit:
-            os.write(2, b"a call failed at %f\n" % min(limit, time.monotonic()))
 
 
 urlpatterns = [path("order/<int:quantity>", order)]

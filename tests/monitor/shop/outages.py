@@ -1,4 +1,4 @@
-"""Ten outages of the shop, for the tests and for `make bench-outages`."""
+"""Ten outages of the shop. `make bench-outages` uses the same faults of the servers."""
 
 from __future__ import annotations
 
@@ -12,47 +12,47 @@ from dataclasses import dataclass
 import psycopg
 
 from tests.bed.pages import page
-from tests.monitor.shop.scene import PASSWORD, POLL_SECONDS, Report, Series, Shop
+from tests.monitor.shop.scene import PASSWORD, POLL_SECONDS, Report, Servers, Shop
 
 TIMEOUT_SECONDS = 60.0
 
 
 @contextmanager
-def kill_database(shop: Shop) -> Iterator[None]:
-    shop.database.crash()
+def kill_database(servers: Servers) -> Iterator[None]:
+    servers.database.crash()
     yield
-    shop.database.start()
+    servers.database.start()
 
 
 @contextmanager
-def freeze_database(shop: Shop) -> Iterator[None]:
-    with shop.database.frozen():
+def freeze_database(servers: Servers) -> Iterator[None]:
+    with servers.database.frozen():
         yield
 
 
 @contextmanager
-def forbid_writes(shop: Shop) -> Iterator[None]:
-    shop.database.sql("ALTER SYSTEM SET default_transaction_read_only = on")
-    shop.database.sql("SELECT pg_reload_conf()")
+def forbid_writes(servers: Servers) -> Iterator[None]:
+    servers.database.sql("ALTER SYSTEM SET default_transaction_read_only = on")
+    servers.database.sql("SELECT pg_reload_conf()")
     yield
-    shop.database.sql("ALTER SYSTEM RESET default_transaction_read_only")
-    shop.database.sql("SELECT pg_reload_conf()")
+    servers.database.sql("ALTER SYSTEM RESET default_transaction_read_only")
+    servers.database.sql("SELECT pg_reload_conf()")
 
 
 @contextmanager
-def take_all_connections(shop: Shop) -> Iterator[None]:
+def take_all_connections(servers: Servers) -> Iterator[None]:
     with ExitStack() as connections:
         with suppress(psycopg.OperationalError):
             while True:
-                connections.enter_context(shop.database.connect())
+                connections.enter_context(servers.database.connect())
         yield
 
 
 @contextmanager
-def change_password(shop: Shop) -> Iterator[None]:
-    shop.database.sql("ALTER USER app PASSWORD 'another'")
+def change_password(servers: Servers) -> Iterator[None]:
+    servers.database.sql("ALTER USER app PASSWORD 'another'")
     yield
-    shop.database.sql(f"ALTER USER app PASSWORD '{PASSWORD}'")
+    servers.database.sql(f"ALTER USER app PASSWORD '{PASSWORD}'")
 
 
 @contextmanager
@@ -70,24 +70,24 @@ def exhaust_pool(shop: Shop) -> Iterator[None]:
 
 
 @contextmanager
-def limit_redis(shop: Shop) -> Iterator[None]:
-    shop.redis.tell("CONFIG", "SET", "maxmemory", 1)
+def limit_redis(servers: Servers) -> Iterator[None]:
+    servers.redis.tell("CONFIG", "SET", "maxmemory", 1)
     yield
-    shop.redis.tell("CONFIG", "SET", "maxmemory", 0)
+    servers.redis.tell("CONFIG", "SET", "maxmemory", 0)
 
 
 @contextmanager
-def kill_redis(shop: Shop) -> Iterator[None]:
-    shop.redis.kill()
+def kill_redis(servers: Servers) -> Iterator[None]:
+    servers.redis.kill()
     yield
-    shop.redis.start()
+    servers.redis.start()
 
 
 @contextmanager
-def break_api(shop: Shop) -> Iterator[None]:
-    shop.api.on("/pay", page(500), page(200), cycle=True)
+def break_api(servers: Servers) -> Iterator[None]:
+    servers.api.on("/pay", page(500), page(200), cycle=True)
     yield
-    shop.api.on("/pay", page(200))
+    servers.api.on("/pay", page(200))
 
 
 @dataclass(frozen=True)
@@ -147,12 +147,11 @@ def wait_for(condition: Callable[[], bool]) -> bool:
     return True
 
 
-def is_healthy(shop: Shop, *watchers: Series[Report]) -> bool:
+def is_healthy(shop: Shop) -> bool:
     """Return True if all orders of the last second have succeeded, and everything is up."""
     now = time.monotonic()
-    return all(shop.orders.between(now - 1, now)) and all(
-        set(watcher.latest().conditions.values()) == {"up"} for watcher in watchers
-    )
+    orders = shop.orders.between(now - 1, now)
+    return all(orders) and set(shop.reports.latest().conditions.values()) == {"up"}
 
 
 def is_alarm(condition: str) -> bool:

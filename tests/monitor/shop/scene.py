@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import json
 import random
-import re
 import sys
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack
 from http.client import HTTPException
@@ -30,7 +29,6 @@ PASSWORD = "kettle-of-fish"
 WORKERS, POOL_SIZE = 3, 4
 REQUESTS_PER_SECOND = 20
 USER_ERROR_SHARE = 0.02
-INTERVAL_SECONDS = 10.0
 POLL_SECONDS = 0.1
 SLOW_SECONDS = CallLimits().slow_seconds
 # Enough that no request waits for an earlier one, which gives up after 10 s.
@@ -38,9 +36,8 @@ MAX_OPEN_REQUESTS = 15 * REQUESTS_PER_SECOND
 
 
 class Report(NamedTuple):
-    """The condition and the message of each dependency, and when they arrived."""
+    """The condition and the message of each dependency."""
 
-    time: float
     is_ready: bool
     conditions: dict[str, str]
     messages: dict[str, str]
@@ -76,28 +73,12 @@ class Series(Generic[Value]):
         return self._calls[-1][1].result()
 
 
-class Shop:
-    """Runs until the stack closes. `module` and `packages` let the benchmark add a rival.
+class Servers:
+    """PostgreSQL with these settings, Redis and an HTTP service, until the stack closes."""
 
-    orders: True for each request that got the right reply within the slow limit.
-    reports: what the application's monitor has reported.
-    """
-
-    def __init__(
-        self,
-        stack: ExitStack,
-        *,
-        every: float = INTERVAL_SECONDS,
-        ignore_user_errors: bool = True,
-        module: str = "tests.monitor.shop.application",
-        packages: Sequence[str] = (),
-    ) -> None:
-        self.database = stack.enter_context(PostgreSQL())
-        self.database.sql(
-            f"CREATE USER app PASSWORD '{PASSWORD}';"
-            "CREATE TABLE orders (quantity int CHECK (quantity > 0));"
-            "GRANT INSERT ON orders TO app"
-        )
+    def __init__(self, stack: ExitStack, *settings: str) -> None:
+        self.database = stack.enter_context(PostgreSQL(*settings))
+        self.database.sql(f"CREATE USER app PASSWORD '{PASSWORD}'")
         self.redis = stack.enter_context(Redis())
         self.api = stack.enter_context(ScriptedHTTP())
         self.api.on("*", page(200))
@@ -106,10 +87,24 @@ class Shop:
             f"redis://{self.redis.place}#name=cache",
             f"{self.api.url}/health#name=api",
         )
+
+
+class Shop(Servers):
+    """Runs until the stack closes.
+
+    orders: True for each request that got the right reply within the slow limit.
+    reports: what the application's monitor has reported.
+    """
+
+    def __init__(self, stack: ExitStack, *, every: float) -> None:
+        super().__init__(stack)
+        self.database.sql(
+            "CREATE TABLE orders (quantity int CHECK (quantity > 0)); GRANT INSERT ON orders TO app"
+        )
         self.port = free_port()
         self.is_leaking = False
         env = {
-            "PYTHONPATH": ":".join(map(str, (SOURCE, ROOT, *packages))),
+            "PYTHONPATH": f"{SOURCE}:{ROOT}",
             "PGHOST": "127.0.0.1",
             "PGPORT": str(self.database.port),
             "PGUSER": "app",
@@ -117,9 +112,9 @@ class Shop:
             "POOL_SIZE": str(POOL_SIZE),
             "CACHE": f"redis://{self.redis.place}",
             "API": self.api.url,
-            "IGNORE_USER_ERRORS": str(ignore_user_errors),
         }
         options = "--threads=64", "--no-control-socket", f"--bind=127.0.0.1:{self.port}"
+        module = "tests.monitor.shop.application"
         argv = sys.executable, "-m", "gunicorn", "--timeout=0", *options, module
         self.replica = stack.enter_context(
             Replica(*self.targets, workers=WORKERS, every=every, argv=argv, env=env)
@@ -138,11 +133,6 @@ class Shop:
             return False
         return status == expected and time.monotonic() - began <= SLOW_SECONDS
 
-    def first_failed_call(self, since: float) -> float | None:
-        """Return the time of the first failure, among the calls that have ended."""
-        times = map(float, re.findall(r"a call failed at (\S+)\n", self.replica.log))
-        return min((at for at in times if at >= since), default=None)
-
 
 def watch(stack: ExitStack, replica: Replica) -> Series[Report]:
     """Wait until a monitor is ready, and then keep reading its `/healthz`."""
@@ -151,7 +141,6 @@ def watch(stack: ExitStack, replica: Replica) -> Series[Report]:
         document = json.loads(replica.ask("/healthz")[1])
         checks = document["checks"].items()
         return Report(
-            time.monotonic(),
             document["status"] != "fail",
             {name: check["condition"] for name, (check,) in checks},
             {name: check.get("output", "") for name, (check,) in checks},

@@ -1,0 +1,1 @@
+"""Our additions to Horizon, a REST service on FastAPI, SQLAlchemy and asyncpg."""

@@ -1,0 +1,1 @@
+"""Our additions to the project that `wagtail start mysite` creates."""
