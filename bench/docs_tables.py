@@ -8,11 +8,11 @@ its samples are stored there.
 
 from __future__ import annotations
 
+import math
 import sys
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from pathlib import Path
-from statistics import median
 
 from tools import docs_tables
 from tools.docs_tables import table
@@ -200,25 +200,43 @@ def migrations(samples: Samples) -> str:
 
 
 def outages(samples: Samples) -> str:
-    """Return the median seconds until each watcher's alarm, for each outage."""
-    watchers = "monitor with calls", "probes alone", HEALTH_CHECK
+    """Return the seconds until each watcher's report. A cell is empty if it did not run."""
     lines = []
-    for row in samples.below("outage-alarm/"):
-        name = row.key.partition("/")[2]
-        (failed,) = samples.row(f"outage-failed/{name}").samples.values()
-        cells = [alarm(row.samples.get(watcher, []), len(failed)) for watcher in watchers]
-        if min(row.samples, key=row.figure, default=watchers[0]) != watchers[0]:
-            cells[0] = f"**{cells[0]}**"
-        lines.append((name, f"{median(failed):.0f}%", *cells))
-    return table(("outage", "failed requests", *watchers), lines)
+    for row in samples.below("outage/"):
+        ours, alert, rival = delay(row, "monitor"), "", ""
+        if "alerts" in row.samples:
+            alert = delay(row, "first alert")
+        if "rival's checks" in row.samples:
+            rival = delay(row, HEALTH_CHECK)
+        if row.samples.get(HEALTH_CHECK, [math.inf]) < row.samples.get("monitor", [math.inf]):
+            ours = f"**{ours}**"
+        lines.append((row.title, f"{row.figure('failed (%)'):.0f}%", ours, rival, alert))
+    return table(("outage", "failed or stalled", "monitor", HEALTH_CHECK, "alert"), lines)
 
 
-def alarm(delays: list[float], runs: int) -> str:
-    """Return the median delay. Mention the runs without an alarm."""
-    if not delays:
-        return "none"
-    missed = f" (none in {runs - len(delays)} of {runs})" if len(delays) < runs else ""
-    return f"{median(delays):.1f}{missed}"
+def delay(row: Row, watcher: str) -> str:
+    """Return the seconds until a watcher's report, or "none"."""
+    return f"{row.figure(watcher):.1f}" if watcher in row.samples else "none"
+
+
+def healthy(samples: Samples) -> str:
+    """Return the false alarms in each healthy case."""
+    lines = (
+        (row.title, f"{row.figure('alarm (%)'):.1f}%", number(row.figure("alerts")))
+        for row in samples.below("healthy/")
+    )
+    return table(("healthy case", "time with `major`", "alerts"), lines)
+
+
+def monitor_goals(samples: Samples) -> str:
+    """Return the monitor's totals next to their goals."""
+    lines = []
+    for row in samples.below("monitor-goal/"):
+        measured = f"{round(row.figure('monitor'), 1):g}"
+        if "control" in row.samples:
+            measured += f" (control: {row.figure('control'):.1f})"
+        lines.append((row.label, measured, number(row.goals[0].limit)))
+    return table(("", "measured", "goal: at most"), lines)
 
 
 def edges(samples: Samples) -> str:
@@ -292,7 +310,9 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "verdicts": verdicts,
     "memory": partial(compared, MEMORY, (WAIT4X, "")),
     "cpu": partial(compared, CPU, (WAIT4X, "")),
+    "goals": monitor_goals,
     "outages": outages,
+    "healthy": healthy,
     "edges": edges,
     "repositories": repositories,
     "compose": compose,

@@ -58,6 +58,15 @@ class Case:
         """The label in tables."""
         return f"{self.application.name}: {self.title}"
 
+    @property
+    def has_rival(self) -> bool:
+        """True if we poll django-health-check.
+
+        Under gevent, it returns errors even without an outage. In a healthy case, its successful
+        queries would make a quiet site easier for our monitor.
+        """
+        return self.application is WAGTAIL and not self.is_healthy and "gevent" not in self.options
+
 
 @contextmanager
 def lock_table(deployment: Deployment) -> Iterator[None]:

@@ -106,6 +106,8 @@ class Deployment(Servers):
             "DJANGO_SETTINGS_MODULE": "bench.outages.wagtail_site.settings",
             "HORIZON__AUTH__ACCESS_TOKEN__SECRET_KEY": "benchmark" * 4,
             "HORIZON__DATABASE__URL": self.url.replace("postgresql", "postgresql+asyncpg"),
+            # The default folder is not in its package.
+            "HORIZON__SERVER__STATIC_FILES__ENABLED": "false",
             # gunicorn puts its control socket here, and each pod has its own.
             "HOME": "/dev/shm",
         }

@@ -51,8 +51,7 @@ class Trial:
         self._alerts = self._rival = None
         if case.seconds == ALERT_SECONDS:
             self._alerts = Series(stack, Prometheus(stack, ports).firing, 2)
-        # In a healthy case, its successful requests would make a quiet site easier for us.
-        if case.application is WAGTAIL and not case.is_healthy:
+        if case.has_rival:
             ask = partial(
                 get, self._site.port, "/health/?format=json", 10, {"User-Agent": "kube-probe/1.33"}
             )

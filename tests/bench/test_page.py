@@ -77,13 +77,17 @@ def test_lateness_shows_means_and_losses(tmp_path: Path) -> None:
 
 
 def test_the_table_shows_missed_outages(tmp_path: Path) -> None:
-    """The median does not hide a run without an alarm."""
+    """A watcher that missed an outage differs from one that did not run. Our losses are bold."""
+    figures = {"failed (%)": [50.0], "rival's checks": [6.0], "django-health-check": [4.0]}
     samples = stored(
         tmp_path,
-        Row("outage-failed/killed", "", "%", {"monitor with calls": [100, 100, 90]}),
-        Row("outage-alarm/killed", "", "s", {"monitor with calls": [1, 4]}),
+        Row("outage/killed", "killed", "s", figures),
+        Row("outage/frozen", "frozen", "s", {"failed (%)": [99], "monitor": [0], "alerts": [0]}),
     )
-    assert "| killed | 100% | 2.5 (none in 1 of 3) | none | none |" in TABLES["outages"](samples)
+    assert TABLES["outages"](samples).splitlines()[2:] == [
+        "| killed | 50% | **none** | 4.0 |  |",
+        "| frozen | 99% | 0.0 |  | none |",
+    ]
 
 
 def test_the_table_of_migrations_adds_up_all_rounds(tmp_path: Path) -> None:
