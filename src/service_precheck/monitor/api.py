@@ -258,9 +258,11 @@ class Monitor:
         self._runner.start()
 
     def serve(self, port: int, *, host: str = "", app: str = "") -> None:
-        """Do what `start` does, and answer the probes of Kubernetes on this port.
+        """Do what `start` does, and serve the monitor's pages on this port.
 
-        `app` is the address of the application, such as `127.0.0.1:8000`. The replica is unready
+        In Kubernetes, point only a startup probe at it, because an outage can block the port.
+
+        `app` is the address of the application, such as `127.0.0.1:8000`. `/readyz` fails
         while nothing listens there.
 
         If another program uses the port, the monitor logs a warning and keeps trying: after a

@@ -2,7 +2,7 @@
 
 | page       | for        | content                                                         |
 |------------|------------|-----------------------------------------------------------------|
-| `/livez`   | Kubernetes | always 200: a restart of the replica cannot repair a dependency |
+| `/livez`   | programs   | always 200: it shows only that the monitor answers              |
 | `/readyz`  | Kubernetes | `pass` or `warn` with 200, `fail` with 503                      |
 | `/healthz` | programs   | health+json (docs/schemas/healthz-v1.json), always with 200     |
 | `/metrics` | Prometheus | see `metrics`                                                   |

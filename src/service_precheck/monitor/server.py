@@ -33,8 +33,7 @@ CLIENT_TIMEOUT_SECONDS = 5.0
 MAX_CLIENTS = 200
 # The application needs the rest of the process's file descriptors.
 MAX_DESCRIPTOR_SHARE = 1 / 8
-# In an outage, the application may use up all descriptors. If `/livez` then did not answer,
-# Kubernetes would restart all replicas.
+# In an outage, the application may use up all descriptors. The pages must still report it.
 SPARE_DESCRIPTORS = 4
 MAX_HEADER_BYTES = 24_576
 CHUNK_BYTES = 4096
