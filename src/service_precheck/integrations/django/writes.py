@@ -16,15 +16,10 @@ from service_precheck.targets.target import Target
 
 # The backends to which every project writes.
 WRITTEN = ("db", "cache", "broker")
-# The option with which each scheme checks that its server takes writes.
-WRITE_OPTIONS: dict[str, tuple[str, object]] = {
-    "postgresql": ("role", "primary"),
-    "mysql": ("role", "primary"),
-    "redis": ("role", "primary"),
-    "amqp": ("alarms", True),
-}
+# These check writes with `#role=primary`. The probe for AMQP always notices an alarm.
+SCHEMES = ("postgresql", "mysql", "redis")
 # With one of these options, the user has already chosen what to expect.
-CHOICES = {"role", "alarms", "link", "max-lag"}
+CHOICES = {"role", "link", "max-lag"}
 REJECTIONS = (Cause.READ_ONLY, Cause.ALARM)
 # After these failures, a second try would lack the time, or repeat a refused login.
 CONCLUSIVE = (*NOT_REACHED, Cause.RESOLVER_TIMEOUT, Cause.NO_REPLY, Cause.AUTH_REFUSED)
@@ -36,10 +31,10 @@ def noticing_writes(node: Node) -> Node:
         # Django and Celery write to the first server.
         first, *others = node.members
         return replace(node, members=(noticing_writes(first), *others))
-    option = WRITE_OPTIONS.get(node.scheme.plain or node.scheme.name)
-    if option is None or CHOICES & dict(node.given).keys():
+    protocol = node.scheme.plain or node.scheme.name
+    if protocol not in SCHEMES or CHOICES & dict(node.given).keys():
         return node
-    strict = replace(node, given=(*node.given, option))
+    strict = replace(node, given=(*node.given, ("role", "primary")))
     if strict.scheme.mistakes(strict):
         return node
     scheme = replace(node.scheme, probe=lambda _, attempt: _probe(node, strict, attempt))

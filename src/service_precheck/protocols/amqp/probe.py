@@ -102,7 +102,9 @@ def _check(target: Target, client: Client, password: str) -> Verdict:
         raise
     alarm = _leave(client, broker)
     if not target.flag("alarms"):
-        return ready(", ".join([*proofs, f"publishers are blocked: {alarm}"] if alarm else proofs))
+        if alarm:
+            proofs.append(f"publishers are blocked: {alarm}")
+        return Verdict(None, ", ".join(proofs), read_only=bool(alarm))
     if alarm is None:
         seen = f"{opened} but cannot report whether an alarm is active"
         raise blocked(Cause.UNSUPPORTED, seen, "remove #alarms")

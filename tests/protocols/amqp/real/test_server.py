@@ -285,6 +285,7 @@ def test_alarms(rabbit: RabbitMQ, resources: tuple[str, ...], ask: Ask) -> None:
         blocked = ask(target(rabbit, "#queue=new#alarms"))
         assert not driver_publishes(rabbit)
     assert mentioned.ready
+    assert mentioned.read_only
     assert "), publishers are blocked: low on " in mentioned.seen
     assert all(resource in mentioned.seen for resource in resources)
     assert blocked.cause == "alarm"
