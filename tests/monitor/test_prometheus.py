@@ -157,10 +157,10 @@ def test_every_query_finds_data(monitor: Gate, prometheus: str) -> None:
     """Each query finds data from a real monitor. The alerts fire although it then freezes."""
     rates = [alert["expr"] for alert in ALERTS if "for" in alert]
     wait_for_data(prometheus, *PANELS, *rates, "precheck_requests_failing == 1")
-    monitor.process.send_signal(signal.SIGSTOP)
+    monitor.signal(signal.SIGSTOP)
     try:
         wait_for_data(prometheus, "absent(precheck_severity)")
         names = [alert["alert"] for alert in ALERTS if "for" not in alert]
         wait_for_data(prometheus, *(f'ALERTS{{alertname="{name}"}}' for name in names))
     finally:
-        monitor.process.send_signal(signal.SIGCONT)
+        monitor.signal(signal.SIGCONT)
