@@ -173,3 +173,15 @@ def test_a_monitor_with_an_optional_target_in_a_configmap() -> None:
     text = expect(snapshot, "web", refused_login("deployment/web")).text
     assert "cache" not in text
     assert "from-the-map" not in text
+
+
+@pytest.mark.parametrize(("attempts", "kind"), [(300, Trouble.STARTING), (1000000, Trouble.PROBE)])
+def test_a_startup_probe_that_never_gives_up(attempts: int, kind: Trouble) -> None:
+    """With the guides' startup probe, a stuck application does not count as starting for weeks."""
+    snapshot = monitoring("")
+    pod = snapshot.manifest("Pod", "web")
+    spec = pod["spec"]["containers"][0]
+    probe = spec.pop("readinessProbe") | {"periodSeconds": 2, "failureThreshold": attempts}
+    spec.update(command=["gunicorn"], startupProbe=probe)
+    pod["status"]["containerStatuses"][0]["started"] = False
+    expect(snapshot, "web", Fault(kind, "deployment/web", "startup probe"))

@@ -14,6 +14,8 @@ from service_precheck.targets.target import Target
 
 from .explainer import ASK_AGAIN, MOMENT, STUCK, ContainerExplainer, refused_port
 
+# A startup probe that allows more time only prevents restarts, like those in the monitor's guides.
+_MAX_START_SECONDS = 7 * 86_400
 # The kubelet's words for a probe that gets a status from 400 to 499.
 _MISSING_PAGE = "statuscode: 4"
 _WRONG_PROBE = re.compile(rf"{_MISSING_PAGE}|executable file not found|: not found")
@@ -46,15 +48,19 @@ class StartedContainer(ContainerExplainer):
         return self._failing_probe(probe, message)
 
     def _is_early(self, probe: ProbeKind) -> bool:
-        allowed = self._container.time_allowed(probe)
         if probe is ProbeKind.STARTUP:
-            return self._runs < allowed + STUCK
-        return self._runs < max(allowed, MOMENT)
+            return self._runs < self._time_to_start() + STUCK
+        return self._runs < max(self._container.time_allowed(probe), MOMENT)
+
+    def _time_to_start(self) -> int:
+        """Return the seconds that the startup probe expects a start to take, or 0 if unknown."""
+        allowed = self._container.time_allowed(ProbeKind.STARTUP)
+        return allowed if allowed <= _MAX_START_SECONDS else 0
 
     def _still_starting(self, probe: ProbeKind) -> Step:
         state = f"has been starting for {duration(self._runs)}"
-        if probe is ProbeKind.STARTUP:
-            allowed = self._container.time_allowed(probe)
+        allowed = self._time_to_start()
+        if probe is ProbeKind.STARTUP and allowed:
             state += f" and may take {duration(allowed)} (its startup probe)"
         cause = self._starting(state, f"{self._logs} --follow")
         return self._with_log("is starting", cause, self._last_line())
