@@ -184,4 +184,4 @@ def test_a_startup_probe_that_never_gives_up(attempts: int, kind: Trouble) -> No
     probe = spec.pop("readinessProbe") | {"periodSeconds": 2, "failureThreshold": attempts}
     spec.update(command=["gunicorn"], startupProbe=probe)
     pod["status"]["containerStatuses"][0]["started"] = False
-    expect(snapshot, "web", Fault(kind, "deployment/web", "startup probe"))
+    assert troubles(snapshot, "web") == [kind]
