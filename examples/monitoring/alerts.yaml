@@ -22,7 +22,8 @@ groups:
       - record: instance:precheck_silent
         expr: >-
           up{job="precheck"} == 0
-          or (min_over_time(up{job="precheck"}[1m]) == 0 and up unless instance:precheck_requests_succeeding)
+          or (min_over_time(up{job="precheck"}[1m]) == 0 and up
+            and last_over_time(instance:precheck_requests_succeeding[1h]) unless instance:precheck_requests_succeeding)
 
       - record: instance:precheck_severe
         expr: max without (severity) (last_over_time(precheck_severity{severity=~"outage|major"}[1h])) == 1 and up

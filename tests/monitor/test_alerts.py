@@ -50,6 +50,7 @@ HARMLESS = {
     "blips": [("DDDDDDDD" + AFTER + "FFFFxxxr" + AFTER) * 2],
     "blip on a quiet site": ["FFFFFF" + "i" * 40],
     "lost scrapes": ["..x" * 30],
+    "lost scrapes of a sidecar": ["G" + "iixi" * 20],
     "slow reports": ["F.F.." * 20],
     "slow reports with lost scrapes": ["F..x..F" * 15],
     "slow reports on a quiet site": ["F.iiiii" * 15],

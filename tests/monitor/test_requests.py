@@ -23,6 +23,7 @@ from fastapi.responses import StreamingResponse
 from service_precheck import CallLimits, Monitor
 from service_precheck.monitor.headline import headline
 from service_precheck.monitor.pages import page
+from service_precheck.monitor.requests import is_probe
 from tests.bed.fixtures import Enter
 from tests.bed.ports import free_port
 from tests.monitor.replicas import Replica
@@ -36,7 +37,8 @@ TARGET = "file:///etc#name=db"
 @pytest.fixture
 def health() -> Iterator[Monitor]:
     """Return a ready monitor, for which each open request or call is too slow."""
-    with closing(Monitor(TARGET, limits=CallLimits(slow_seconds=1e-9))) as health:
+    limits = dict.fromkeys(("db", "requests"), CallLimits(slow_seconds=1e-9))
+    with closing(Monitor(TARGET, limits=limits)) as health:
         health.wait(30)
         yield health
 
@@ -76,6 +78,48 @@ def test_wsgi(health: Monitor) -> None:
     client.get("/500", headers={"User-Agent": "kube-probe/1.33"})
     with client.get("/stream"):
         assert results(health) == ["ok", "ok", "failed", "ok"]
+
+
+def test_probe_paths() -> None:
+    """Only the start of a path shows a probe."""
+    assert all(is_probe(path, "") for path in ("/health/ready", "/api/v1/healthz", "/-/readiness"))
+    assert not any(is_probe(path, "") for path in ("/projects/3/metrics", "/healthy-food", "/html"))
+
+
+def test_own_pages(health: Monitor) -> None:
+    """With the guides' line, the application keeps its own `/readyz`."""
+    app = flask.Flask(__name__)
+    app.add_url_rule("/readyz", "readyz", lambda: ("draining", 503))
+    assert health.wrap(app, pages=False).test_client().get("/readyz").text == "draining"
+
+
+def test_limits_for_calls_leave_requests_alone() -> None:
+    """A limit that suits a database would make every page a stall."""
+    health = Monitor(TARGET, limits=CallLimits(slow_seconds=0.2))
+    assert health.request_recorder().limits == CallLimits()
+
+
+@pytest.mark.parametrize(("others", "expected"), [(0, ["failed"]), (1, ["ok", "ignored"])])
+def test_a_client_gives_up(health: Monitor, others: int, expected: list[str]) -> None:
+    """An abandoned request is a failure only if the application answers nobody else."""
+    app = health.wrap(FastAPI())
+
+    @app.get("/poll")
+    async def poll() -> None:
+        for _ in range(others):
+            await get(app, "/404")
+        raise asyncio.CancelledError
+
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(get(app, "/poll"))
+    assert results(health) == expected
+
+
+def test_long_tasks(health: Monitor) -> None:
+    """The limit for requests does not apply to tasks."""
+    for _ in range(5):
+        health.request_recorder().open_task(3600)
+    assert results(health) == []
 
 
 def test_file_wrapper(health: Monitor) -> None:

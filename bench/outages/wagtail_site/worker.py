@@ -10,7 +10,6 @@ __all__ = ["app"]
 
 if "WITHOUT_MONITOR" not in os.environ:
     from service_precheck.integrations.celery import track_tasks
-
     from service_precheck.integrations.django.monitor import health
 
     track_tasks(health)

@@ -5,20 +5,32 @@ from __future__ import annotations
 from celery import Task, signals, states
 
 from service_precheck.monitor.api import Monitor
-from service_precheck.monitor.calls import Result
+from service_precheck.monitor.calls import Result, require_number
+
+# A task must count as stalled before Celery kills it, because a dead process reports nothing.
+SECONDS_BEFORE_KILL = 2
 
 
-def track_tasks(monitor: Monitor) -> None:
+def track_tasks(monitor: Monitor, *, slow_seconds: float = 3600) -> None:
     """Count the tasks in each process that starts the monitor. Further calls do nothing.
 
-    A task fails if it raises an exception that its `throws` does not list. A retry is not a
-    failure. An eager task is a part of its caller, and does not count.
+    A task fails if it raises an exception that its `throws` does not list. It stalls just before
+    its `time_limit` or, without one, after `slow_seconds`. The default is Celery's visibility
+    timeout for Redis. Retries and eager tasks do not count.
+
+    Raises ValueError unless `slow_seconds` is above 0, and at most a day.
     """
+    require_number("slow_seconds", slow_seconds)
     key = f"precheck_{id(monitor)}"
 
     def begin(task: Task, **_: object) -> None:
-        if not task.request.is_eager:
-            setattr(task.request, key, monitor.request_recorder().open())
+        if task.request.is_eager:
+            return
+        time_limit = task.time_limit or task.app.conf.task_time_limit
+        slow = slow_seconds
+        if time_limit:
+            slow = max(time_limit - SECONDS_BEFORE_KILL, time_limit / 2)
+        setattr(task.request, key, monitor.request_recorder().open_task(slow))
 
     def end(task: Task, state: str | None, retval: object, **_: object) -> None:
         if request := getattr(task.request, key, None):
@@ -33,6 +45,8 @@ def _result(task: Task, state: str | None, returned: object) -> Result:
         return Result.OK
     if state == states.FAILURE and not isinstance(returned, tuple(task.throws)):
         return Result.FAILED
+    if state == states.RETRY:
+        return Result.SKIPPED
     if state is None:
         # A signal is ending the process.
         return Result.CANCELLED

@@ -283,30 +283,32 @@ class Monitor:
         self._served = self._runner.worker, port, host, app
 
     @overload
-    def wrap(self, app: FrameworkApp) -> FrameworkApp: ...
+    def wrap(self, app: FrameworkApp, *, pages: bool = True) -> FrameworkApp: ...
 
     @overload
-    def wrap(self, app: App) -> App: ...
+    def wrap(self, app: App, *, pages: bool = True) -> App: ...
 
-    def wrap(self, app: App | StarletteApp | FlaskApp) -> object:
+    def wrap(self, app: App | StarletteApp | FlaskApp, *, pages: bool = True) -> object:
         """Start, and count the requests of an ASGI or WSGI application.
 
         For FastAPI, Starlette and Flask, this adds a middleware and returns the same application.
         For others, it returns a new one. Call it after adding other middleware, so that it sees
         their responses, too.
 
-        The application then also answers `/livez` and `/readyz`, for platforms with a single port.
+        With `pages`, it also answers `/livez` and `/readyz`, for platforms with a single port.
+        These hide the application's own pages of the same names.
         """
-        self._has_wrapped = True
-        return wrapped(app, self.start, self.health, self._requests)
+        if pages:
+            self._has_wrapped = True
+        return wrapped(app, self.start, self.health if pages else None, self._requests)
 
     def wait(self, timeout: float | None = None) -> Outcome:
         """Start to watch, and block until all targets are ready, like `service_precheck.wait`.
 
         This ignores the application's checks and its port, which may depend on the next steps.
 
-        After `wrap`, or `serve` with `app`, the first call in a process does not block if the
-        replica has already been ready. The outcome is then false unless the targets are up.
+        After `wrap` with `pages`, or `serve` with `app`, the first call in a process does not block
+        if the replica has already been ready. The outcome is then false unless the targets are up.
         """
         if timeout is not None:
             require_positive(timeout=timeout)

@@ -5,6 +5,7 @@ A request ends when its response begins, so a stream may last for ever.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
@@ -18,14 +19,13 @@ from .trouble import find_trouble
 # This key in a WSGI environment or an ASGI scope shows that an outer middleware counts the request.
 COUNTED = "service_precheck.counted"
 PROBE_AGENTS = ("kube-probe/", "ELB-HealthChecker/", "GoogleHC/")
-# The last part of a probe's path. django-health-check suggests `ht`.
-PROBE_NAMES = {
-    *("health", "healthz", "healthcheck", "health-check", "health_check", "ht"),
-    *("livez", "liveness", "readyz", "readiness", "metrics"),
-}
+# The start of a probe's path. django-health-check suggests `ht`.
+PROBE_PATH = re.compile(
+    r"(/api|/v\d+|/-)*/_*(health(z|[-_]?check)?|ht|livez|liveness|readyz|readiness|metrics)(/|$)"
+)
 
-# The id of a request, and when it began.
-OpenRequest = tuple[int, float]
+# The id of a request, when it began, and its slow limit.
+OpenRequest = tuple[int, float, float]
 
 
 class RequestRecorder(Recorder):
@@ -49,11 +49,20 @@ class RequestRecorder(Recorder):
 
     def open(self) -> OpenRequest:
         """Record that a request begins."""
-        return self.begin(self.limits.slow_seconds)
+        return *self.begin(self.limits.slow_seconds), self.limits.slow_seconds
+
+    def open_task(self, slow: float) -> OpenRequest:
+        """Record that a task begins. It occupies a worker, so a single stall is enough."""
+        self._has_one_thread = True
+        return *self.begin(slow), slow
 
     def close(self, request: OpenRequest, result: Result) -> None:
         """Record the result of a request."""
-        self.end(request[0], request[1], self.limits.slow_seconds, result)
+        _, began, _ = request
+        if result is Result.CANCELLED and self._last_success > began:
+            # The application still answers, so the client has merely left, as from a long poll.
+            result = Result.IGNORED
+        self.end(*request, result)
 
     def answer(self, request: OpenRequest, status: int) -> None:
         """Record that the response begins, with this HTTP status."""
@@ -85,14 +94,14 @@ class RequestRecorder(Recorder):
         # No request can reach us. The loop stands in for those that wait.
         return {0: (blocked_since, self.limits.slow_seconds)}
 
-    def _counts_as_failure(self, result: Result, began: float, ended: float, slow: float) -> bool:
-        # A client may leave at any time. That is a failure only after a stall.
-        return result is not Result.CANCELLED or self._has_hung(began, ended, slow)
+    def _is_excused(self, began: float, ended: float) -> bool:  # noqa: ARG002
+        # A blocked loop is the application's own fault.
+        return False
 
 
 def is_probe(path: str, agent: str) -> bool:
     """Return True for a health probe. Its result shows nothing about the users' requests."""
-    return agent.startswith(PROBE_AGENTS) or path.rstrip("/").rpartition("/")[2] in PROBE_NAMES
+    return agent.startswith(PROBE_AGENTS) or PROBE_PATH.match(path) is not None
 
 
 def weigh_requests(before: Requests, tally: Tally, limits: CallLimits, now: float) -> Requests:

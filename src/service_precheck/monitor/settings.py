@@ -59,7 +59,7 @@ class Settings:
     def limits_of(self, name: str) -> CallLimits:
         """Return the limits for the calls to a dependency, or for REQUESTS."""
         if isinstance(self.limits, CallLimits):
-            return self.limits
+            return DEFAULT_LIMITS if name == REQUESTS else self.limits
         return self.limits.get(REQUESTS_KEY if name == REQUESTS else name, DEFAULT_LIMITS)
 
     def public_key(self) -> str:

@@ -35,7 +35,7 @@ from .calls import (
 )
 from .checks import is_async
 from .faults import is_rejected_write
-from .pulse import Pulse
+from .pulse import BLOCKED_SECONDS, Pulse
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 # The exceptions that are not the dependency's fault: their classes, or a test for them.
@@ -142,13 +142,18 @@ class Recorder:
         return {key: (max(began, resumed), slow) for key, (began, slow) in calls.items()}
 
     def _counts_as_failure(self, result: Result, began: float, ended: float, slow: float) -> bool:
-        if began < self.pulse.resumed:
-            # A blocked loop has used up the call's time.
+        if result is Result.REJECTED:
+            return True
+        if self._is_excused(began, ended):
             return False
-        return result is not Result.CANCELLED or self._has_hung(began, ended, HUNG_SHARE * slow)
+        if result is not Result.CANCELLED:
+            return True
+        has_hung = ended - began > HUNG_SHARE * slow
+        return has_hung and not is_usual(began, ended, self._slow.copy(), self.limits)
 
-    def _has_hung(self, began: float, ended: float, limit: float) -> bool:
-        return ended - began > limit and not is_usual(began, ended, self._slow.copy(), self.limits)
+    def _is_excused(self, began: float, ended: float) -> bool:
+        """Return True if a blocked loop may have used up the time of a failed call."""
+        return began < self.pulse.resumed and ended < self.pulse.resumed + BLOCKED_SECONDS
 
 
 class Tracker:

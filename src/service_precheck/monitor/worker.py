@@ -45,7 +45,7 @@ LEADER_SILENT = (
     "check whether that worker is frozen, or {folder} is full"
 )
 LEADER_BACK = "the workers share their results again, so process {pid} no longer probes for itself"
-REQUESTS_BACK = "requests no longer fail"
+REQUESTS_BACK = "requests no longer fail or stall"
 
 # Guards all workers and their stores. A fork waits for it, so the child knows every descriptor
 # that it must close. Nobody holds it during a probe or a check.

@@ -10,7 +10,7 @@ from typing import Any, Protocol, runtime_checkable
 from .calls import Result
 from .checks import is_async
 from .health import Health
-from .pages import PROBE_PATHS, page
+from .pages import PROBE_PATHS, Reply, page
 from .pulse import running_loop
 from .requests import COUNTED, RequestRecorder, is_probe
 
@@ -43,10 +43,10 @@ class FlaskApp(Protocol):
 def wrapped(
     app: App | StarletteApp | FlaskApp,
     start: Callable[[], None],
-    health: Callable[[], Health],
+    health: Callable[[], Health] | None,
     recorder: RequestRecorder,
 ) -> object:
-    """Return an application with the middleware.
+    """Return an application with the middleware. Without `health`, it has no pages.
 
     `fastapi run` and `flask run` find an application by its class, so those stay the same objects.
     """
@@ -69,7 +69,7 @@ class AsgiMiddleware:
 
     app: App
     start: Callable[[], None]
-    health: Callable[[], Health]
+    health: Callable[[], Health] | None
     recorder: RequestRecorder
     _loop: object = field(default=None, init=False)
 
@@ -83,8 +83,8 @@ class AsgiMiddleware:
         path = scope.get("path", "").removeprefix(scope.get("root_path", ""))
         if scope["type"] != "http":
             await self.app(scope, receive, send)
-        elif path in PROBE_PATHS:
-            await self._send_page(path, send)
+        elif self.health and path in PROBE_PATHS:
+            await self._send_page(page(path, self.health), send)
         elif COUNTED in scope or is_probe(path, _user_agent(scope)):
             await self.app(scope, receive, send)
         else:
@@ -112,8 +112,7 @@ class AsgiMiddleware:
             # Django returns without a response if the client has left.
             self.recorder.close(request, Result.CANCELLED)
 
-    async def _send_page(self, path: str, send: Send) -> None:
-        reply = page(path, self.health)
+    async def _send_page(self, reply: Reply, send: Send) -> None:
         headers = [(name.lower().encode(), value.encode()) for name, value in reply.headers]
         await send({"type": "http.response.start", "status": int(reply.status), "headers": headers})
         await send({"type": "http.response.body", "body": reply.body})
@@ -124,7 +123,7 @@ class WsgiMiddleware:
     """Answers the two pages, and passes everything else on to `app`."""
 
     app: Callable[..., Iterable[bytes]]
-    health: Callable[[], Health]
+    health: Callable[[], Health] | None
     recorder: RequestRecorder
 
     def __call__(
@@ -132,7 +131,7 @@ class WsgiMiddleware:
     ) -> Iterable[bytes]:
         """Handle a request."""
         path = environ.get("PATH_INFO", "")
-        if path not in PROBE_PATHS:
+        if self.health is None or path not in PROBE_PATHS:
             if self.recorder.accepts(environ):
                 return self._count(environ, start_response)
             return self.app(environ, start_response)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import signal
 import sys
 from pathlib import Path
 
@@ -64,9 +66,35 @@ def send(**_):
 
 
 def test_tasks(tmp_path: Path) -> None:
-    """Only unexpected exceptions are failures. Revoked and eager tasks do not count."""
+    """Only unexpected exceptions are failures. Retries, revoked and eager tasks do not count."""
     (tmp_path / "tasks.py").write_text(TASKS + JOBS)
     program = str(Path(sys.executable).with_name("celery"))
     argv = (program, f"--workdir={tmp_path}", "--app=tasks", "worker", "--pool=solo")
     with Replica("file:///etc", argv=argv) as worker:
-        worker.wait_for("/healthz", "5 of 10 requests failed; no dependency explains it")
+        worker.wait_for("/healthz", "5 of 9 requests failed; no dependency explains it")
+
+
+HANGS = """
+import time
+from service_precheck.integrations.celery import track_tasks
+
+track_tasks(health)
+
+@app.task(time_limit=1)
+def job():
+    time.sleep(600)
+
+@signals.worker_ready.connect
+def send(**_):
+    job.delay()
+"""
+
+
+def test_a_single_stalled_task(tmp_path: Path) -> None:
+    """A task stalls at its time limit, which this pool does not even enforce."""
+    (tmp_path / "tasks.py").write_text(TASKS + HANGS)
+    program = str(Path(sys.executable).with_name("celery"))
+    argv = (program, f"--workdir={tmp_path}", "--app=tasks", "worker", "--pool=solo")
+    with Replica("file:///etc", argv=argv) as worker:
+        worker.wait_for("/healthz", "1 of 1 request stalled")
+        os.kill(worker.pid, signal.SIGKILL)
