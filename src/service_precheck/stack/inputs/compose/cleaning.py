@@ -283,7 +283,7 @@ class CleanCopy:
 
 def _volumes(value: object) -> object:
     """Drop the options of the long syntax, because a mark is neither true nor false."""
-    volumes = []
+    volumes: list[object] = []
     for volume in listed(value):
         if isinstance(volume, dict):
             volumes.append({"type": "volume", "target": volume.get("target")})
