@@ -221,11 +221,12 @@ def delay(row: Row, watcher: str) -> str:
 
 def healthy(samples: Samples) -> str:
     """Return the false alarms in each healthy case."""
+    columns = "alarm (%)", "wrongly blamed", "alerts"
     lines = (
-        (row.title, f"{row.figure('alarm (%)'):.1f}%", number(row.figure("alerts")))
+        (row.title, *(f"{round(row.figure(column), 1):g}" for column in columns))
         for row in samples.below("healthy/")
     )
-    return table(("healthy case", "time with `major`", "alerts"), lines)
+    return table(("healthy case", "time with `major` (%)", "dependencies blamed", "alerts"), lines)
 
 
 def monitor_goals(samples: Samples) -> str:
@@ -234,7 +235,8 @@ def monitor_goals(samples: Samples) -> str:
     for row in samples.below("monitor-goal/"):
         measured = f"{round(row.figure('monitor'), 1):g}"
         if "control" in row.samples:
-            measured += f" (control: {row.figure('control'):.1f})"
+            ours, control = sorted(row.samples["monitor"]), row.figure("control")
+            measured += f" ({ours[0]:.1f} to {ours[-1]:.1f}; control: {control:.1f})"
         lines.append((row.label, measured, number(row.goals[0].limit)))
     return table(("", "measured", "goal: at most"), lines)
 

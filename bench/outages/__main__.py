@@ -42,6 +42,7 @@ def main() -> int:
         metavar="REGEX",
         help="play only the cases whose names match, and store them only with --output",
     )
+    arguments.add_argument("--rounds", type=int, default=3, help="the rounds of the measure `cost`")
     options = arguments.parse_args()
     cases = [case for case in CASES if re.search(options.case, case.name)]
     if not cases:
@@ -56,7 +57,7 @@ def main() -> int:
         install(folder)
         measures = {
             "cases": partial(play_all, cases, folder, quick=options.quick),
-            "cost": partial(cost, folder, rounds=1 if options.quick else 3),
+            "cost": partial(cost, folder, rounds=1 if options.quick else options.rounds),
         }
         for name in session.chosen(measures):
             session.measure(name, TITLES[name], measures[name])

@@ -10,6 +10,7 @@ All of Horizon's servers create spans, so the figure does not include OpenTeleme
 
 from __future__ import annotations
 
+import os
 import random
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -50,7 +51,12 @@ def measure(application: Application, folder: Path) -> dict[str, list[float]]:
     """Return the seconds of each server's request in each turn."""
     times: dict[str, list[float]] = {name: [] for name in SERVERS}
     with ExitStack() as stack:
+        # All processes inherit one core, so the scheduler cannot give one server a better place.
+        cores = os.sched_getaffinity(0)
+        stack.callback(os.sched_setaffinity, 0, cores)
+        os.sched_setaffinity(0, {max(cores)})
         deployment = Deployment(stack, application, folder)
+        deployment.env["PYTHONHASHSEED"] = str(random.randrange(1 << 32))
         deployment.restore()
         sites = [(name, Website(deployment, env, "--workers=1")) for name, env in SERVERS.items()]
         for _ in range(WARM_UP_TURNS + TURNS):
