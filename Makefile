@@ -140,7 +140,7 @@ bench-cluster: .venv/dev.stamp servers cluster-servers image ## compare them on 
 	$(BIN)/python -m bench.cluster $(ARGS)
 
 .PHONY: bench-outages
-bench-outages: .venv/dev.stamp .venv/outages/stamp ## measure the monitor in outages of two public applications (18 minutes)
+bench-outages: .venv/dev.stamp .venv/outages/stamp ## measure the monitor in outages of two public applications (20 minutes)
 	@$(BIN)/python -m tools.servers base services
 	$(BIN)/python -m bench.outages $(ARGS)
 

@@ -12,7 +12,7 @@ from sqlalchemy import text
 router = APIRouter()
 api = AsyncClient(base_url=os.environ["API_URL"])
 redis = Redis.from_url(os.environ["CACHE_URL"], socket_timeout=30)
-leaked = []
+leaked: list[object] = []
 
 
 @router.get("/order")

@@ -14,7 +14,7 @@ from wagtail.models import Page
 from .celery import app
 from .rival import health_check
 
-leaked = []
+leaked: list[object] = []
 
 
 @app.task
