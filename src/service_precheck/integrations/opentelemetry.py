@@ -12,7 +12,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from functools import partial
+from functools import lru_cache, partial
+from types import MappingProxyType
+from typing import cast
 from urllib.parse import urlsplit
 
 from opentelemetry.context import Context
@@ -29,6 +31,17 @@ from service_precheck.net.addresses import read_port
 from service_precheck.system import clock
 
 from .destinations import Destination, Route, Routes, address_of
+
+Attributes = dict[str, object]
+
+URL = ("url.full", "http.url")
+HOST = ("server.address", "net.peer.name")
+PORT = ("server.port", "net.peer.port")
+SYSTEM = ("db.system.name", "db.system")
+NAMESPACE = ("db.namespace", "db.redis.database_index", "db.name")
+ADDRESS_ATTRIBUTES = (*URL, *HOST, *PORT, *SYSTEM, *NAMESPACE)
+STATEMENT = ("db.query.text", "db.statement", "db.operation.name", "db.operation")
+STATUS = ("http.response.status_code", "http.status_code")
 
 MAX_UNMATCHED = 100
 BLOCKING_REDIS_COMMANDS = {
@@ -76,6 +89,7 @@ class MonitorSpanProcessor(SpanProcessor):
         self._ignore = ignore
         self._skip = skip
         self._routes = Routes(monitor.targets())
+        self._cached_routes: Callable[..., list[Route]] = lru_cache(self._find_routes)
         self._unmatched: set[str] = set()
         self._open: dict[int, _OpenSpan] = {}
         # A span's parent does not reveal nesting: SQLAlchemy's and its driver's are siblings.
@@ -108,20 +122,21 @@ class MonitorSpanProcessor(SpanProcessor):
     def on_end(self, span: ReadableSpan) -> None:
         """Record the result of a client span."""
         # A span ends while its exception propagates. Only that shows a SQLSTATE or a cancellation.
-        error = sys.exception()
+        error, context = sys.exception(), span.context
         with suppress(Exception):
-            if span.context and (call := self._open.pop(span.context.span_id, None)):
-                if self._latest_id.get() == span.context.span_id:
+            if context and (call := self._open.pop(context.span_id, None)):
+                if self._latest_id.get() == context.span_id:
                     self._latest_id.set(call.outer_id)
                 own_error = None if id(error) == call.handled_id else error
-                self._record(span.context.span_id, call, span, own_error)
+                self._record(context.span_id, call, span, own_error)
 
     def _record(
         self, span_id: int, call: _OpenSpan, span: ReadableSpan, error: BaseException | None
     ) -> None:
         outer = self._open.get(call.outer_id)
-        for route in self._match(span):
-            result, label = _result(span, error, self._ignore)
+        attributes = _attributes(span)
+        for route in self._match(span, attributes):
+            result, label = _result(span, attributes, error, self._ignore)
             if outer and self._goes_to(outer, route.name):
                 if result in (Result.OK, Result.SKIPPED):
                     # This may be only a first step, such as BEGIN. The outer span has the result.
@@ -149,64 +164,70 @@ class MonitorSpanProcessor(SpanProcessor):
 
     def _goes_to(self, call: _OpenSpan, name: str) -> bool:
         span = call.span()
-        return span is not None and any(route.name == name for route in self._match(span))
+        if span is None:
+            return False
+        return any(route.name == name for route in self._match(span, _attributes(span)))
 
-    def _match(self, span: ReadableSpan) -> list[Route]:
+    def _match(self, span: ReadableSpan, attributes: Attributes) -> list[Route]:
         """Return the routes for which a span counts. A bad URL or a broken `skip` gives none."""
         try:
-            destination = _destination(span)
-            if not destination or _blocks_by_design(span) or self._skip(span):
+            if _blocks_by_design(attributes) or self._skip(span):
                 return []
-            routes = self._routes.match(destination)
+            return self._cached_routes(*map(attributes.get, ADDRESS_ATTRIBUTES))
         except Exception:
             return []
+
+    def _find_routes(self, *values: object) -> list[Route]:
+        """Return the routes for the values of ADDRESS_ATTRIBUTES."""
+        destination = _destination(dict(zip(ADDRESS_ATTRIBUTES, values, strict=True)))
+        if destination is None:
+            return []
+        routes = self._routes.match(destination)
         if not routes and len(self._unmatched) < MAX_UNMATCHED:
             self._unmatched.add(str(destination))
         return routes
 
 
-def _attribute(span: ReadableSpan, *names: str) -> str:
+def _attributes(span: ReadableSpan) -> Attributes:
+    """Return a plain dictionary. In the SDK's own mapping, each missing key costs an exception."""
+    return cast("MappingProxyType[str, object]", span.attributes).copy()
+
+
+def _attribute(attributes: Attributes, names: tuple[str, ...]) -> str:
     """Return the first of these attributes that a span has, or ""."""
-    attributes = span.attributes or {}
     for name in names:
         if (value := attributes.get(name)) is not None:
             return str(value)
     return ""
 
 
-def _system(span: ReadableSpan) -> str:
-    return _attribute(span, "db.system.name", "db.system")
-
-
-def _statement(span: ReadableSpan) -> str:
-    return _attribute(span, "db.query.text", "db.statement", "db.operation.name", "db.operation")
-
-
-def _destination(span: ReadableSpan) -> Destination | None:
-    url = urlsplit(_attribute(span, "url.full", "http.url"))
+def _destination(attributes: Attributes) -> Destination | None:
+    url = urlsplit(_attribute(attributes, URL))
     if url.hostname:
         port = url.port or default_port(url.scheme)
         return Destination(address_of(url.hostname, port, url.scheme), path=url.path or "/")
-    if not (host := _attribute(span, "server.address", "net.peer.name")):
+    if not (host := _attribute(attributes, HOST)):
         return None
-    system = _system(span)
-    port = read_port(_attribute(span, "server.port", "net.peer.port")) or default_port(system)
-    namespace = _attribute(span, "db.namespace", "db.redis.database_index", "db.name")
+    system = _attribute(attributes, SYSTEM)
+    port = read_port(_attribute(attributes, PORT)) or default_port(system)
     # PostgreSQL's namespace may be `database|schema`.
-    return Destination(address_of(host, port, system), database=namespace.partition("|")[0])
+    database = _attribute(attributes, NAMESPACE).partition("|")[0]
+    return Destination(address_of(host, port, system), database=database)
 
 
-def _blocks_by_design(span: ReadableSpan) -> bool:
+def _blocks_by_design(attributes: Attributes) -> bool:
     # The statement of a pipeline has one line for each command.
-    return _system(span) == "redis" and any(
+    return _attribute(attributes, SYSTEM) == "redis" and any(
         line.partition(" ")[0].upper() in BLOCKING_REDIS_COMMANDS
-        for line in _statement(span).splitlines()
+        for line in _attribute(attributes, STATEMENT).splitlines()
     )
 
 
-def _result(span: ReadableSpan, error: BaseException | None, ignore: Ignored) -> tuple[Result, str]:
+def _result(
+    span: ReadableSpan, attributes: Attributes, error: BaseException | None, ignore: Ignored
+) -> tuple[Result, str]:
     """Return the result of a call, and the type or the status of its failure."""
-    status = int(_attribute(span, "http.response.status_code", "http.status_code") or 0)
+    status = int(_attribute(attributes, STATUS) or 0)
     if status >= 500 or status == 429:
         return Result.FAILED, f"HTTP {status}"
     if status >= 400:
@@ -217,10 +238,10 @@ def _result(span: ReadableSpan, error: BaseException | None, ignore: Ignored) ->
             return Result.IGNORED, ""
         return classify(error, ignore)
     if not span.status.is_ok:
-        name = _attribute(span, "error.type")
+        name = str(attributes.get("error.type", ""))
         is_class = all(part.isidentifier() for part in name.split("."))
         return Result.FAILED, name.rpartition(".")[2] if is_class else "an error"
-    if _system(span) and not _statement(span):
+    if _attribute(attributes, SYSTEM) and not _attribute(attributes, STATEMENT):
         # An empty pipeline, or SQLAlchemy's `connect` from a pool, succeeds without the server.
         return Result.SKIPPED, ""
     return Result.OK, ""
