@@ -421,6 +421,7 @@ SAMPLES = {
     "from": os.devnull,
     "allow-empty": "true",
     "keep-waiting": "true",
+    "ready-file": "/dev/shm/ready",
     "termination-log": "log",
 }
 

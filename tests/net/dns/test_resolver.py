@@ -119,11 +119,12 @@ def test_a_server_that_fails(names: ScriptedDNS) -> None:
     assert str(names.port) in seen.seen
 
 
-def test_a_silent_server(names: ScriptedDNS) -> None:
+def test_a_silent_server(names: ScriptedDNS, monkeypatch: pytest.MonkeyPatch) -> None:
     """If a DNS server is silent, the verdict contains its address.
 
     The resolver tries no other names.
     """
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
     names.script("*", Reply(silent=True))
     begun = time.monotonic()
     seen = verdict(pod(names), "db.shop", within=0.5)
