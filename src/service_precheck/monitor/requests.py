@@ -91,7 +91,7 @@ class RequestRecorder(Recorder):
         requests, blocked_since = self._open.copy(), self.pulse.blocked_since()
         if requests or blocked_since is None:
             return requests
-        # No request can reach us. The loop stands in for those that wait.
+        # No request can reach us. Count one for those that wait.
         return {0: (blocked_since, self.limits.slow_seconds)}
 
     def _is_excused(self, began: float, ended: float) -> bool:  # noqa: ARG002

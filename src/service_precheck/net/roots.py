@@ -28,7 +28,7 @@ class Roots(NamedTuple):
 
 
 def default_roots() -> Roots:
-    """Return the roots that OpenSSL finds by itself, as with SSL_CERT_FILE and SSL_CERT_DIR."""
+    """Return the roots that OpenSSL finds on its own, as with SSL_CERT_FILE and SSL_CERT_DIR."""
     paths = ssl.get_default_verify_paths()
     return Roots(paths.cafile or "", paths.capath or "")
 
