@@ -131,7 +131,9 @@ def test_requests(
     project = DjangoProject(
         tmp_path, DATABASES={"default": postgresql, alias: postgresql | {"OPTIONS": {"pool": pool}}}
     )
-    project.append("settings.py", "PRECHECK = {'limits': CallLimits(failures=3)}")
+    names = ["db" if alias == "default" else f"db-{alias}", "requests"]
+    limits = f"dict.fromkeys({names}, CallLimits(failures=3))"
+    project.append("settings.py", f"PRECHECK = {{'limits': {limits}}}")
     # On a busy machine, the first connection may take longer than the pool's timeout.
     project.append("urls.py", f"connections[{alias!r}].pool.open(wait=True)")
     port, pages = free_port(), free_port()
