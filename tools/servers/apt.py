@@ -19,7 +19,7 @@ def sources_file() -> Path | None:
 
 
 def source(suite: str) -> str | None:
-    """Return a source for a suite in the deb822 format, or None if there is no mirror."""
+    """Return a source for a suite in the deb822 format, or None without a mirror."""
     codename = _codename()
     for file in sorted(ETC.glob("sources.list.d/*.sources")):
         for paragraph in file.read_text().split("\n\n"):

@@ -41,6 +41,13 @@ def test_the_hook(tmp_path: Path, pool: str, in_parent: bool) -> None:
         assert (str(worker.pid) in (tmp_path / "callers").read_text().split()) == in_parent
 
 
+def solo_worker(tmp_path: Path, tasks: str) -> Replica:
+    (tmp_path / "tasks.py").write_text(TASKS + tasks)
+    program = str(Path(sys.executable).with_name("celery"))
+    argv = (program, f"--workdir={tmp_path}", "--app=tasks", "worker", "--pool=solo")
+    return Replica("file:///etc", argv=argv)
+
+
 JOBS = """
 from celery.exceptions import Ignore
 from service_precheck.integrations.celery import track_tasks
@@ -67,10 +74,7 @@ def send(**_):
 
 def test_tasks(tmp_path: Path) -> None:
     """Only unexpected exceptions are failures. Retries, revoked and eager tasks do not count."""
-    (tmp_path / "tasks.py").write_text(TASKS + JOBS)
-    program = str(Path(sys.executable).with_name("celery"))
-    argv = (program, f"--workdir={tmp_path}", "--app=tasks", "worker", "--pool=solo")
-    with Replica("file:///etc", argv=argv) as worker:
+    with solo_worker(tmp_path, JOBS) as worker:
         worker.wait_for("/healthz", "5 of 9 requests failed; no dependency explains it")
 
 
@@ -92,9 +96,6 @@ def send(**_):
 
 def test_a_single_stalled_task(tmp_path: Path) -> None:
     """A task stalls at its time limit, which this pool does not even enforce."""
-    (tmp_path / "tasks.py").write_text(TASKS + HANGS)
-    program = str(Path(sys.executable).with_name("celery"))
-    argv = (program, f"--workdir={tmp_path}", "--app=tasks", "worker", "--pool=solo")
-    with Replica("file:///etc", argv=argv) as worker:
+    with solo_worker(tmp_path, HANGS) as worker:
         worker.wait_for("/healthz", "1 of 1 request stalled")
         os.kill(worker.pid, signal.SIGKILL)
