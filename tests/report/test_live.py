@@ -263,8 +263,9 @@ def test_bug_of_ours_restores_the_terminal(gate: START) -> None:
             "gate.Gate._judge = broken\n"
             "start.main()\n"
         )
-        done = gate(late.address, command=[sys.executable, "-c", code], tty=(80, 24)).wait()
-    screen = screen_of(done.stdout.replace("\t", " "), 80, 24)
+        # The traceback's height depends on the version of Python and on the checkout's path.
+        done = gate(late.address, command=[sys.executable, "-c", code], tty=(80, 100)).wait()
+    screen = screen_of(done.stdout.replace("\t", " "), 80, 100)
     assert (done.status, screen.cursor, screen.wraps) == (70, True, True)
     assert screen.lines[-1] == "ZeroDivisionError"
     assert any("waiting" in line for line in screen.lines)
