@@ -22,7 +22,8 @@ T = TypeVar("T")
 NAME_PREFIX = "precheck-"
 # A signal usually interrupts a wait of the main thread. But if it arrives just before the wait, or
 # in another thread, Python runs its handler only afterwards. So no such wait is longer than this.
-SIGNAL_CHECK_SECONDS = 0.1
+# The case is rare, and each check costs as much CPU time as a knock.
+SIGNAL_CHECK_SECONDS = 1.0
 
 # The kernel's ids of the threads that have ended last. See `join_all`.
 _ended: deque[int] = deque(maxlen=256)
