@@ -47,6 +47,13 @@ def test_names_ports_and_pages(pages: ScriptedHTTP, output: str) -> None:
     assert "service_precheck.targets.drivers.dotnet" not in modules
 
 
+def test_a_port() -> None:
+    """A port needs no TLS settings, no spelling advice, and no HTML entities to mask secrets."""
+    with Server(hang) as server:
+        modules = loaded(server.address)
+    assert not modules & {"difflib", "html", "service_precheck.net.tls_settings"}
+
+
 def test_tls(authority: Authority) -> None:
     """A handshake with a valid certificate needs only the standard library's TLS."""
     with Server(hang, tls=TLS(authority.issue())) as server:

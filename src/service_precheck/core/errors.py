@@ -12,7 +12,6 @@ import re
 import shlex
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
-from difflib import SequenceMatcher, get_close_matches
 from enum import Enum, auto
 from typing import Literal
 
@@ -150,6 +149,8 @@ def suggestion(*arguments: str) -> str:
 
 def closest(name: str, known: Iterable[str], likeness: float = 0.6) -> str:
     """Return the known name that is most similar to `name` in any case, or "" if none is."""
+    from difflib import get_close_matches  # noqa: PLC0415 only advice needs it
+
     names = {candidate.lower(): candidate for candidate in known}
     near = get_close_matches(name[:80].lower(), names, 1, likeness)
     return names[near[0]] if near else ""
@@ -162,6 +163,7 @@ def similar(name: str, names: Iterable[str], separator: str = "-") -> list[str]:
     length of a missing word does not count either: `redis` may mean `redis-master` just as well as
     `redis-slave`.
     """
+    from difflib import SequenceMatcher  # noqa: PLC0415 only advice needs it
 
     def rest(text: str, other: str) -> str:
         shared = other.lower().split(separator)

@@ -7,7 +7,6 @@ byte, as in `\xc2`, `\302` or `%c2`, counts as Latin-1, which `redaction` also l
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from html.entities import html5
 
 _IN_JSON = dict(zip("\"'\\/bfnrt", "\"'\\/\b\f\n\r\t", strict=True))
 _HEX = "[0-9a-fA-F]"
@@ -82,6 +81,8 @@ def _utf8_length(first_byte: int) -> int:
 def _read_reference(found: re.Match[str]) -> tuple[int, str]:
     hexadecimal, decimal, name = found.groups("")
     if name:
+        from html.entities import html5  # noqa: PLC0415 it is large
+
         return len(found[0]), html5.get(f"{name};", "")
     code = int(decimal) if decimal else int(hexadecimal, 16)
     return len(found[0]), chr(code) if code < 0x110000 else ""

@@ -20,10 +20,10 @@ from service_precheck.system import clock, polling
 from . import mesh, sockets
 from .addresses import Proxy
 from .attempt import CANCEL_CHECK_SECONDS, Attempt, Cancelled
-from .tls_settings import Session, Settings
 
 if TYPE_CHECKING:
     from .tls import TlsClient
+    from .tls_settings import Session, Settings
 
 
 # Watch a new connection for this many seconds, because a proxy without a backend soon closes it.
