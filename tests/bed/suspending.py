@@ -21,7 +21,9 @@ def count_hanging_gates(count: int) -> int:
     """Send Ctrl-Z to several gates, resume them, and open their port. Count those that stay."""
     with ExitStack() as stack:
         server = stack.enter_context(Server(hang, opened=False))
-        gates = [stack.enter_context(Gate(server.address, tty=(80, 24))) for _ in range(count)]
+        # A hang needs a timed wait that ends during the suspension, so let the loop wait often.
+        target = f"{server.address}#interval=25ms"
+        gates = [stack.enter_context(Gate(target, tty=(80, 24))) for _ in range(count)]
         for gate in gates:
             gate.wait_output("waiting")
         _suspend_and_resume(gates, signal.SIGTSTP)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -50,6 +51,23 @@ def test_a_knock_ends_the_pause(enter: Enter) -> None:
     pages.open_after(0.5)
     assert wait(f"{pages.url}/", timeout=30).ready
     assert (len(pages.connections), len(pages.requests)) == (1, 1)
+
+
+def test_knocks_replace_short_pauses(
+    enter: Enter, dialled: list[int], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A closed port gets knocks instead of whole attempts, unless `#interval` demands them."""
+    monkeypatch.setattr(schedule, "next_wait", lambda *_: 0.025)
+    monkeypatch.setattr(schedule, "KNOCKING_SECONDS", 3600.0)
+    knocked, probed = (enter(Server(hang, opened=False)) for _ in range(2))
+    with ThreadPoolExecutor() as pool:
+        outcome = pool.submit(wait, knocked.address, f"{probed.address}#interval=50ms", timeout=30)
+        until(lambda: min(dialled.count(knocked.port), dialled.count(probed.port)) >= 10)
+        knocked.open()
+        probed.open()
+    few, many = (state.attempts for state in outcome.result().states)
+    # One attempt fails, one succeeds, and on a slow machine a third one confirms that.
+    assert few <= 3 < many
 
 
 def test_a_server_with_several_addresses(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -155,14 +173,15 @@ def test_a_port_that_falls_silent(
 ) -> None:
     """Silence counts as a refusal only for a while."""
     monkeypatch.setattr(schedule, "next_wait", lambda *_: 0.2)
+    monkeypatch.setattr(schedule, "KNOCKING_SECONDS", 0.2)
     monkeypatch.setattr(knock, "ANSWER_SECONDS", 0.2)
     monkeypatch.setattr(knock, "SILENCE_SECONDS", remembered)
     server = enter(Server(hang, host=SERVER, place=network.network, opened=False))
     first_knock = knock.Knocker.knock
 
-    def drop_and_knock(self: knock.Knocker, until: float, stop: Callable[[], bool]) -> None:
+    def drop_and_knock(self: knock.Knocker, knocks: knock.Knocks, stop: Callable[[], bool]) -> None:
         network.network.drop(SERVER, server.port)
-        first_knock(self, until, stop)
+        first_knock(self, knocks, stop)
 
     monkeypatch.setattr(knock.Knocker, "knock", drop_and_knock)
     with pytest.raises(WaitTimeout, match=cause):
@@ -178,9 +197,11 @@ def test_a_knock_that_a_mesh_accepts(enter: Enter, monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr("service_precheck.net.mesh.explain", lambda error, *_: error)
     first_knock = knock.Knocker.knock
 
-    def start_and_knock(self: knock.Knocker, until: float, stop: Callable[[], bool]) -> None:
+    def start_and_knock(
+        self: knock.Knocker, knocks: knock.Knocks, stop: Callable[[], bool]
+    ) -> None:
         mesh.start_proxy()
-        first_knock(self, until, stop)
+        first_knock(self, knocks, stop)
 
     monkeypatch.setattr(knock.Knocker, "knock", start_and_knock)
     (state,) = mesh.pod.inside(lambda: wait(server.address, timeout=30)).states

@@ -577,7 +577,7 @@ def test_quiet(closed: str) -> None:
 
 def test_verbose(closed: str) -> None:
     """With `-v`, the output shows every attempt with its number."""
-    done = run("-v", closed, "--timeout=500ms")
+    done = run("-v", "--interval=25ms", closed, "--timeout=500ms")
     attempts = [line for line in done.stderr.splitlines() if "(attempt " in line]
     assert len(attempts) >= 5
     assert "(attempt 1)" in attempts[0]

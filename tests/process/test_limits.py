@@ -227,7 +227,16 @@ def test_few_descriptors(limit: int, open_port: str, closed: str) -> None:
         names.add("db.shop", "A", "10.0.0.1")
         known = f"dns://db.shop#server=127.0.0.1:{names.port}"
         unknown = f"dns://nothing.shop#server=127.0.0.1:{names.port}"
-        words = [*ports, "localhost", closed, known, unknown, "-v", "--timeout=1500ms"]
+        words = [
+            *ports,
+            "localhost",
+            closed,
+            known,
+            unknown,
+            "--interval=25ms",
+            "-v",
+            "--timeout=1500ms",
+        ]
         limited = ["prlimit", f"--nofile={limit}", *GATE]
         done = run(*words, command=limited)
     assert done.status == 124, done.stderr
@@ -280,7 +289,7 @@ def test_threads_start_on_demand(closed: str) -> None:
 
     If several targets do not reply, the gate starts one thread for each, up to 128.
     """
-    with Gate(closed, "-v") as gate:
+    with Gate(closed, "--interval=25ms", "-v") as gate:
         gate.wait_output("(attempt 40)")
         assert len(gate.threads()) == 2
     with Full() as full:

@@ -119,7 +119,9 @@ def test_json_lines_are_complete(tmp_path: Path) -> None:
     """If the reader is slow, the gate skips whole lines, so that each line is a complete JSON
     object."""
     reading, writing = os.pipe()
-    with Gate("127.0.0.1:1", "-v", "--output=json", "--timeout=1500ms", stdout=writing) as gate:
+    with Gate(
+        "127.0.0.1:1", "--interval=25ms", "-v", "--output=json", "--timeout=1500ms", stdout=writing
+    ) as gate:
         done = gate.wait()
     os.close(writing)
     with os.fdopen(reading, "rb") as pipe:
@@ -228,13 +230,15 @@ def test_closed_standard_input() -> None:
 def test_a_reader_that_stops_early() -> None:
     """The exit status stays right if the reader closes the pipe early, as in
     `service-precheck ... | head -1`."""
-    with Gate("127.0.0.1:1", "-v", "--timeout=600ms", stderr=subprocess.PIPE) as gate:
+    with Gate(
+        "127.0.0.1:1", "--interval=25ms", "-v", "--timeout=600ms", stderr=subprocess.PIPE
+    ) as gate:
         gate.wait_output("(attempt 1)")
         assert gate.wait().status == 124
     script = '"$@" 2>&1 >/dev/null | head -1 >/dev/null; echo "${PIPESTATUS[0]}"'
-    words = [*GATE, "127.0.0.1:1", "-v", "--timeout=600ms"]
+    words = [*GATE, "127.0.0.1:1", "--interval=25ms", "-v", "--timeout=600ms"]
     done = run(command=["bash", "-c", script, "bash", *words])
     assert done.stdout == "124\n"
     with Server(hang) as server:
-        words = [*GATE, f"127.0.0.1:{server.port}", "-v"]
+        words = [*GATE, f"127.0.0.1:{server.port}", "--interval=25ms", "-v"]
         assert run(command=["bash", "-c", script, "bash", *words]).stdout == "0\n"

@@ -150,8 +150,10 @@ def test_changes_have_a_line_and_attempts_have_none() -> None:
     With -v, each attempt has a line with its number.
     """
     with Server(hang, opened=False) as server:
-        brief = run(server.address, "--timeout", "1s", "--output", "plain")
-        verbose = run(server.address, "--timeout", "1s", "--output", "plain", "-v")
+        brief = run(server.address, "--interval=25ms", "--timeout", "1s", "--output", "plain")
+        verbose = run(
+            server.address, "--interval=25ms", "--timeout", "1s", "--output", "plain", "-v"
+        )
     assert brief.stderr.count("waiting: ") == 1
     attempts = [int(number) for number in re.findall(r"\(attempt (\d+)\)", verbose.stderr)]
     assert attempts == list(range(1, len(attempts) + 1))

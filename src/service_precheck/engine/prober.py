@@ -17,7 +17,7 @@ from service_precheck.core.causes import NOT_REACHED, Cause
 from service_precheck.core.errors import origin
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
-from service_precheck.net.knock import KNOCK_SECONDS
+from service_precheck.net.knock import Knocks
 from service_precheck.system import clock
 from service_precheck.targets import schemes
 
@@ -101,7 +101,7 @@ class Prober:
         before `soonest`. So the gate wakes up less often.
         """
         leaf.pacing.due = when
-        leaf.pacing.knock_until = None
+        leaf.pacing.knocks = None
         self._plans += 1
         heappush(self._planned, (when, self._plans, leaf, soonest))
 
@@ -171,7 +171,7 @@ class Prober:
             deadline=deadline,
             checked=leaf.checked,
             refused_until=pacing.refused_until if pacing.refusals else -FOREVER,
-            knock_until=pacing.knock_until,
+            knocks=pacing.knocks,
         )
         self._awaited[leaf] = order
         if leaf.plan.target.scheme.watch is not None and not self._once:
@@ -284,10 +284,18 @@ class Prober:
         if verdict.final or self._once:
             return
         if _waits_for_port(leaf, verdict) and self._can_afford_knocks(leaf):
-            self.probe_at(leaf, leaf.checked + min(wait, KNOCK_SECONDS))
-            pacing.knock_until = leaf.checked + wait
+            self._plan_knocks(leaf, wait)
         else:
             self.probe_at(leaf, leaf.checked + wait, leaf.checked + soonest)
+
+    def _plan_knocks(self, leaf: Leaf, wait: float) -> None:
+        """Fill a pause of at least `wait` seconds with knocks, which cost less than attempts."""
+        longest = leaf.plan.interval or self._interval or FOREVER
+        pause = max(wait, min(longest, schedule.KNOCKING_SECONDS))
+        interval = schedule.knock_interval(leaf.checked - self._begun)
+        interval = min(pause, max(interval, DELAY_PER_TARGET_SECONDS * self._tree.unsettled))
+        self.probe_at(leaf, leaf.checked + interval)
+        leaf.pacing.knocks = Knocks(interval, until=leaf.checked + pause)
 
     def _delay(
         self, leaf: Leaf, verdict: Verdict, pause: float | None, longest: float

@@ -3,7 +3,9 @@
 A delay is 2% of the time waited so far, within two limits. If the last attempt reached a server,
 the lower limit depends on the scheme. The upper limit is one second for the first five minutes.
 Then it grows with the time waited, up to 30 s. So a gate is at most 2% late, and makes at most 520
-attempts in five minutes and 1,300 in an hour. If a port is closed, `net.knock` ends a delay early.
+attempts in five minutes and 1,300 in an hour.
+
+A closed port gets longer delays, because `net.knock` ends a delay when the port opens.
 """
 
 from __future__ import annotations
@@ -18,6 +20,13 @@ MAX_EARLY_DELAY_SECONDS = 0.95
 MAX_DELAY_SECONDS = 30.0
 # Jitter shortens a delay by at most this share. The numbers above include it.
 JITTER = 0.03
+
+# The delay between two attempts on a closed port. They only have to notice a new address.
+KNOCKING_SECONDS = 1.0
+# The time between two knocks is this share of the time waited, within these limits.
+KNOCK_RATIO = 0.015
+MIN_KNOCK_SECONDS = 0.05
+MAX_KNOCK_SECONDS = 0.2
 
 # The delays after refused logins grow, because servers lock accounts.
 MIN_REFUSED_SECONDS = 1.0
@@ -51,6 +60,11 @@ def next_wait(
     longest = ceiling(waited) if interval is None else interval
     wait = min(DELAY_RATIO * waited, longest)
     return max(floor, wait * (1 - JITTER * draw))
+
+
+def knock_interval(waited: float) -> float:
+    """Return the seconds between two knocks at a closed port, after `waited` seconds."""
+    return min(MAX_KNOCK_SECONDS, max(MIN_KNOCK_SECONDS, KNOCK_RATIO * waited))
 
 
 def refused_wait(refusals: int, interval: float | None = None) -> float:

@@ -18,7 +18,7 @@ from service_precheck.core.secrets import Secrets, printable
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt, Kept, Shared
-from service_precheck.net.knock import Knocker
+from service_precheck.net.knock import Knocker, Knocks
 from service_precheck.system import clock
 from service_precheck.system.files import file_version
 from service_precheck.targets import schemes
@@ -42,8 +42,8 @@ class AttemptOrder(NamedTuple):
     checked: float
     # Before this time, do not retry a refused login with the same credentials.
     refused_until: float
-    # If set, first knock at the closed ports until this time.
-    knock_until: float | None
+    # If set, first knock at the closed ports.
+    knocks: Knocks | None
 
 
 class AttemptSummary(NamedTuple):
@@ -101,10 +101,10 @@ class ProbeSession:
             attempt.deadline = min(attempt.deadline, order.deadline)
             return target.scheme.probe(target, attempt)
 
-        if order.knock_until is None:
+        if order.knocks is None:
             return self._attempt(order, probe_once)
         try:
-            self._knocker.knock(order.knock_until, lambda: self._closed)
+            self._knocker.knock(order.knocks, lambda: self._closed)
             if self._closed:
                 return TOO_EARLY
             return self._attempt(order, probe_once)

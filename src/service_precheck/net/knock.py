@@ -12,18 +12,17 @@ sockets would retry only after a second.
 from __future__ import annotations
 
 import errno
-import math
 import os
 import socket
 from collections.abc import Callable
+from typing import NamedTuple
 
 from service_precheck.system import clock, polling
 
 from . import mesh, sockets
 
-# The time between two knocks. A shorter one would not open the gate sooner: PostgreSQL listens a
-# few milliseconds before it is ready, and a knock at that moment costs a whole pause.
-KNOCK_SECONDS = 0.15
+# A round of knocks waits at most this long for the answers.
+ROUND_SECONDS = 0.15
 # If an address has not answered during the pause, keep knocking for at most this much longer.
 ANSWER_SECONDS = 3.0
 # A silent address still counts as closed for this long after its last refusal, because several
@@ -31,6 +30,13 @@ ANSWER_SECONDS = 3.0
 SILENCE_SECONDS = 30.0
 
 Endpoint = tuple[str, int]
+
+
+class Knocks(NamedTuple):
+    """The knocks of one pause: one every `interval` seconds, until a `monotonic()` time."""
+
+    interval: float
+    until: float
 
 
 class Knocker:
@@ -47,11 +53,12 @@ class Knocker:
         # The results for the next attempt: a connection, or None for a refusal.
         self._results: dict[Endpoint, socket.socket | None] = {}
 
-    def knock(self, until: float, is_abandoned: Callable[[], bool]) -> None:
-        """Knock until a closed port accepts or fails, or until this `monotonic()` time."""
+    def knock(self, knocks: Knocks, is_abandoned: Callable[[], bool]) -> None:
+        """Knock until a closed port accepts or fails, or until the pause ends."""
+        interval, until = knocks
         self.counters = mesh.tcp_counters()
         # A new endpoint has refused the last attempt.
-        ended = clock.monotonic() - KNOCK_SECONDS
+        ended = clock.monotonic() - interval
         self._refused_at = {port: self._refused_at.get(port, ended) for port in self.closed}
         began = now = clock.monotonic()
         pending: dict[socket.socket, Endpoint] = {}
@@ -63,12 +70,12 @@ class Knocker:
                     if self._results:
                         return
                 is_silent = min(self._refused_at.values()) < began
-                if now >= until + (ANSWER_SECONDS if is_silent else 0.0):
+                due = now + interval
+                if due > until + (ANSWER_SECONDS if is_silent else 0.0):
                     recent = now - SILENCE_SECONDS
                     closed = (port for port, at in self._refused_at.items() if at > recent)
                     self._results = dict.fromkeys(closed)
                     return
-                due = min(now + KNOCK_SECONDS, until if now < until else math.inf)
                 clock.sleep(max(0.0, due - clock.monotonic()))
                 now = max(due, clock.monotonic())
         except OSError:
@@ -92,7 +99,7 @@ class Knocker:
             pending[sockets.start_connecting(*endpoint)] = endpoint
         except ConnectionRefusedError:
             self._refused_at[endpoint] = clock.monotonic()
-        deadline = began + KNOCK_SECONDS / len(self.closed)
+        deadline = began + ROUND_SECONDS / len(self.closed)
         while self._refused_at[endpoint] < began and (ready := polling.wait((), pending, deadline)):
             sock = next(sock for sock in pending if sock.fileno() in ready)
             answered, code = pending.pop(sock), sockets.outcome(sock)
