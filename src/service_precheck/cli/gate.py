@@ -38,7 +38,7 @@ from .handover import candidates, execute
 from .sources import Request, read_request
 from .syntax import Syntax
 
-VERSION = "0.2.0"
+VERSION = "0.3.0"
 # The same gate, except that its first target may have the name of a verb.
 WAIT = "precheck wait"
 DESCRIPTION = """\
