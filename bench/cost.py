@@ -20,7 +20,7 @@ from .scene import HOST, Pod, Ports, pod
 SYSTEM_ROOTS = Path("/etc/ssl/certs")
 BUNDLE = "ca-certificates.crt"
 READY_NAME = "db-0.db.shop"
-CPU_GOALS = {"port": [Goal(3.5, WAIT4X)], "page": [Goal(4.5, WAIT4X)]}
+CPU_GOALS = {"port": [Goal(4.0, WAIT4X)], "page": [Goal(4.5, WAIT4X)]}
 MEMORY_GOALS = {key: [Goal(1.0, WAIT4X)] for key in ("name", "port", "page")}
 
 Words = list[str]

@@ -92,7 +92,10 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
                 for run in moment.runs.values():
                     scene.launcher.good(run)
     # A port is ready only after a connection has stayed open for 100 ms.
-    goals_of = {NAME: (Goal(0.15, WAIT4X), 1000.0), PORT: (Goal(0.35, WAIT4X), 1100.0)}
+    goals_of = {
+        NAME: (Goal(0.15, WAIT4X), 1000.0),
+        PORT: (Goal(0.3, WAIT4X, figure="mean"), 1100.0),
+    }
     for kind, moments in found.items():
         early, max_ms = goals_of[kind]
         for low, high, text in ((2, 8, "2 to 8 s"), (8, 60, "8 to 60 s"), (60, 300, "60 to 299 s")):

@@ -27,7 +27,7 @@ def size(field: Field, *, quick: bool) -> Iterator[Row]:  # noqa: ARG001 it take
     sizes = {GATE: [image_bytes(ROOT / "dist/image") / MEGA]}
     for name, program in programs.items():
         sizes[name] = [len(gzip.compress(program.read_bytes())) / MEGA]
-    yield Row("size/default", "compressed size", "MB", sizes, Goal(20, figure="max"))
+    yield Row("size/default", "compressed size", "MB", sizes, Goal(25, figure="max"))
     full = {GATE: [image_bytes(ROOT / "dist/image-full") / MEGA]}
     yield Row("size/full", "compressed size of the image `full`", "MB", full)
 

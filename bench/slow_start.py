@@ -85,7 +85,7 @@ def rows(kind: str, title: str, starts: Sequence[Start]) -> Iterator[Row]:
         note=f"Means and standard errors for {title}: {means}.",
     )
     title = f"CPU time for each minute of a wait for {title}, including the program's start"
-    yield Row(f"slow-start-cpu/{kind}", title, "ms", cpu, paired=False)
+    yield Row(f"slow-start-cpu/{kind}", title, "ms", cpu, Goal(4.0, WAIT4X), paired=False)
 
 
 def measure(field: Field, *, quick: bool) -> Iterator[Row]:
