@@ -18,7 +18,19 @@ from pathlib import Path
 
 from tools.servers.paths import cache
 
-from . import cost, lateness, lint, many, monitor, services, signals, size, slow_start, verdicts
+from . import (
+    cost,
+    lateness,
+    lint,
+    many,
+    monitor,
+    published_port,
+    services,
+    signals,
+    size,
+    slow_start,
+    verdicts,
+)
 from .launch import Failed
 from .results import Row
 from .rivals import ALL, WAIT4X, Field, checkers
@@ -42,6 +54,7 @@ ALONE: dict[str, Measure] = {
     "lint": lint.lint,
     "size": size.size,
     "verdicts": verdicts.verdicts,
+    "published-port": published_port.measure,
 }
 TOGETHER: dict[str, Measure] = {
     "lateness": lateness.lateness,
@@ -63,6 +76,7 @@ TITLES = {
     "lint": "Time to lint a large stack",
     "size": "The size of the image",
     "verdicts": "Wrong verdicts about servers with an open port",
+    "published-port": "Wrong verdicts about a port that Docker has published",
 }
 FULL_WAIT4X = cache() / "wait4x-full"
 
