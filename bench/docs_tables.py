@@ -133,22 +133,29 @@ def content(mark: str, docs: Path) -> str:
     return f"\n{TABLES[name](samples)}\n{samples.runs()}\n"
 
 
+def best_in_bold(figures: Iterable[str]) -> list[str]:
+    """Make the lowest figures bold, unless all are equal. "none" is worst, and "" has not run."""
+    cells = list(figures)
+    values = {cell: math.inf if cell == "none" else float(cell) for cell in cells if cell}
+    if len(set(values.values())) < 2:
+        return cells
+    best = min(values.values())
+    return [f"**{cell}**" if values.get(cell) == best else cell for cell in cells]
+
+
 def compared(
     labels: dict[str, str], rivals: Sequence[str], samples: Samples, figure: str = "median"
 ) -> str:
     """Return a table with a column for the gate, and one for each of `rivals`.
 
-    The rival "" stands for the first program of a row that has no column of its own. The gate's
-    figure is bold if a rival's is lower.
+    The rival "" stands for the first program of a row that has no column of its own.
     """
     lines = []
     for label, row in samples.labelled(labels):
         other = next((name for name in row.samples if name not in (GATE, DEBIAN, *rivals)), "")
         shown = [name or other for name in (GATE, *rivals)]
         figures = {name: row.figure(name, figure) for name in shown if name in row.samples}
-        cells = {name: number(value) for name, value in figures.items()}
-        if float(cells[GATE]) > min(map(float, cells.values())):
-            cells[GATE] = f"**{cells[GATE]}**"
+        cells = dict(zip(figures, best_in_bold(map(number, figures.values())), strict=True))
         if other in cells:
             cells[other] += f" ({other})"
         unit = "" if row.unit in label.split() else f" ({row.unit})"
@@ -164,11 +171,18 @@ def verdicts(samples: Samples) -> str:
     for kind, rows in (("ready", unusable), ("not ready", usable)):
         wrong = [[row.figure(name) for name in programs] for row in rows]
         totals = (f"{sum(column):.0f}" for column in zip(*wrong, strict=True))
-        lines.append((f'**wrongly "{kind}", of {len(rows)}**', *totals))
+        lines.append((f'*wrongly "{kind}", of {len(rows)}*', *best_in_bold(totals)))
         for row, marks in zip(rows, wrong, strict=True):
             if any(marks):
                 lines.append((row.title, *("wrong" if mark else "" for mark in marks)))
     return table(("", *programs), lines)
+
+
+def published_port(samples: Samples) -> str:
+    """Return how often each program reports Docker's published port without a server as ready."""
+    runs = samples.row("published-port").samples
+    totals = best_in_bold(number(sum(wrong)) for wrong in runs.values())
+    return table(("", *runs), [(f'wrongly "ready", of {len(runs[GATE])}', *totals)])
 
 
 def inside(samples: Samples) -> str:
@@ -176,7 +190,10 @@ def inside(samples: Samples) -> str:
     row = samples.row("start/inside")
     places = {"as an init container": "", "inside the application's container": " inside"}
     lines = (
-        (place, *(f"{row.figure(name + suffix, 'mean'):.2f}" for name in (GATE, WAIT4X)))
+        (
+            place,
+            *best_in_bold(f"{row.figure(name + suffix, 'mean'):.2f}" for name in (GATE, WAIT4X)),
+        )
         for place, suffix in places.items()
     )
     return table(("seconds added to a pod's start", GATE, WAIT4X), lines)
@@ -192,7 +209,7 @@ def migrations(samples: Samples) -> str:
         releases = sum(len(row.samples[GATE]) for row in rows)
         counts = [[sum(row.samples[way]) for way in ways] for row in rows]
         totals = map(sum, zip(*counts, strict=True))
-        lines.append((f"**{label}, of {releases}**", *map(number, totals)))
+        lines.append((f"*{label}, of {releases}*", *best_in_bold(map(number, totals))))
         for row, in_step in zip(rows, counts, strict=True):
             if any(in_step):
                 lines.append((row.key.rpartition("/")[2], *map(number, in_step)))
@@ -208,8 +225,7 @@ def outages(samples: Samples) -> str:
             alert = delay(row, "first alert")
         if "rival's checks" in row.samples:
             rival = delay(row, HEALTH_CHECK)
-        if row.samples.get(HEALTH_CHECK, [math.inf]) < row.samples.get("monitor", [math.inf]):
-            ours = f"**{ours}**"
+        ours, rival = best_in_bold((ours, rival))
         lines.append((row.title, f"{row.figure('failed (%)'):.0f}%", ours, rival, alert))
     return table(("outage", "failed or stalled", "monitor", HEALTH_CHECK, "alert"), lines)
 
@@ -280,7 +296,7 @@ def suggested(samples: Samples) -> str:
     """Return the restarts with each kind of gate, summed over all starts."""
     ways = "none", "hand-written", "suggested"
     lines = (
-        (label, *(f"{sum(row.samples[way]):.0f}" for way in ways))
+        (label, *best_in_bold(f"{sum(row.samples[way]):.0f}" for way in ways))
         for label, row in samples.labelled(SUGGESTED)
     )
     return table(("restarts, by gates", *ways), lines)
@@ -310,6 +326,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "migrations": migrations,
     "lateness": partial(compared, LATENESS, (WAIT4X, ""), figure="mean"),
     "verdicts": verdicts,
+    "published": published_port,
     "memory": partial(compared, MEMORY, (WAIT4X, "")),
     "cpu": partial(compared, CPU, (WAIT4X, "")),
     "goals": monitor_goals,

@@ -62,22 +62,22 @@ def test_resume_skips_only_current_measures(
     assert session(tmp_path, "--only=first").chosen(MEASURES) == ["first"]
 
 
-def test_lateness_shows_means_and_losses(tmp_path: Path) -> None:
-    """Only stored rows appear, with their run. Our figure is bold if a rival's is lower."""
+def test_lateness_shows_means(tmp_path: Path) -> None:
+    """Only stored rows appear, with their run. The best figure is bold, whoever has it."""
     samples = stored(
         tmp_path,
         Row("slow-start/port", "", "ms", {GATE: [1, 1, 10], WAIT4X: [3], "loop": [9]}),
         Row("slow-start/page", "", "ms", {GATE: [2], WAIT4X: [3]}),
     )
     assert TABLES["lateness"](samples).splitlines()[2:] == [
-        "| port, after 10-110 s (ms) | **4** | 3 | 9 (loop) |",
-        "| page, after 10-110 s (ms) | 2 | 3 |  |",
+        "| port, after 10-110 s (ms) | 4 | **3** | 9 (loop) |",
+        "| page, after 10-110 s (ms) | **2** | 3 |  |",
     ]
     assert "2026-01-02 (`abc`)" in samples.runs()
 
 
 def test_the_table_shows_missed_outages(tmp_path: Path) -> None:
-    """A watcher that missed an outage differs from one that did not run. Our losses are bold."""
+    """A watcher that missed an outage differs from one that did not run."""
     figures = {"failed (%)": [50.0], "rival's checks": [6.0], "django-health-check": [4.0]}
     samples = stored(
         tmp_path,
@@ -85,7 +85,7 @@ def test_the_table_shows_missed_outages(tmp_path: Path) -> None:
         Row("outage/frozen", "frozen", "s", {"failed (%)": [99], "monitor": [0], "alerts": [0]}),
     )
     assert TABLES["outages"](samples).splitlines()[2:] == [
-        "| killed | 50% | **none** | 4.0 |  |",
+        "| killed | 50% | none | **4.0** |  |",
         "| frozen | 99% | 0.0 |  | none |",
     ]
 
@@ -99,10 +99,10 @@ def test_the_table_of_migrations_adds_up_all_rounds(tmp_path: Path) -> None:
         Row("migrations/blocked/install", "", "pods", {GATE: [0, 0], WAIT4X: [0, 0]}),
     )
     assert TABLES["migrations"](samples).splitlines()[2:] == [
-        "| **early starts, of 4** | 0 | 3 |",
+        "| *early starts, of 4* | **0** | 3 |",
         "| install | 0 | 1 |",
         "| upgrade | 0 | 2 |",
-        "| **blocked pods, of 2** | 0 | 0 |",
+        "| *blocked pods, of 2* | 0 | 0 |",
     ]
 
 
