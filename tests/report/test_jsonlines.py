@@ -81,7 +81,7 @@ def test_run_that_gives_up() -> None:
     """
     with Server(hang, opened=False) as server:
         target = f"any({server.address}, file:///nowhere#name=file)#name=one%20of%20them"
-        done = run(target, "--output", "json", "-v", "--timeout", "500ms")
+        done = run(target, "--output", "json", "--interval=25ms", "-v", "--timeout", "500ms")
     found = events(done.stdout)
     attempts = [e for e in found if e["event"] == "attempt" and e["name"] == server.address]
     assert [event["attempts"] for event in attempts] == list(range(1, len(attempts) + 1))
