@@ -615,6 +615,8 @@ def quoted(text: str, also: bytes = b"") -> str:
 def written_login(user: str, password: str) -> str:
     """Return `USER:PASSWORD@` as it is written in a URL, without the parts that are empty."""
     user, password = quoted(user, b":/?@$"), quoted(password, b":/?@$")
+    # In Go's DSNs, these words start the address.
+    user, password = (re.sub(r"(tcp|unix)\(", r"\1%28", part) for part in (user, password))
     if password:
         return f"{user}:{password}@"
     if user:
