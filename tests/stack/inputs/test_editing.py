@@ -19,6 +19,7 @@ from service_precheck.stack.inputs.editing import NotEditable, with_folder, with
         "components: # none\n«  - new\n»  # - a\nresources: []\n",
         "components: [ a«, new», ]\n",
         "components: [«new»]\n",
+        "components:\n- a\n«- new\n»text: |\n  no line break",
         "components: [./new/]\n",
         '{"resources": ["a"]«, "components": ["new"]»}',
         "patches:\n- patch: |+\n    a: &x 1\n\n«components:\n- new\n»---\n",

@@ -15,6 +15,8 @@ import yaml
 # The start of a comment that belongs to the lines above it. No insertion separates them.
 END_MARKER = "# precheck: end"
 _CLOSING_LINE = re.compile(rf" *{END_MARKER}.*\n")
+# The parser ends a line at these characters too, but our patterns do not.
+_RARE_LINE_BREAK = re.compile(r"\r(?!\n)|[\x85\u2028\u2029]")
 
 
 class NotEditable(Exception):
@@ -68,7 +70,12 @@ def with_items(
     This creates the list if it is absent. It must not be in brackets, or an alias.
     """
     if not text.endswith("\n"):
-        text += line_break(text)
+        ended = text + line_break(text)
+        new = with_items(ended, path, items, document=document, position=position)
+        # A needless line break would change the value of a block scalar at the end.
+        return new if new.startswith(ended) else new.removesuffix(line_break(text))
+    if _RARE_LINE_BREAK.search(text):
+        raise NotEditable
     mapping = _documents(text)[document]
     for name in path[:-1]:
         if name not in mapping.entries:
