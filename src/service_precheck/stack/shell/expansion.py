@@ -16,6 +16,8 @@ from .syntax import UNKNOWN, source
 
 MAX_VALUE_LENGTH = 2000
 MAX_WORDS = 200
+# fnmatch needs quadratic time for brackets that do not close.
+MAX_PATTERN_LENGTH = 300
 # The reader never inserts the values of these variables.
 SECRET_NAME = re.compile(r"PASS|PWD|SECRET|TOKEN|KEY$", re.IGNORECASE)
 # Marks the places at which an expanded word falls into several.
@@ -178,6 +180,8 @@ def _edit(value: str, operator: str, pattern: str) -> str:
         return UNKNOWN
     if operator.startswith("/"):
         return _replaced(value, pattern, everywhere=operator == "//")
+    if len(pattern) > MAX_PATTERN_LENGTH:
+        return UNKNOWN
     # `#` and `%` remove the shortest match. `##` and `%%` remove the longest one.
     lengths = range(len(value) + 1)
     if operator in ("##", "%%"):

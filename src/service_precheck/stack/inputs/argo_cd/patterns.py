@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 
 from service_precheck.stack.inputs.gaps import Gaps
+from service_precheck.stack.inputs.globs import matches_glob
 from service_precheck.stack.inputs.manifests import ManifestFiles
 
 # Each pair of braces multiplies the number of patterns.
@@ -31,7 +31,7 @@ def tree(top: Path, files: ManifestFiles, gaps: Gaps) -> Iterator[tuple[PurePosi
 def matches_folder(path: PurePosixPath, pattern: str) -> bool:
     """Return True if a folder matches a pattern in which `*` ends at a slash."""
     wanted = PurePosixPath(pattern.replace("[^", "[!")).parts
-    return len(wanted) == len(path.parts) and all(map(fnmatchcase, path.parts, wanted))
+    return len(wanted) == len(path.parts) and all(map(matches_glob, path.parts, wanted))
 
 
 def matches_file(path: PurePosixPath, pattern: str) -> bool:
@@ -42,6 +42,6 @@ def matches_file(path: PurePosixPath, pattern: str) -> bool:
         if braces and len(queue) < MAX_ALTERNATIVES:
             start, end = choice[: braces.start()], choice[braces.end() :]
             queue += [start + word + end for word in braces[1].split(",", MAX_ALTERNATIVES)]
-        elif fnmatchcase(str(path), choice):
+        elif matches_glob(str(path), choice):
             return True
     return False

@@ -5,8 +5,7 @@ See https://helm.sh/docs/chart_template_guide/helm_ignore_file/.
 
 from __future__ import annotations
 
-from fnmatch import fnmatchcase
-
+from service_precheck.stack.inputs.globs import matches_glob
 from service_precheck.stack.inputs.manifests import SKIPPED_FOLDERS
 
 IGNORE_FILE = ".helmignore"
@@ -29,6 +28,6 @@ class IgnoreRules:
 
 def _matches(path: str, pattern: str) -> bool:
     if "/" not in pattern:
-        return fnmatchcase(path.rpartition("/")[2], pattern)
+        return matches_glob(path.rpartition("/")[2], pattern)
     pattern = pattern.lstrip("/")
-    return pattern.count("/") == path.count("/") and fnmatchcase(path, pattern)
+    return pattern.count("/") == path.count("/") and matches_glob(path, pattern)
