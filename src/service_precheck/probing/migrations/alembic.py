@@ -15,6 +15,11 @@ from service_precheck.targets.values import Wrong
 
 # An assignment has several lines if a revision merges many others.
 MAX_ASSIGNMENT_LINES = 100
+# Python's parser can overflow a thread's stack. So it gets only strings, None and a few brackets.
+_QUOTES = ('"{3}', "'{3}", '"', "'")
+_STRING = "|".join(rf"{quote}(?:(?!{quote})[^\\]|\\.)*+{quote}" for quote in _QUOTES)
+_FLAT = rf"(?:[uUrR]?(?:{_STRING})|None|#[^\n]*|[\s,)\]\\])*+"
+_SHALLOW = re.compile(rf"(?:{_FLAT}[(\[]){{0,10}}{_FLAT}", re.DOTALL)
 
 
 @dataclass(frozen=True)
@@ -65,7 +70,9 @@ def _first_literal(lines: list[str]) -> object:
     text = ""
     for line in lines:
         text += f"{line}\n"
-        with suppress(SyntaxError, ValueError, TypeError, MemoryError, RecursionError):
+        if not _SHALLOW.fullmatch(text):
+            continue
+        with suppress(SyntaxError, ValueError):
             return ast.literal_eval(text)
     return NotImplemented
 
