@@ -39,18 +39,21 @@ from tests.bed.mutation import mutate
 from tests.bed.process import DEFECT
 from tests.bed.recording import all_recordings, at
 from tests.bed.tls import Authority
+from tests.fuzz import readers
 from tests.fuzz.exchanges import ANSWERS, ERRORS, EXCHANGES, KUBECONFIGS
+from tests.fuzz.trees import change_text, change_tree, seed
 
 
 @dataclass(frozen=True)
 class Harness:
     """A part of the code: `run` tests it on an input, and `change` makes a new input from a known
-    one."""
+    one. The tests try `tries` new inputs."""
 
     name: str
     run: Callable[[bytes], object]
     seeds: tuple[bytes, ...]
     change: Callable[[bytes, Random], bytes] = mutate
+    tries: int = 300
 
 
 def check(verdict: Verdict, secrets: Iterable[str]) -> None:
@@ -221,7 +224,57 @@ def _shell(data: bytes) -> None:
     assert str(suggest(["sh", "-c", data.decode(errors="surrogateescape")])).isprintable()
 
 
+def _dotnet(raw: bytes) -> None:
+    """Read a connection string. The input is the part after its password."""
+    for start in (b"Password=s3cret;", b"dotnet:mysql:Pwd='s3cret';", b"db:6379,password=s3cret,"):
+        assert "s3cret" not in _targets(start + raw), "a secret is in the output"
+
+
 PARSERS = (
+    Harness(
+        "repository",
+        readers.repository,
+        (
+            *map(seed, ("manifests", "compose")),
+            *(seed(name) + seed("chart") for name in ("kustomize", "flux", "argo-cd")),
+        ),
+        change_tree,
+        tries=50,
+    ),
+    Harness("migrations", readers.migrations, (seed("migrations"),), tries=50),
+    Harness(
+        "editing",
+        readers.edit,
+        (
+            b"---\nresources:\n- ./a # b\ncomponents: # c\n  - &d d\n  # - e\nf: *d\n",
+            b"components:\r\npatches:\r\n  - patch: |+\r\n      a\r\n\r\n",
+            b'{"resources": ["a"], components: [b, \'c\',]}',
+            b"a: &a {b: c}\n<<: *a\n? d\n: !!str e\nf: >\n  g\n",
+        ),
+        change_text,
+    ),
+    Harness(
+        "patterns",
+        readers.patterns,
+        (
+            b">=1.2, <2 || ^0.3.x || 1 - 2 || ~1.2.3-rc.1\nv1.2.3-rc.2+a",
+            b"# a\n!b\n/c/[^d-f]?/\n*.md\nc/a.md",
+            b"a/**/*.{yaml,y{m}l}\na/b/c.yml",
+            b'{{- /* a */ now | date "b\\"" `c` }}\n',
+        ),
+        change_text,
+    ),
+    Harness(
+        "dotnet",
+        _dotnet,
+        (
+            b"Host=a,[::1]:1;Port=2;Username='u''v';Database=d;SSL Mode=Require#timeout=5s",
+            b'Server=db;Uid="u";SslMode=VerifyCA;SslCa=/a;TlsVersion=Tls12',
+            b"Server=tcp:db\\a,1433;Initial Catalog=shop;User ID=u;Encrypt=True",
+            b"user=u,ssl=true,sslHost=a,serviceName=main,defaultDatabase=1",
+        ),
+        change_text,
+    ),
     Harness(
         "shell",
         _shell,

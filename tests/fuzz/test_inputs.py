@@ -7,15 +7,19 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from random import Random
 
 import pytest
 
 from service_precheck.core.verdict import Verdict
+from service_precheck.stack.inputs.argo_cd.patterns import matches_file
+from service_precheck.stack.inputs.helm.ignore import IgnoreRules
+from service_precheck.stack.shell.suggestions import suggest
 from tests.bed.facts import Lie
 from tests.bed.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
 from tests.bed.recording import Recording, all_recordings
+from tests.fuzz import readers
 from tests.fuzz.harnesses import HARNESSES, PARSERS
 
 # These tests never wait, but they take long on a busy machine.
@@ -24,8 +28,6 @@ pytestmark = pytest.mark.timeout(300)
 Run = Callable[[Callable[[], object]], None]
 
 FOUND = Path(__file__).with_name("found")
-# The number of new inputs for each harness. All of them together take a minute or two.
-NEW = 300
 # The number of changes to each reply that reports the opposite of what the target requires.
 LIES = 100
 RECORDED = [recording for recording in all_recordings() if not recording.name.endswith("-tls")]
@@ -67,7 +69,7 @@ def test_new_inputs(name: str, run: Run) -> None:
     """Whatever a server sends or a file contains, the code only raises the errors that it
     promises."""
     harness, random = HARNESSES[name], Random(name)
-    inputs = [harness.change(random.choice(harness.seeds), random) for _ in range(NEW)]
+    inputs = [harness.change(random.choice(harness.seeds), random) for _ in range(harness.tries)]
 
     def try_all() -> None:
         for tried in inputs:
@@ -88,6 +90,22 @@ def test_seeds_are_ready(name: str) -> None:
         verdict = harness.run(seed)
         assert isinstance(verdict, Verdict)
         assert verdict.ready, verdict
+
+
+def test_seeds_reach_the_model() -> None:
+    """In each kind of repository, the commands find the workload and its database."""
+    for seed in HARNESSES["repository"].seeds:
+        assert "db:5432 (database" in readers.repository(seed, step=1)
+
+
+def test_long_patterns() -> None:
+    """We do not evaluate a very long pattern, because that can take minutes."""
+    for count, is_evaluated in ((10, True), (1000, False)):
+        stars = "*" * count
+        assert matches_file(PurePosixPath("a"), stars) == is_evaluated
+        assert IgnoreRules(stars).excludes("a", is_folder=False) == is_evaluated
+        script = f"a=x.db; until nc -z ${{a#{stars}.}} 1234; do sleep 1; done"
+        assert ("db:1234" in str(suggest(["sh", "-c", script]))) == is_evaluated
 
 
 def is_skipped(lie: Lie, script: bytes) -> bool:

@@ -1,0 +1,134 @@
+"""Run the readers of repositories and of migrations on any input."""
+
+from __future__ import annotations
+
+import contextlib
+import io
+import math
+import re
+import tarfile
+from collections.abc import Sequence
+from pathlib import Path, PurePosixPath
+from unittest import mock
+
+from service_precheck.cli import graph, lint, stacks, suggest
+from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.kubernetes.objects import part
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.probing.migrations.check import check_migrations
+from service_precheck.probing.migrations.tools import BY_NAME
+from service_precheck.stack.inputs import editing
+from service_precheck.stack.inputs.argo_cd.patterns import matches_file, matches_folder
+from service_precheck.stack.inputs.documents import InvalidYaml, listed, load_first, load_values
+from service_precheck.stack.inputs.helm import versions
+from service_precheck.stack.inputs.helm.cleaning import repeatable
+from service_precheck.stack.inputs.helm.ignore import IgnoreRules
+from service_precheck.system import programs
+from service_precheck.targets.parsing import grammar
+from service_precheck.targets.target import Target
+from tests.fuzz.trees import files_in, unpacked
+
+# The fuzzer cannot change these files, so it cannot move a secret to a public place.
+_PLANTED = {
+    "../outside": b"{apiVersion: v1, kind: Service, metadata: {name: s3cret-outside}}",
+    ".env": b"PASSWORD=s3cret\nURL=postgres://app:s3cret@db/s3cret\n",
+    "app/secret.yaml": b"""{apiVersion: v1, kind: Secret, metadata: {name: login}, stringData: {
+        PASSWORD: s3cret, URL: "postgres://app:s3cret@db/s3cret", values.yaml: "a: s3cret"}}""",
+}
+_COMMANDS = (
+    *((lint.run, [f"--output={name}"]) for name in lint.FORMATS),
+    *((graph.run, [f"--output={name}"]) for name in graph.FORMATS),
+    *((suggest.run, [f"--output={name}", "--services"]) for name in suggest.FORMATS),
+    (suggest.run, ["--write", "--image=gate:1"]),
+)
+
+
+def repository(tree: bytes, step: int = 3) -> str:
+    """Run lint, graph and suggest on some files, and return the output."""
+    output = io.StringIO()
+    with (
+        unpacked(files_in(tree) | _PLANTED),
+        mock.patch.multiple(programs, find=str, run=_echo),
+        contextlib.redirect_stdout(output),
+        contextlib.redirect_stderr(output),
+    ):
+        # To save time, the commands share one reading, and only one in `step` runs.
+        reader = stacks.reader_for("", lint.SYNTAX.read(["."]))
+        with mock.patch.object(stacks, "Reader", return_value=reader):
+            for run, options in _COMMANDS[len(tree) % step :: step]:
+                try:
+                    run([*options, "."], {})
+                except OperatorError as error:
+                    print(error)
+    text = output.getvalue()
+    assert "s3cret" not in text, "a secret is in the output"
+    assert not re.search("[\0\x1b\u202e\ud800-\udfff]", text), "the output is not escaped"
+    return text
+
+
+def _echo(words: Sequence[str], variables: dict[str, str], _limits: object) -> programs.Completed:
+    """Stand in for Helm, kustomize and Compose, which are too slow. Print their input as it is."""
+    top = Path(variables["TMPDIR"])
+    files = {path: path.read_bytes() for path in sorted(top.rglob("*")) if path.is_file()}
+    assert "s3cret" not in str(words), "a secret is in a command line"
+    assert b"s3cret-outside" not in b"".join(files.values()), "the copy has a file from outside"
+    if words[0] == "kustomize":
+        output = b"".join(data for path, data in files.items() if path.match("resources*"))
+    elif words[0] == "helm":
+        with tarfile.open(words[-1]) as chart:
+            templates = [chart.extractfile(item) for item in chart if "/templates/" in item.name]
+            output = b"\n---\n".join(file.read() for file in templates if file)
+    else:
+        # Without a file, Compose prints its version.
+        output = files.get(top / "0.yaml", b"2.0")
+        output = re.sub(rb"(?<=://app:)\$\{PASSWORD[^}]*\}(?=@db/)", b"s3cret", output)
+    return programs.Completed(0, output.decode(errors="replace"), "")
+
+
+def edit(data: bytes) -> None:
+    """Add a folder to a kustomization. All other values must stay as they are."""
+    text = data.decode(errors="replace") + "\n"
+    try:
+        (before,) = load_values(text)
+    except (InvalidYaml, ValueError):
+        return
+    with contextlib.suppress(editing.NotEditable):
+        after = part(load_first(editing.with_folder(text, "components", "gates")))
+        *kept, added = listed(after.pop("components"))
+        assert added in ("gates", "./gates")
+        assert kept == listed(part(before).pop("components", None))
+        assert after == before
+
+
+def patterns(data: bytes) -> None:
+    """Use a text as each kind of pattern. Its last line is the version or the path to match."""
+    pattern, _, subject = data.decode(errors="replace").rpartition("\n")
+    assert versions.best_match(pattern, [subject, "1.2.3"]) in (subject, "1.2.3", None)
+    IgnoreRules(pattern).excludes(subject, is_folder=True)
+    matches_file(PurePosixPath(subject), pattern)
+    matches_folder(PurePosixPath(subject), pattern)
+    repeatable(pattern)
+
+
+def migrations(tree: bytes) -> str:
+    """Compare folders with tables. Each tool has a folder, and its rows in `TOOL.csv`."""
+    files = files_in(tree)
+    results = []
+    with unpacked(files):
+        for name, tool in BY_NAME.items():
+            option = f"migration-dir={name}" if tool.files else f"migration={tool.example_id}"
+            if tool.history is None:
+                option += "#on-unknown-revision=wait"
+            target = grammar.parse(f"postgresql://app@db/shop#{option}")
+            assert isinstance(target, Target)
+            session = mock.Mock(peer="db", missing_table_hint="")
+            session.list_columns.return_value = [
+                ("public", tool.table, value.split()[0], "t", "t") for value in tool.values
+            ]
+            rows = files.get(f"{name}.csv", b"").decode(errors="replace").split()
+            session.select.return_value = [row.split(",") for row in rows]
+            try:
+                results.append(check_migrations(target, session, Attempt(math.inf, Shared())))
+            except NotReady as error:
+                results.append(error.verdict.seen)
+    return "\n".join(results)
