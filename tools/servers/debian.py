@@ -91,8 +91,16 @@ CLUSTER = (
     "runc",
     "socat",
 )
-IMAGE = ("binutils", "containerd", "podman", "skopeo")
-DOCKER = ("mmdebstrap", "openssl", "slirp4netns")
+IMAGE = (
+    "binutils",
+    "containerd",
+    "mariadb-server",
+    "podman",
+    "postgresql",
+    "redis-server",
+    "skopeo",
+)
+DOCKER = ("docker-registry", "mmdebstrap", "openssl", "skopeo", "slirp4netns")
 # The services that each package would start at boot.
 UNITS = {
     "beanstalkd": "beanstalkd.service beanstalkd.socket",
