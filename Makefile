@@ -111,6 +111,10 @@ docs: .venv/dev.stamp ## update the tables and the picture of the monitor's page
 site: .venv/docs.stamp ## build the documentation's site in build/site, and check its links
 	$(BIN)/python -m tools.site
 
+.PHONY: serve
+serve: .venv/docs.stamp ## serve that site on this machine, and print its address (ARGS="-a localhost:PORT")
+	@.venv/docs/bin/zensical serve $(ARGS)
+
 .PHONY: picture
 picture: .venv/dev.stamp ## create the picture in the README from a real run (needs root and Debian)
 	@$(BIN)/python -m tools.servers base services
@@ -160,6 +164,10 @@ docker-test: dist/image.stamp ## test the image with a real Docker engine and Co
 .PHONY: package
 package: dist/package.stamp ## build the Python package in dist: a wheel and a source archive
 
+.PHONY: names
+names: .venv/package.stamp ## name the owner's REPOSITORY=OWNER/NAME and IMAGE everywhere (see RELEASING.md)
+	@$(BIN)/python -m tools.names "$(REPOSITORY)" "$(IMAGE)"
+
 .PHONY: release-dry-run
 release-dry-run: image package ## rehearse a release: everything except signing and uploading
 	@$(BIN)/python -m tools.servers image
@@ -171,7 +179,7 @@ release-check: image package ## check that the change log, the tag and the built
 
 # This builds nothing: it pushes the files that an earlier job built and tested.
 .PHONY: release-image
-release-image: .venv/dev.stamp ## push the images to IMAGE_REPOSITORY and sign them
+release-image: .venv/dev.stamp ## push the images and sign them
 	$(BIN)/python -m image.release image
 
 .PHONY: lock
@@ -254,11 +262,12 @@ python:
 	$(BIN)/python -m pip install --quiet --no-deps --require-hashes -r requirements/fuzz.txt
 	@touch $@
 
-dist/image.stamp: $(shell find src image -type f -not -name '*.pyc' 2>/dev/null) pyproject.toml LICENSE $(wildcard requirements/image*.txt) | .venv/dev.stamp
+dist/image.stamp: $(shell find src image -type f -not -name '*.pyc' 2>/dev/null) pyproject.toml README.md LICENSE $(wildcard requirements/image*.txt) | .venv/dev.stamp
 	$(BIN)/python -m image.build
 	@touch $@
 
 dist/package.stamp: $(shell find src -type f -not -name '*.pyc' 2>/dev/null) pyproject.toml README.md LICENSE | .venv/dev.stamp
 	rm -f dist/service_precheck-*
 	$(BIN)/python -m build --no-isolation --outdir dist >/dev/null
+	$(BIN)/python -m twine check --strict dist/service_precheck-*
 	@touch $@

@@ -196,6 +196,12 @@ def test_wheel_metadata_matches_the_project(built: Path) -> None:
         assert f"\n{name}=service_precheck.cli.precheck:main" in entry_points.replace(" ", "")
 
 
+def test_package_has_a_description(built: Path) -> None:
+    """Both files pass twine's strict check, which fails without a description."""
+    files = built.glob("service_precheck-*")
+    subprocess.run([sys.executable, "-m", "twine", "check", "--strict", *files], check=True)
+
+
 def test_source_archive_is_complete(built: Path) -> None:
     """The source archive contains the package, its metadata and its licence."""
     (archive,) = built.glob("*.tar.gz")

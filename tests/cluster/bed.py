@@ -25,6 +25,7 @@ from typing import Any, ClassVar, Self
 
 import yaml
 
+from service_precheck.core.project import IMAGE
 from tools.cluster import __main__ as run
 from tools.cluster import images
 from tools.cluster.addons import KUBECTL
@@ -36,7 +37,7 @@ EXAMPLES = ROOT / "examples" / "kubernetes"
 EXPECTED = Path(__file__).with_name("expected")
 # Maps each image in the examples to the image that the tests use instead.
 IMAGES = {
-    "service-precheck": f"{images.REGISTRY}/service-precheck:1",
+    **dict.fromkeys(("service-precheck", IMAGE), f"{images.REGISTRY}/service-precheck:1"),
     "apache/hadoop": f"{images.REGISTRY}/hadoop:3.4.1",
     **dict.fromkeys(
         ("mariadb", "zookeeper", "gcr.io/etcd-development/etcd", "debian"),

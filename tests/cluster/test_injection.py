@@ -10,6 +10,7 @@ from collections.abc import Iterator
 import pytest
 import yaml
 
+from service_precheck.core.project import IMAGE
 from tests.cluster.bed import EXAMPLES, Cluster, Namespace, Object, gate_result, until
 from tests.cluster.test_basics import BUSYBOX, OURS
 from tests.cluster.test_manifests import RESTRICTED, blocks, named, pod_of
@@ -48,7 +49,7 @@ def policy(cluster: Cluster) -> Iterator[None]:
     effect."""
     (command,) = re.findall(r"^(sed .*) \| kubectl", PAGE, re.MULTILINE)
     text = subprocess.check_output(command, shell=True, cwd=FOLDER, text=True)
-    text = text.replace('image: "service-precheck"', f'image: "{OURS}"')
+    text = text.replace(f'image: "{IMAGE}"', f'image: "{OURS}"')
     cluster.kubectl("apply", "--filename=-", stdin=text)
     try:
         until(lambda: bool(order(admitted(cluster, pod(ANNOTATIONS)))), "the policy")

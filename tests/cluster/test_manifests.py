@@ -15,13 +15,13 @@ from pathlib import Path
 import pytest
 import yaml
 
+from service_precheck.core.project import IMAGE
 from tests.cluster.bed import EXAMPLES, IMAGES, ROOT, Cluster, Namespace, Object, gate_result, until
 from tests.cluster.test_basics import BUSYBOX, OURS
 from tools.cluster.settings import BIN, kubeconfig
 
 pytestmark = [pytest.mark.timeout(600)]
 
-PUBLIC = "service-precheck"
 RESTRICTED = "pod-security.kubernetes.io/enforce=restricted"
 # A service account that may read one ConfigMap.
 ACCOUNT = """
@@ -66,7 +66,7 @@ def pod_of(block: str, namespace: Namespace) -> Object:
     Replace the image and the namespace, and add a container for the app, which the block omits.
     """
     spec: Object = yaml.safe_load(
-        block.replace(f"image: {PUBLIC}\n", f"image: {OURS}\n").replace(
+        block.replace(f"image: {IMAGE}\n", f"image: {OURS}\n").replace(
             ".namespace", f".{namespace.name}"
         )
     )
@@ -253,7 +253,7 @@ def test_chart_renders(charts: Path) -> None:
 
     plain = gate()
     assert plain["name"] == "precheck"
-    assert plain["image"] == PUBLIC
+    assert plain["image"] == IMAGE
     assert plain["args"] == ["http://cache.there.svc/ready"]
     (block,) = blocks("posture:restricted")
     (documented,) = yaml.safe_load(block)["initContainers"]

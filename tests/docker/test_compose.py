@@ -15,6 +15,8 @@ import pytest
 import yaml
 
 from image.variants import Variant
+from service_precheck.cli.suggest import DEFAULT_IMAGE
+from service_precheck.core.project import IMAGE
 from tests.bed.guides import ROOT, commands, guide
 from tests.bed.process import need_cached
 from tests.docker.engine import Engine, Result, running_engine
@@ -72,7 +74,8 @@ class Project:
 @pytest.fixture(scope="module")
 def engine(dist: Path) -> Iterator[Engine]:
     with running_engine() as engine:
-        engine.load(dist / Variant.DEFAULT.archive, "service-precheck")
+        engine.load(dist / Variant.DEFAULT.archive, IMAGE)
+        engine.docker("tag", IMAGE, DEFAULT_IMAGE)
         engine.import_root(chroot.OLDER)
         engine.build_stand_ins("alpine:3", "postgres:17")
         engine.docker("tag", "postgres:17", "shop")

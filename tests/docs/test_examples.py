@@ -17,6 +17,7 @@ import yaml
 from service_precheck.cli import monitor
 from service_precheck.cli.gate import understand
 from service_precheck.cli.sources import Request
+from service_precheck.core.project import IMAGE
 from service_precheck.targets.groups import leaves
 from tests.bed.fixtures import Enter
 from tests.bed.names import ScriptedDNS
@@ -25,7 +26,6 @@ from tests.bed.world import Etc, World, resolv_conf
 
 ROOT = Path(__file__).parents[2]
 EXAMPLES = ROOT / "examples"
-IMAGE = "service-precheck"
 OTHER_IMAGE = "registry.example/service-precheck:1"
 MANIFESTS = sorted(
     path

@@ -18,6 +18,7 @@ import yaml
 
 from service_precheck import check
 from service_precheck.cli.gate import understand
+from service_precheck.core.project import REPOSITORY
 from tests.bed.daemon import Daemon
 from tests.bed.ports import free_port
 from tests.bed.process import need
@@ -29,7 +30,9 @@ PAGES = [*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md"), *(ROOT / "examples"
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
 def test_links_work(page: Path) -> None:
     """Each relative link in the documentation leads to an existing file, folder or heading."""
-    for link in re.findall(r"\]\(([^)\s]+)\)", page.read_text()):
+    # `make names` makes the README's links absolute.
+    text = re.sub(rf"https://[\w.]+/{REPOSITORY}/(blob/)?HEAD/", "", page.read_text())
+    for link in re.findall(r"\]\(([^)\s]+)\)", text):
         if "://" in link or link.startswith("mailto:"):
             continue
         path, _, anchor = link.partition("#")

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from service_precheck.core.project import REPOSITORY
 from tests.bed.action import ACTION, ROOT, Runner
 from tests.bed.fixtures import Enter
 from tests.bed.pages import ScriptedHTTP, page
@@ -45,7 +46,7 @@ def test_actionlint(tmp_path: Path) -> None:
     workflows = shutil.copytree(ROOT / ".github", tmp_path / ".github") / "workflows"
     for example in EXAMPLES:
         # actionlint checks the inputs only of a local action.
-        text = example.read_text().replace("OWNER/service-precheck@main", "./")
+        text = example.read_text().replace(f"{REPOSITORY}@main", "./")
         (workflows / example.name).write_text(text)
     # It checks only the steps of workflows, so give it a workflow with the action's steps.
     inputs = {name: {"type": "string"} for name in ACTION["inputs"]}

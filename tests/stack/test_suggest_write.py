@@ -408,8 +408,9 @@ def test_all_files_or_none() -> None:
 
 
 @pytest.mark.parametrize("arguments", [["."], [IMAGE, "-"], [IMAGE, "--output=helm", "."]])
-def test_wrong_usage(arguments: list[str]) -> None:
-    """`--write` needs an image, files, and patches."""
+def test_wrong_usage(arguments: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    """`--write` needs files and patches. It also needs an image, unless ours is published."""
+    monkeypatch.setattr(suggest, "IS_PUBLISHED", False)
     write(PLAIN)
     with pytest.raises(OperatorError, match="--write"):
         suggest.run(["--write", *arguments], {})

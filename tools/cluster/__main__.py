@@ -12,6 +12,8 @@ import sys
 import time
 from pathlib import Path
 
+from service_precheck.core.project import IMAGE, IS_PUBLISHED
+
 from . import images
 from .daemons import nodes
 from .settings import (
@@ -26,8 +28,8 @@ from .settings import (
     kubeconfig,
 )
 
-# The full name of the image that the manifests under `examples/` call `service-precheck`.
-IMAGE = "docker.io/library/service-precheck:latest"
+# The full name of the image in the manifests under `examples/`.
+FULL_NAME = f"{IMAGE}:latest" if IS_PUBLISHED else f"docker.io/library/{IMAGE}:latest"
 UNSHARE = "unshare --pid --fork --kill-child --mount --mount-proc --net --propagation private"
 PROGRAMS = (
     *("etcd", "coredns", "kube-apiserver", "kube-controller-manager", "kube-scheduler"),
@@ -117,7 +119,7 @@ def prepare_for_users() -> None:
     use."""
     for node in nodes():
         images.put(node, images.ours(ROOT / "dist" / "image"))
-        images.add_name(node, f"{images.REGISTRY}/service-precheck:1", IMAGE)
+        images.add_name(node, f"{images.REGISTRY}/service-precheck:1", FULL_NAME)
     program = STATE / "bin" / "kubectl"
     program.parent.mkdir(exist_ok=True)
     # kubectl does not accept options before the name of a plugin.
@@ -126,7 +128,7 @@ def prepare_for_users() -> None:
     inside = ["env", *settings, "nsenter", network, str(BIN / "kubectl")]
     program.write_text(f'#!/bin/sh\nexec {shlex.join(inside)} "$@"\n')
     program.chmod(0o755)
-    print("The nodes have the image service-precheck. To use kubectl, run this command:")
+    print(f"The nodes have the image {IMAGE}. To use kubectl, run this command:")
     print(f"export PATH={program.parent}:$PATH")
 
 

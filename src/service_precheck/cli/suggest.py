@@ -8,6 +8,7 @@ from functools import partial
 
 from service_precheck.command_line import Arguments
 from service_precheck.core.errors import Masked, Mistake, OperatorError
+from service_precheck.core.project import IMAGE, IS_PUBLISHED
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.reader import Reader
 from service_precheck.stack.inputs.repository import Inputs
@@ -25,6 +26,7 @@ from service_precheck.stack.suggest.writing.write import Planner, draft
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import DURATION, FLAG, TEXT, ValueKind, choice, write_duration
 
+from .gate import VERSION
 from .printing import print_error
 from .stacks import INPUT_OPTIONS, reader_for, report_gaps, require_objects, warn_about_fields
 from .syntax import Syntax
@@ -34,13 +36,12 @@ def _read_time_limit(text: str) -> object:
     return None if text == "none" else DURATION.read(text)
 
 
-# No image is published yet, so this name is only a placeholder.
-DEFAULT_IMAGE = "service-precheck"
+DEFAULT_IMAGE = f"{IMAGE}:{VERSION}" if IS_PUBLISHED else IMAGE
 FORMATS = ("component", "helm", "json", "policy")
 OPTIONS = (
     Option("output", choice(*FORMATS), "what to print", "component"),
-    Option("write", FLAG, "add the gates to the files; needs --image", False),
-    Option("image", TEXT, f"the image of the gates (default: {DEFAULT_IMAGE})"),
+    Option("write", FLAG, "add the gates to the files", False),
+    Option("image", TEXT, "the image of the gates (default: ours, if it is published)"),
     Option("services", FLAG, "also wait for the other services that a workload calls", False),
     Option(
         "time-limit",
@@ -111,7 +112,7 @@ def _check_usage_for_compose(parsed: Arguments, promise: Promise) -> None:
 def _write(parsed: Arguments, planner: Planner) -> int:
     reader = reader_for(SYNTAX.program, parsed)
     _check_usage_of_write(parsed, reader)
-    result = draft(reader, planner, parsed.options["image"])
+    result = draft(reader, planner, parsed.options["image"] or DEFAULT_IMAGE)
     # The new files may fix an error, such as a failed test in an earlier patch.
     inputs = require_objects(SYNTAX.program, reader.paths, reader.read(result.files))
     reader.boundary.write(result.files)
@@ -129,7 +130,7 @@ def _write(parsed: Arguments, planner: Planner) -> int:
 
 def _check_usage_of_write(parsed: Arguments, reader: Reader) -> None:
     output = parsed.options["output"]
-    if not parsed.options["image"]:
+    if not parsed.options["image"] and not IS_PUBLISHED:
         problem = "the gates need an image, and none is published yet"
         remedy = "build one, and add --image REGISTRY/service-precheck:TAG"
     elif output not in ("component", "json"):

@@ -11,6 +11,7 @@ from enum import IntEnum
 from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
+from service_precheck.core.project import documentation
 from service_precheck.core.verdict import NO_ANSWER, Verdict
 from service_precheck.targets.groups import Group, GroupKind
 from service_precheck.targets.target import NOBODY
@@ -151,7 +152,8 @@ def _negated(verdict: Verdict, *, is_gone: bool) -> Verdict:
     is_missing = verdict.cause in (*NOBODY, Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
     if is_missing and not verdict.inconclusive:
         # The operator may expect that these causes are enough. Their usual hints do not fit.
-        hint = "this does not prove that it is gone; see not(...) in docs/reference/targets.md"
+        page = documentation("reference/targets")
+        hint = f"this does not prove that it is gone; see not(...) in {page}"
     return verdict.replace(seen=f"{verdict.seen}, so it may still be there", hint=hint)
 
 

@@ -7,9 +7,11 @@ from collections.abc import Iterable, Iterator
 from importlib.util import find_spec
 from typing import NamedTuple
 
+from service_precheck.core.project import IMAGE
+
 from .problems import Problem
 
-FULL_IMAGE = "service-precheck:full"
+FULL_IMAGE = f"{IMAGE}:full"
 _OTHER_DRIVER = f" (the image {FULL_IMAGE} has only pymssql and oracledb)"
 INSTALL_DIALECT = (
     "run `pip install 'service-precheck[sql]'` with the packages of the dialect and its driver"

@@ -10,6 +10,7 @@ from typing import Protocol
 
 import yaml
 
+from service_precheck.core.project import IMAGE
 from tests.bed.fixtures import Enter
 from tests.bed.guides import commands, guide
 from tests.bed.process import Gate
@@ -38,7 +39,7 @@ class Deployer(Protocol):
 def with_test_image(manifest: Path) -> str:
     """Return the text of a manifest, with the name that the gate's image has in the tests."""
     text = manifest.read_text()
-    return text.replace("image: service-precheck", f"image: {IMAGES['service-precheck']}")
+    return text.replace(f"image: {IMAGE}", f"image: {IMAGES['service-precheck']}")
 
 
 class HelmDeployer:

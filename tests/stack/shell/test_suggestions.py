@@ -126,7 +126,7 @@ def test_unclear_goals(start: str) -> None:
 
 def test_a_loop_with_an_unknown_program() -> None:
     """The message refers to the documentation."""
-    assert "docs/guides/wait-scripts.md" in str(suggest(["until ./check; do sleep 1; done"]))
+    assert "guides/wait-scripts" in str(suggest(["until ./check; do sleep 1; done"]))
 
 
 def test_variables() -> None:

@@ -15,6 +15,7 @@ from service_precheck.catalogue.lookup import (
     login_rules,
 )
 from service_precheck.core.errors import Mistake, OperatorError, suggestion
+from service_precheck.core.project import documentation
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.paths import full_kind
 from service_precheck.targets.parsing.grammar import parse_all
@@ -27,7 +28,7 @@ from .upgrades import safer_waits
 from .waits import Address, File, Resource, ToolArguments, Wait, waits_in_variables, waits_of
 
 MAX_TARGETS = 20
-_PAGE = "see 'Replace a wait script' in the documentation (docs/guides/wait-scripts.md)"
+_PAGE = f"see 'Replace a wait script' in the documentation ({documentation('guides/wait-scripts')})"
 _VARIABLE = re.compile(r"\$\{([A-Za-z_]\w*)\}")
 # A name needs no suffix for the pod's own namespace.
 _OWN_NAMESPACE = re.compile(r"\.\$\(cat [\w/.]+/serviceaccount/namespace\)(?:\.svc[\w.]*)?")

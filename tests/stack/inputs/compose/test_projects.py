@@ -13,6 +13,7 @@ import pytest
 import yaml
 
 from service_precheck.cli import graph, lint, suggest
+from service_precheck.cli.suggest import DEFAULT_IMAGE
 from service_precheck.core.errors import OperatorError
 from service_precheck.stack.inputs.compose.variables import may_be_printed
 from service_precheck.stack.inputs.gaps import Unseen
@@ -89,7 +90,7 @@ def test_the_override_is_complete(run: Run, dot_env: str) -> None:
     assert rules(run, ".") == ["app no-wait"]
     assert gates(run) == {
         "app-ready": {
-            "image": "service-precheck",
+            "image": DEFAULT_IMAGE,
             "command": ["--ready-file=/dev/shm/ready", "--timeout=5m", "env(DATABASE_URL)"],
             "environment": {"DATABASE_URL": url},
             "healthcheck": {

@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import yaml
 
+from service_precheck.core.project import documentation
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import EnvVar, VolumeMount
 from service_precheck.stack.model.containers.gates import has_gate_image
@@ -117,4 +118,5 @@ def _migration_advice(job: Workload, strength: Strength) -> str:
     missing = "#migration=VERSION"
     if strength < Strength.DATABASE:
         missing = f"a login, the database and {missing}"
-    return f"{job} migrates it. To wait for that, add {missing}; see docs/guides/migrations.md"
+    page = documentation("guides/migrations")
+    return f"{job} migrates it. To wait for that, add {missing}; see {page}"

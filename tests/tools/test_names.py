@@ -1,0 +1,115 @@
+"""`make names` gives a copy of the project an owner."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import subprocess
+import sys
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from service_precheck.cli.gate import VERSION
+from service_precheck.core import project
+from tests.bed.guides import ROOT
+from tools import names
+
+REPOSITORY = "Example-Owner/Gate"
+IMAGE = "ghcr.io/example-owner/service-precheck"
+SITE = "https://example-owner.github.io/Gate/"
+OUTDATED = re.compile(
+    r"(published|PyPI|registry) yet|OWNER/|PATH-TO-CLONE|(pipx|tool) install \."
+    r"|(image\W+|--from=|FROM |docker .* )service-precheck"
+)
+
+
+@pytest.fixture(scope="module")
+def copy(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return a copy of the project that first got other names, and then those above."""
+    root = tmp_path_factory.mktemp("names")
+    for folder in ("docs", "examples", "src"):
+        shutil.copytree(ROOT / folder, root / folder, ignore=shutil.ignore_patterns("__pycache__"))
+    for file in ("README.md", "pyproject.toml", "zensical.toml"):
+        shutil.copy(ROOT / file, root)
+    names.main("first-owner/service-precheck", "first-owner.example:5000/service-precheck", root)
+    names.main(REPOSITORY, root=root)
+    return root
+
+
+def lines_with(pattern: re.Pattern[str], *folders: Path) -> list[str]:
+    files = [path for folder in folders for path in (folder, *folder.rglob("*")) if path.is_file()]
+    return [
+        f"{path}: {line}"
+        for path in files
+        for line in path.read_text(errors="replace").splitlines()
+        if pattern.search(line)
+    ]
+
+
+def precheck(copy: Path, *words: str | Path) -> subprocess.CompletedProcess[str]:
+    command = [sys.executable, "-m", "service_precheck", *words]
+    return subprocess.run(command, cwd=copy / "src", capture_output=True, text=True)
+
+
+def test_no_old_name_remains(copy: Path) -> None:
+    """No page or example keeps a placeholder, an earlier name, or a notice about publishing."""
+    assert lines_with(OUTDATED, copy / "README.md", copy / "docs", copy / "examples") == []
+    assert lines_with(re.compile("first-owner"), copy) == []
+    assert f"image: {IMAGE}\n" in (copy / "examples/kubernetes/first.yaml").read_text()
+    assert f"uses: {REPOSITORY}@" in (copy / "examples/ci/github.yml").read_text()
+
+
+def test_links_work_on_the_package_index(copy: Path) -> None:
+    """The package links to the repository and the site. Its description has no relative link."""
+    urls = tomllib.loads((copy / "pyproject.toml").read_text())["project"]["urls"]
+    assert (urls["Source"], urls["Documentation"]) == (f"https://github.com/{REPOSITORY}", SITE)
+    links = re.findall(r"\]\((.+?)\)", (copy / "README.md").read_text())
+    assert [link for link in links if not link.startswith("https://")] == []
+    assert f"https://raw.githubusercontent.com/{REPOSITORY}/HEAD/docs/pictures/live.svg" in links
+
+
+def test_suggest_writes_the_image(copy: Path, tmp_path: Path) -> None:
+    """`suggest --write` needs no `--image`, and pins its own version."""
+    manifest = Path(shutil.copy(ROOT / "examples/manifests/shop.yaml", tmp_path))
+    done = precheck(copy, "suggest", "--write", tmp_path)
+    assert done.returncode == 0, done.stderr
+    assert f"image: {IMAGE}:{VERSION}\n" in manifest.read_text()
+
+
+@pytest.mark.parametrize(
+    ("target", "hint"),
+    [
+        ("cockroachdb://db", f"{IMAGE}:full"),
+        ("until ./check; do sleep 1; done", f"{SITE}guides/wait-scripts/"),
+    ],
+)
+def test_hints_follow(copy: Path, target: str, hint: str) -> None:
+    """Hints name the owner's image and site."""
+    assert hint in precheck(copy, "check", target).stderr
+
+
+@pytest.mark.parametrize(
+    ("repository", "image"),
+    [
+        ("", ""),
+        ("https://github.com/a/b", ""),
+        ("a/b.git", ""),
+        ("a/b", "a/service-precheck"),
+        ("a/b", "registry.example/A/service-precheck"),
+        ("a/b", "registry.example/service-precheck:1"),
+        ("a/b", "registry.example/gate"),
+    ],
+)
+def test_invalid_name(copy: Path, repository: str, image: str) -> None:
+    """An invalid name changes nothing, and the error shows the right form."""
+    with pytest.raises(SystemExit, match=r"write (REPOSITORY|IMAGE)="):
+        names.main(repository, image, copy)
+    assert names.changes(copy, names.Names(REPOSITORY, IMAGE)) == {}
+
+
+def test_names_are_up_to_date() -> None:
+    """Once the project has an owner, the command has nothing to change. Otherwise, run it again."""
+    changed = names.changes(ROOT, names.Names(project.REPOSITORY, project.IMAGE))
+    assert (not changed) is project.IS_PUBLISHED, list(changed)
