@@ -15,8 +15,11 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.support.expected_conditions import element_to_be_clickable
 from selenium.webdriver.support.wait import WebDriverWait
 
+from service_precheck import check
 from tests.bed.browser import chromium, console
+from tests.bed.daemon import Daemon
 from tests.bed.guides import DOCS, ROOT
+from tests.bed.ports import free_port
 from tools import site
 
 pytestmark = [
@@ -55,6 +58,20 @@ def test_build_is_strict(
     status = site.main(tmp_path)
     assert message in "".join(capfd.readouterr())
     assert (status != 0) == bool(message)
+
+
+def test_make_serve(tmp_path: Path) -> None:
+    """`make serve` prints an address, which shows the first page."""
+    for name in ("Makefile", "zensical.toml"):
+        shutil.copy(ROOT / name, tmp_path)
+    (tmp_path / ".venv").symlink_to(ROOT / ".venv")
+    (tmp_path / "docs").mkdir()
+    (tmp_path / "docs/README.md").write_text("# Welcome\n")
+    place = f"127.0.0.1:{free_port()}"
+    make = ("make", f"--directory={tmp_path}", "--old-file=.venv/docs.stamp")
+    with Daemon(*make, "serve", f"ARGS=-a {place}") as server:
+        server.wait_until(lambda: f"http://{place}" in server.log)
+        server.wait_until(lambda: check(f"http://{place}/#contains=Welcome").ready)
 
 
 @pytest.fixture(scope="module")
