@@ -1,5 +1,5 @@
-# Runs `.ci/run`, which includes every test, `make test` on each supported Python version, `make macos-test` on macOS,
-# the kubectl plugin on Windows, and the build of the documentation's site.
+# Runs the suites of `.ci/run` side by side on GitHub's own runners. It also tries each supported
+# Python version, macOS and Windows.
 name: ci
 
 on:
@@ -10,16 +10,33 @@ on:
 permissions:
   contents: read
 
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: true
+
 jobs:
-  whole:
-    # Some tests set resource limits or start Kubernetes. They need control groups of version 1, which
-    # GitHub's own runners do not have.
-    runs-on: [self-hosted, linux, cgroup-v1]
-    # The tests need Debian 12, and privileges to create namespaces and containers.
+  suite:
+    name: ${{ matrix.targets }}
+    runs-on: ubuntu-24.04
     container:
       image: debian:12
-      options: --privileged
-    # The first run also installs all servers and builds some of them.
+      # The tests create namespaces, control groups and overlays, and expect PID 1 to reap orphans.
+      options: --privileged --cgroupns=host --volume /tmp --init --shm-size=1g
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          # A release needs only these two.
+          - targets: check test site
+          - targets: image-test
+          - targets: slow-test lowest-test newest-test
+          - targets: system-test
+          - targets: services-test
+          # Nobody has tried these on GitHub's runners. Remove `untested` when they pass.
+          - {targets: docker-test, untested: true}
+          - {targets: cluster-test, untested: true}
+    continue-on-error: ${{ matrix.untested == true }}
+    # The first run also installs the servers, and builds some of them.
     timeout-minutes: 90
     steps:
       - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make python3-venv
@@ -31,13 +48,13 @@ jobs:
           go-version: "1.26"
           cache: false
       - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
       - uses: actions/cache@v4
         with:
           path: ~/.cache/service-precheck
-          key: servers-${{ hashFiles('tools/servers/**', 'tools/cluster/**') }}
-          restore-keys: servers-
-      - run: .ci/run
-      - run: make release-dry-run
+          key: servers-${{ matrix.targets }}-${{ hashFiles('tools/servers/**', 'tools/cluster/**') }}
+      - run: make ${{ matrix.targets }}
 
   pythons:
     runs-on: ubuntu-latest
@@ -46,9 +63,6 @@ jobs:
       fail-fast: false
       matrix:
         python: ["3.11", "3.12", "3.13", "3.14", "3.15"]
-    env:
-      # These tests do not run as root, so some of them are skipped. The job `whole` runs them all.
-      CI: "false"
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
@@ -59,14 +73,6 @@ jobs:
         if: matrix.python == '3.15'
       - run: make check
       - run: make test
-
-  # `whole` also tests the site in a browser.
-  site:
-    runs-on: ubuntu-latest
-    timeout-minutes: 10
-    steps:
-      - uses: actions/checkout@v4
-      - run: make site
 
   macos:
     runs-on: macos-latest

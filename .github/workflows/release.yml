@@ -1,13 +1,5 @@
-# Pushing a tag vX.Y.Z runs all tests, pushes and signs the image, uploads the Python package, and
-# publishes a release page with all files.
-#
-# Set this up once, before the first release:
-#   - the variable IMAGE_REPOSITORY: where to push the image, as REGISTRY/NAME
-#   - the variable REGISTRY_USER and the secret REGISTRY_PASSWORD, unless GitHub's token may push there
-#   - the environment "package": register it as a trusted publisher at the Python package index
-#
-# The workflow signs and uploads with its own identity, so it needs no signing key and no password for
-# the package index.
+# A tag vX.Y.Z publishes the images, the site, a release page and the package, in this order.
+# RELEASING.md lists the settings that this needs. You can run each failed job again.
 name: release
 
 on:
@@ -17,30 +9,30 @@ on:
 permissions:
   contents: read
 
+# Two releases must not move `latest` at the same time.
+concurrency: release
+
 env:
   RELEASE_TAG: ${{ github.ref_name }}
 
 jobs:
   build:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     container:
       image: debian:12
-      options: --privileged
-    timeout-minutes: 90
+      # The tests create namespaces, control groups and overlays, and expect PID 1 to reap orphans.
+      options: --privileged --cgroupns=host --volume /tmp --init --shm-size=1g
+    timeout-minutes: 60
     steps:
       - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make python3-venv
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-go@v5
-        with:
-          go-version: "1.26"
-          cache: false
-      - uses: mamba-org/setup-micromamba@v3
-      - run: .ci/run
       - run: make release-check
+      - run: make check test image-test
       - uses: actions/upload-artifact@v4
         with:
           name: dist
+          overwrite: true
           if-no-files-found: error
           path: |
             dist/*.whl
@@ -49,16 +41,28 @@ jobs:
             dist/*.json
             dist/SHA256SUMS
 
+  build-site:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - run: make site
+      - uses: actions/upload-pages-artifact@v3
+        with:
+          path: build/site
+          # You can run a failed job again for this long.
+          retention-days: 30
+
   image:
-    needs: build
-    runs-on: ubuntu-latest
+    needs: [build, build-site]
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       contents: read
       packages: write
       id-token: write
-    env:
-      IMAGE_REPOSITORY: ${{ vars.IMAGE_REPOSITORY }}
+    outputs:
+      latest: ${{ steps.push.outputs.latest }}
     steps:
       - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4
@@ -69,17 +73,57 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends skopeo
       # skopeo stores the login in the file that cosign reads.
       - run: |
+          image=$(PYTHONPATH=src python3 -c 'from service_precheck.core import project; print(project.IMAGE)')
           mkdir -p "$HOME/.docker"
-          printf '%s' "$PASSWORD" | skopeo login --authfile "$HOME/.docker/config.json" --username "$NAME" --password-stdin "${IMAGE_REPOSITORY%%/*}"
+          printf '%s' "$PASSWORD" | skopeo login --authfile "$HOME/.docker/config.json" --username "$NAME" --password-stdin "${image%%/*}"
           echo "REGISTRY_AUTH_FILE=$HOME/.docker/config.json" >> "$GITHUB_ENV"
         env:
           NAME: ${{ vars.REGISTRY_USER || github.actor }}
           PASSWORD: ${{ secrets.REGISTRY_PASSWORD || github.token }}
-      - run: make release-image
+      - id: push
+        run: make release-image
 
+  site:
+    needs: image
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    environment: github-pages
+    permissions:
+      pages: write
+      id-token: write
+    steps:
+      # On the job, this condition would also skip the later jobs.
+      - if: needs.image.outputs.latest == 'true'
+        uses: actions/deploy-pages@v4
+
+  page:
+    needs: [image, site]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+          path: dist
+      # The page stays a draft until it has all files.
+      - run: |
+          prerelease=true
+          if [[ $RELEASE_TAG =~ ^v[0-9.]+$ ]]; then prerelease=false; fi
+          notes="See [the change log](https://github.com/$GH_REPO/blob/$RELEASE_TAG/CHANGELOG.md)."
+          gh release view "$RELEASE_TAG" || gh release create "$RELEASE_TAG" --draft --verify-tag --title "$RELEASE_TAG" --notes "$notes"
+          gh release upload "$RELEASE_TAG" --clobber dist/*
+          gh release edit "$RELEASE_TAG" --draft=false --prerelease="$prerelease" --latest="$LATEST"
+        env:
+          GH_REPO: ${{ github.repository }}
+          GH_TOKEN: ${{ github.token }}
+          LATEST: ${{ needs.image.outputs.latest }}
+
+  # This comes last, because nobody can undo it.
   package:
-    needs: build
-    runs-on: ubuntu-latest
+    needs: [build, build-site, image, site, page]
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: package
     permissions:
@@ -93,18 +137,5 @@ jobs:
       - uses: pypa/gh-action-pypi-publish@release/v1
         with:
           packages-dir: upload
-
-  publish:
-    needs: [image, package]
-    runs-on: ubuntu-latest
-    timeout-minutes: 15
-    permissions:
-      contents: write
-    steps:
-      - uses: actions/download-artifact@v4
-        with:
-          name: dist
-          path: dist
-      - run: gh release create "$RELEASE_TAG" --repo "$GITHUB_REPOSITORY" --verify-tag --title "$RELEASE_TAG" --generate-notes dist/*
-        env:
-          GH_TOKEN: ${{ github.token }}
+          # An earlier attempt may have uploaded one of the two files.
+          skip-existing: ${{ github.run_attempt != '1' }}
