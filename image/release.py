@@ -1,7 +1,7 @@
 """Release the files in `dist`, which `make image package` builds.
 
     python -m image.release check     check that all versions agree, and write dist/SHA256SUMS
-    python -m image.release image     check, then push the images to $IMAGE_REPOSITORY and sign them
+    python -m image.release image     check, then push the images and sign them
     python -m image.release dry-run   check, then push the images to a temporary local registry
 
 A dry run cannot sign or upload anything, because this needs the identity of the CI job. It prints
@@ -25,8 +25,10 @@ import tempfile
 import time
 import tomllib
 import zipfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
+
+from service_precheck.core.project import IMAGE, IS_PUBLISHED, REPOSITORY
 
 from .packages import Failed
 from .variants import Variant
@@ -67,6 +69,11 @@ def check() -> None:
     tag = os.environ.get("RELEASE_TAG", "")
     if tag and tag != f"v{version}":
         problems.append(f"the tag is {tag}, but pyproject.toml has version {version}")
+    repository = os.environ.get("GITHUB_REPOSITORY", REPOSITORY)
+    if tag and repository != REPOSITORY:
+        problems.append(
+            f"the files name the repository {REPOSITORY}; run `make names REPOSITORY={repository}`"
+        )
     entry = re.search(r"^## (\S+) \((.+)\)$", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
     if entry is None or entry.group(1) != version:
         problems.append(f"the first version in CHANGELOG.md is not {version}")
@@ -90,42 +97,82 @@ def check() -> None:
 
 
 def release() -> None:
-    """Push the images to $IMAGE_REPOSITORY and sign them. Raise Failed if a step fails."""
-    repository = os.environ.get("IMAGE_REPOSITORY", "")
-    if not repository:
-        raise Failed(
-            "IMAGE_REPOSITORY is not set; use a name like registry.example/service-precheck"
-        )
+    """Push the images and sign them. Raise Failed if a step fails."""
+    if not IS_PUBLISHED:
+        raise Failed("the image has no registry; run `make names REPOSITORY=OWNER/NAME`")
     check()
-    for variant in Variant:
-        pushed = _push(variant, repository)
-        for command in _signing(variant, f"{repository}@{pushed}"):
-            _run(command)
+    moved = publish(IMAGE, _version(), sign=_run)
+    # The site and the release's page follow `latest`.
+    if output := os.environ.get("GITHUB_OUTPUT"):
+        with open(output, "a") as file:
+            print(f"latest={json.dumps('latest' in moved)}", file=file)
 
 
 def dry_run() -> None:
     """Do everything except signing and uploading. Raise Failed if a step fails."""
     check()
     with _registry() as address:
-        for variant in Variant:
-            _rehearse(variant, f"{address}/service-precheck")
+        publish(f"{address}/service-precheck", _version(), sign=_announce)
     print("a release would upload:", *(path.name for path in _artefacts(_version())[:2]))
 
 
-def _rehearse(variant: Variant, repository: str) -> None:
-    """Push an image to a local registry, and print the commands that would sign it."""
-    pushed = _push(variant, repository, "--dest-tls-verify=false")
-    raw = subprocess.check_output(
-        ["skopeo", "inspect", "--raw", "--tls-verify=false", f"docker://{repository}@{pushed}"]
+def publish(image: str, version: str, sign: Callable[[list[str]], None]) -> list[str]:
+    """Push both images with all their tags, and return the moving tags of the default image.
+
+    `sign` runs a command of cosign. No tag moves before both images are signed and public. If this
+    raises Failed, you can call it again.
+    """
+    for variant in Variant:
+        digest = _push(variant, image, version)
+        for command in _signing(variant, f"{image}@{digest}"):
+            sign(command)
+    moving = moving_tags(version, _public_tags(image))
+    for variant in Variant:
+        for tag in moving:
+            _push(variant, image, tag)
+    return moving
+
+
+def moving_tags(version: str, existing: Iterable[str]) -> list[str]:
+    """Return those of `X.Y` and `latest` for which no existing tag is a newer release."""
+    own = _numbers(version)
+    if not own:
+        return []
+    newer = [numbers for numbers in map(_numbers, existing) if numbers > own]
+    tags = []
+    if all(numbers[:2] != own[:2] for numbers in newer):
+        tags.append(version.rpartition(".")[0])
+    if not newer:
+        tags.append("latest")
+    return tags
+
+
+def _numbers(tag: str) -> tuple[int, ...]:
+    """Return the numbers of `X.Y.Z`, or none for a pre-release or any other tag."""
+    if not re.fullmatch(r"\d+\.\d+\.\d+", tag):
+        return ()
+    return tuple(map(int, tag.split(".")))
+
+
+def _public_tags(image: str) -> list[str]:
+    """Return the tags that everybody can see. Raise Failed if the image is private."""
+    options = ["--no-creds", f"--tls-verify={_has_tls(image)}"]
+    listed = subprocess.run(
+        ["skopeo", "list-tags", *options, f"docker://{image}"], stdout=subprocess.PIPE
     )
-    if f"sha256:{hashlib.sha256(raw).hexdigest()}" != pushed:
-        raise Failed(f"the registry returned another image than the pushed {pushed}")
-    print(f"pushed {pushed}, and the registry returned the same image")
-    reference = f"$IMAGE_REPOSITORY@{pushed}"
-    for command in _signing(variant, reference):
-        print(
-            "a release would run:", shlex.join(command).replace(shlex.quote(reference), reference)
-        )
+    if listed.returncode != 0:
+        raise Failed(f"cannot read {image} without a login; make it public, and run this job again")
+    tags: list[str] = json.loads(listed.stdout)["Tags"]
+    return tags
+
+
+def _has_tls(image: str) -> bool:
+    """Return False for the local registry of a rehearsal."""
+    return not image.startswith("127.0.0.1:")
+
+
+def _announce(command: list[str]) -> None:
+    print("a release would run:", shlex.join(command))
 
 
 def _version() -> str:
@@ -170,7 +217,7 @@ def _read(archive: tarfile.TarFile, name: str) -> bytes:
     return reader.read()
 
 
-def _push(variant: Variant, repository: str, *options: str) -> str:
+def _push(variant: Variant, image: str, tag: str) -> str:
     """Push the images of all architectures, and return their digest."""
     if not shutil.which("skopeo"):
         raise Failed("this needs skopeo; install the Debian package skopeo")
@@ -178,7 +225,8 @@ def _push(variant: Variant, repository: str, *options: str) -> str:
         source = f"oci-archive:{DIST / variant.archive}"
         # The pushed image must have the digest that was tested.
         command = ["skopeo", "copy", "--all", "--preserve-digests", "--digestfile", digest.name]
-        _run([*command, *options, source, f"docker://{repository}:{variant.suffixed(_version())}"])
+        options = ["--quiet", "--retry-times=3", f"--dest-tls-verify={_has_tls(image)}"]
+        _run([*command, *options, source, f"docker://{image}:{variant.tag(tag)}"])
         return Path(digest.name).read_text().strip()
 
 

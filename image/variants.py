@@ -13,6 +13,12 @@ class Variant(StrEnum):
         """Return this image's form of a tag or a name, such as `0.2.0-full`."""
         return name if self is Variant.DEFAULT else f"{name}-{self}"
 
+    def tag(self, tag: str) -> str:
+        """Return this image's form of a tag. For `latest`, that is `full`, not `latest-full`."""
+        if self is Variant.FULL and tag == "latest":
+            return "full"
+        return self.suffixed(tag)
+
     @property
     def folder(self) -> str:
         """The folder with the OCI layout."""

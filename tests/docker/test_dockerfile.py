@@ -1,7 +1,8 @@
-"""`docker build .` builds the same image as `make image`. This engine has containerd's store."""
+"""Docker builds, loads and pulls the images of `make image`. This engine has containerd's store."""
 
 from __future__ import annotations
 
+import json
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -9,9 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from image import packages, wheels
+from image import packages, release, wheels
 from image.variants import Variant
 from tests.bed.guides import ROOT
+from tests.bed.process import need
+from tests.bed.registry import oci_registry
+from tests.bed.world import inside
 from tests.docker.engine import HERE, Engine, running_engine
 from tests.image.containers import Image
 from tools.servers import chroot
@@ -77,6 +81,28 @@ def test_loads_the_archive(engine: Engine, dist: Path) -> None:
     assert "io.containerd.snapshotter" in engine.docker("info")
     engine.load(dist / Variant.DEFAULT.archive, "service-precheck")
     assert "ready" in engine.docker("run", "--network=none", "service-precheck", "localhost")
+
+
+def test_pulls_each_tag_of_a_release(engine: Engine, dist: Path, tmp_path: Path) -> None:
+    """After a release to a real registry, each of the six tags has the tested digest, and runs."""
+    need("skopeo", "skopeo")
+    tags = {
+        Variant.DEFAULT: ("1.2.3", "1.2", "latest"),
+        Variant.FULL: ("1.2.3-full", "1.2-full", "full"),
+    }
+
+    def push_and_pull() -> None:
+        with oci_registry(tmp_path) as address:
+            image = f"{address}/owner/service-precheck"
+            release.publish(image, "1.2.3", sign=print)
+            for variant in Variant:
+                index = json.loads((dist / variant.folder / "index.json").read_text())
+                for tag in tags[variant]:
+                    name = f"{image}:{tag}"
+                    assert index["manifests"][0]["digest"] in engine.docker("pull", name)
+                    assert "ready" in engine.docker("run", "--network=none", name, "localhost")
+
+    inside(f"/proc/{engine.init}/ns/net", push_and_pull)
 
 
 def debian_packages(image: Image) -> dict[str, bytes]:

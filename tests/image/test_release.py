@@ -14,7 +14,10 @@ from typing import Any
 import pytest
 import yaml
 
+from image.packages import Failed
+from image.release import moving_tags, publish
 from tests.bed.process import need
+from tests.bed.registry import LOGIN, oci_registry
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -47,10 +50,9 @@ def test_dry_run_does_everything_except_signing_and_uploading(artefacts: Path) -
     need("skopeo", "skopeo")
     done = release("dry-run", artefacts)
     assert done.returncode == 0, done.stderr
-    pushed = re.findall(r"pushed (sha256:\w{64}), and the registry returned the same", done.stdout)
-    assert len(set(pushed)) == 2
+    signed = re.findall(r"would run: cosign sign .*@(sha256:\w{64})", done.stdout)
+    assert len(set(signed)) == 2
     assert f"/service-precheck:{VERSION}-full\n" in done.stdout
-    assert "would run: cosign sign --yes --recursive $IMAGE_REPOSITORY@sha256:" in done.stdout
     assert f"would upload: service_precheck-{VERSION}-py3-none-any.whl" in done.stdout
     sums = subprocess.run(["sha256sum", "--check", "SHA256SUMS"], cwd=artefacts)
     assert sums.returncode == 0
@@ -77,11 +79,60 @@ def test_refuses_files_of_another_build(artefacts: Path, tmp_path: Path) -> None
     assert "does not contain image.spdx.json" in done.stderr
 
 
-def test_refuses_to_push_without_a_repository(artefacts: Path) -> None:
-    """There is no default registry: IMAGE_REPOSITORY must name one."""
-    done = release("image", artefacts, IMAGE_REPOSITORY="")
+def test_refuses_the_names_of_another_repository(artefacts: Path) -> None:
+    """The release stops if its owner has not run `make names`."""
+    done = release("check", artefacts, RELEASE_TAG=f"v{VERSION}", GITHUB_REPOSITORY="a/fork")
     assert done.returncode == 1
-    assert "IMAGE_REPOSITORY" in done.stderr
+    assert "make names REPOSITORY=a/fork" in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("version", "existing", "moving"),
+    [
+        ("0.3.0", "0.3.0 0.3.0-full sha256-0.sig", "0.3 latest"),
+        ("0.10.0", "0.9.0 0.9 latest", "0.10 latest"),
+        ("0.3.1", "0.3.0 0.4.0rc1", "0.3 latest"),
+        ("0.3.1", "0.3.0 0.4.0", "0.3"),
+        ("0.3.0", "0.3.0 0.3.1", ""),
+        ("0.4.0rc1", "0.3.0", ""),
+    ],
+)
+def test_tags_move_only_forward(version: str, existing: str, moving: str) -> None:
+    """A pre-release, a patch of an old series and a repeated old release leave `latest` alone."""
+    assert moving_tags(version, existing.split()) == moving.split()
+
+
+def test_stops_while_the_image_is_private(
+    dist: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """`latest` appears only in a second attempt, after the owner has made the image public."""
+    monkeypatch.setenv("REGISTRY_AUTH_FILE", str(tmp_path / "logins.json"))
+    skopeo = need("skopeo", "skopeo")
+    user, password = LOGIN.split(":")
+    with oci_registry(tmp_path, is_private=True) as address:
+        login = [skopeo, "login", "--tls-verify=false", "-u", user, "-p", password, address]
+        subprocess.run(login, check=True)
+        with pytest.raises(Failed, match="make it public"):
+            publish(f"{address}/gate", "1.2.3", sign=print)
+    with oci_registry(tmp_path) as address:
+        listing = [skopeo, "list-tags", "--tls-verify=false", f"docker://{address}/gate"]
+        assert b"latest" not in subprocess.check_output(listing)
+        publish(f"{address}/gate", "1.2.3", sign=print)
+        assert b"latest" in subprocess.check_output(listing)
+
+
+def test_upload_comes_last() -> None:
+    """Nobody can undo the package's upload, so its job waits for all others."""
+    jobs = yaml.safe_load((ROOT / ".github/workflows/release.yml").read_text())["jobs"]
+    upload = jobs.pop("package")
+    assert set(upload["needs"]) == jobs.keys()
+
+
+def test_github_runs_every_suite() -> None:
+    """Each suite of the Makefile appears in the workflow `ci`."""
+    suites = re.findall(r"^([a-z]+-test):", (ROOT / "Makefile").read_text(), re.MULTILINE)
+    jobs = str(yaml.safe_load((ROOT / ".github/workflows/ci.yml").read_text())["jobs"])
+    assert [suite for suite in suites if suite not in jobs] == []
 
 
 @pytest.mark.parametrize("path", WORKFLOWS, ids=lambda path: path.stem)
@@ -95,7 +146,7 @@ def test_workflows_only_use_make(path: Path) -> None:
     called = {target for line in commands for target in re.findall(r"\bmake ([a-z-]+)", line)}
     called -= {"python"}  # `apt-get install make python3` does not run make
     assert called <= targets
-    assert any(".ci/run" in command for command in commands)
+    assert "self-hosted" not in path.read_text()
     assert not [line for line in commands if re.search(r"\bpip\b|pytest|image\.build", line)]
     assert all("timeout-minutes" in job for job in workflow["jobs"].values())
     assert workflow["permissions"] == {"contents": "read"}
