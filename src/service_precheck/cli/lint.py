@@ -1,4 +1,4 @@
-"""`precheck lint`: find mistakes about waiting in Kubernetes manifests."""
+"""`precheck lint`: find mistakes about waiting in manifests or Compose files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`precheck suggest`: write the gates that Kubernetes manifests lack."""
+"""`precheck suggest`: write the gates that manifests or Compose files lack."""
 
 from __future__ import annotations
 
