@@ -126,6 +126,12 @@ def test_a_whole_secret_provides_the_key(home: Namespace) -> None:
     assert gets_gate(home, whole)
 
 
+def test_the_gate_has_the_cpu_of_the_application(home: Namespace) -> None:
+    """The chart's limit is a number, and its request is a text."""
+    resources = admitted(home.cluster, pod(home))["spec"]["initContainers"][-1]["resources"]
+    assert (resources["requests"]["cpu"], resources["limits"]["cpu"]) == ("50m", "1")
+
+
 def test_hostile_text_stays_text(home: Namespace) -> None:
     """Quotes, line breaks and other characters from a chart arrive unchanged."""
     gate = admitted(home.cluster, pod(home))["spec"]["initContainers"][-1]

@@ -19,6 +19,7 @@ _CONTAINER = {
         {"name": "REDIS_HOST", "value": "cache"},
         {"name": "REDIS_PASSWORD_FILE", "value": "/keys/cache"},
     ],
+    "resources": {"requests": {"cpu": "50m"}, "limits": {"cpu": 1}},
     "volumeMounts": [{"name": "files", "mountPath": "/keys/cache", "subPath": HOSTILE}],
 }
 _FILES = {"secretName": "cache", "items": [{"key": "word", "path": HOSTILE}]}

@@ -19,6 +19,7 @@ from service_precheck.stack.suggest.output.policy import policies, promise_of_po
 from service_precheck.stack.suggest.output.report import as_json
 from service_precheck.stack.suggest.output.summary import summary
 from service_precheck.stack.suggest.plan import plan
+from service_precheck.stack.suggest.suggestion import share_cpu
 from service_precheck.stack.suggest.timing import DEFAULT_TIME_LIMIT
 from service_precheck.stack.suggest.writing.notes import notes
 from service_precheck.stack.suggest.writing.write import Planner, draft
@@ -88,9 +89,11 @@ def _print(parsed: Arguments, planner: Planner) -> int:
         case "helm":
             text = init_containers(plans, image)
         case "policy":
+            share_cpu(plans)
             promise = promise_of_policies(plans, image)
             text = policies(plans, image)
         case _:
+            share_cpu(plans)
             promise = promise_of_component(plans, image)
             text = component(plans, image)
     _report(text, inputs, summary(promise, inputs))

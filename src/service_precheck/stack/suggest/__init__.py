@@ -10,6 +10,7 @@
 | `risks/`, `deadlocks` | why a gate might never reach a server |
 | `delivery` | how a gate reaches a workload, and which gates a run promises |
 | `suggestion` | the result for one dependency |
+| `resources` | the gate's CPU and memory |
 | `checks/` | the strongest target that the manifests justify |
 | `security/` | what the application demands before it sends a password |
 | `settings/` | which variables and files belong to a connection, and which a gate can share |

@@ -34,6 +34,7 @@ from service_precheck.targets.parsing.variables import REFERENCE
 from .deadlocks import TrialStart
 from .delivery import why_undeliverable
 from .migrations import note_migrations
+from .resources import TOO_LITTLE_MEMORY, gate_resources
 from .suggestion import Suggestion
 from .timing import DEFAULT_TIME_LIMIT, earliest_position, unlimited_waits
 
@@ -64,6 +65,9 @@ def plan(
     for workload, *_ in stack.template_users.values():
         suggestions += _for_workload(workload, stack, with_services=with_services)
     for suggestion in suggestions:
+        suggestion.resources = gate_resources(suggestion.workload, stack)
+        if not suggestion.reason and not suggestion.resources.has_enough_memory:
+            suggestion.reason = TOO_LITTLE_MEMORY
         if obstacle := why_undeliverable(suggestion, stack):
             suggestion.reason = obstacle
     trial = TrialStart(suggestions, stack)

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Hashable, Iterable, Mapping
+from dataclasses import dataclass, field, replace
 
 from service_precheck.stack.model.api.sources import EnvVar
 from service_precheck.stack.model.needs.evidence import Evidence
@@ -12,6 +12,8 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.suggest.checks.check import Strength, TargetCheck
 from service_precheck.targets.values import write_duration
+
+from .resources import GateResources, smallest
 
 
 @dataclass(eq=False)
@@ -27,6 +29,7 @@ class Suggestion:
     time_limit: the seconds after which the workload starts anyway, or None to wait for ever.
     earliest_position: the number of init containers that must run before the check.
     migration: the Job that migrates the same database, if any.
+    resources: those of the whole gate.
     """
 
     workload: Workload
@@ -40,6 +43,7 @@ class Suggestion:
     time_limit: float | None = None
     earliest_position: int = 0
     migration: Workload | None = None
+    resources: GateResources = field(default_factory=GateResources)
 
     @property
     def target(self) -> str:
@@ -80,6 +84,23 @@ def gates_in(suggestions: list[Suggestion]) -> dict[Workload, list[Suggestion]]:
         if not suggestion.reason:
             gates[suggestion.workload.template_owner].append(suggestion)
     return dict(gates)
+
+
+def share_cpu(plans: Plans, place: Callable[[Workload, Stack], Hashable] | None = None) -> None:
+    """Give the copies of a workload the same CPU, so that one patch or policy fits them all.
+
+    Clusters often differ only in their sizes. With `place`, only copies in the same place share.
+    """
+    copies = defaultdict[Hashable, list[Suggestion]](list)
+    for stack, suggestions in plans.items():
+        for workload, gate in gates_in(suggestions).items():
+            if not gate[0].resources.is_prescribed:
+                home = place(workload, stack) if place else None
+                copies[home, workload.kind, workload.patch_name] += gate
+    for suggestions in copies.values():
+        cpu = smallest(suggestion.resources.cpu for suggestion in suggestions)
+        for suggestion in suggestions:
+            suggestion.resources = replace(suggestion.resources, cpu=cpu)
 
 
 def any_of(targets: Iterable[str]) -> str:

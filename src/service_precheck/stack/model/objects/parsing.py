@@ -13,6 +13,7 @@ from .autoscalers import Autoscaler, ScaledObject
 from .base import Object
 from .configs import ConfigMap, Secret
 from .events import Event
+from .limits import LimitRange, ResourceQuota
 from .networking import NetworkPolicy, Service
 from .operators.applications import Application
 from .operators.custom import CustomResource
@@ -44,6 +45,8 @@ _CLASSES: dict[str, type[Object]] = {
     "pod": Pod,
     "persistentvolumeclaim": Claim,
     "event": Event,
+    "limitrange": LimitRange,
+    "resourcequota": ResourceQuota,
     # Traffic
     "service": Service,
     "ingress.networking.k8s.io": Ingress,

@@ -13,14 +13,12 @@ from service_precheck.stack.model.api.sources import EnvVar, VolumeMount
 from service_precheck.stack.model.containers.gates import has_gate_image
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.suggest.checks.check import Strength, TargetCheck
+from service_precheck.stack.suggest.resources import GateResources
 from service_precheck.stack.suggest.suggestion import Suggestion
 
 from .text import as_yaml, comment, nested
 
 _HARDENING = """\
-resources:
-  requests: {cpu: 10m, memory: 48Mi}
-  limits: {memory: 64Mi}
 securityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -42,7 +40,15 @@ def gate_container(gate: list[Suggestion], image: str, variables: list[EnvVar]) 
         text += nested("env", as_yaml(variables))
     if mounts := gate_mounts(gate):
         text += nested("volumeMounts", as_yaml(mounts))
-    return text + _HARDENING
+    return text + _resources(gate[0].resources) + _HARDENING
+
+
+def _resources(resources: GateResources) -> str:
+    fields = {}
+    for name, cpu in (("requests", resources.cpu.request), ("limits", resources.cpu.limit)):
+        fields[name] = {"cpu": cpu} if cpu else {}
+        fields[name]["memory"] = resources.memory
+    return nested("resources", as_yaml(fields))
 
 
 def gate_variables(gate: list[Suggestion]) -> list[EnvVar]:

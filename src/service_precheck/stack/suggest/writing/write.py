@@ -19,11 +19,11 @@ from service_precheck.stack.suggest.delivery import (
     carrier_of,
     rejects_patch,
 )
-from service_precheck.stack.suggest.suggestion import Suggestion, gates_in
+from service_precheck.stack.suggest.suggestion import Suggestion, gates_in, share_cpu
 
 from .blocks import BEGIN_MARKER, blocks_in, own_blocks, without_blocks
 from .edits import edited_files
-from .scope import Scope, file_of, used_paths
+from .scope import Scope, file_of, home_of, used_paths
 from .slots import COMPONENT, Slot, Survey, find_slots
 from .trial import Surprise, surprises
 
@@ -54,6 +54,7 @@ def draft(reader: Reader, planner: Planner, image: str) -> Draft:
     texts = _files_with_blocks(current, reader.boundary)
     bare = reader.read({file: without_blocks(text).encode() for file, text in texts.items()})
     survey = Survey(scope, current, bare, {stack: _plan(planner, stack) for stack in bare.stacks})
+    share_cpu(survey.plans, _home_of_gate)
 
     places = [(file, key) for file, text in texts.items() for key in own_blocks(text)]
     slots = list(filter(survey.is_named, find_slots(survey.plans, image, places)))
@@ -71,6 +72,10 @@ def draft(reader: Reader, planner: Planner, image: str) -> Draft:
     edited = [block.key for text in texts.values() for block in blocks_in(text) if block.is_edited]
     files = edited_files(slots, reader.boundary)
     return Draft(files, _promise(slots, survey), earlier, edited, has_failed)
+
+
+def _home_of_gate(workload: Workload, stack: Stack) -> Path:
+    return home_of(carrier_of(workload, stack) or workload)
 
 
 def _plan(planner: Planner, stack: Stack) -> list[Suggestion]:
