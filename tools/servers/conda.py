@@ -26,6 +26,7 @@ SERVICES = {
     "minio-server=2025.01.20.14.49.07=hbcca054_1": ("minio",),
     "mongodb=8.0.23=h8ca7601_0": ("mongod", "mongos"),
     "nodejs=22.22.3=h273caaf_0": ("node", "npm"),
+    "ollama=0.24.0=cpu_hacd46da_0": ("ollama",),
     "temporalio-cli=1.7.0=h643be8f_0": ("temporal",),
     "vault=2.0.1=hfc2019e_0": ("vault",),
     "seaweedfs=4.09=hfc2019e_0": ("weed",),

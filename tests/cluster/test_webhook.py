@@ -1,0 +1,93 @@
+"""The documented recipe for an admission webhook."""
+
+from __future__ import annotations
+
+import base64
+import re
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.bed.daemon import Daemon
+from tests.bed.guides import DOCS, blocks
+from tests.bed.ports import free_port
+from tests.bed.tls import Authority
+from tests.cluster import webhook
+from tests.cluster.bed import Namespace, new, until
+from tests.cluster.test_basics import OURS
+
+pytestmark = pytest.mark.timeout(300)
+
+SUCCEEDED = "--for=jsonpath={.status.phase}=Succeeded"
+RECIPE = (DOCS / "schemes/others.md").read_text().partition("## An admission webhook")[2]
+
+
+def start_gate(namespace: Namespace, kind: str) -> None:
+    """Start a pod with the recipe's targets and permission."""
+    (block,) = blocks(RECIPE, "yaml")
+    gate = yaml.safe_load(block.replace("/shop/", f"/{namespace.name}/"))
+    if kind == "mutating":
+        (option,) = re.findall(r"`(#json=.+?)`", RECIPE)
+        gate["args"] = [gate["args"][0] + option]
+    gate |= {"name": "precheck", "image": OURS, "args": ["--verbose", *gate["args"]]}
+    account = f"--serviceaccount={namespace.name}:default"
+    namespace.kubectl("create", "role", "trial", "--verb=create", "--resource=configmaps")
+    namespace.kubectl("create", "rolebinding", "trial", "--role=trial", account)
+    namespace.apply(new("Pod", "gate", spec={"restartPolicy": "Never", "containers": [gate]}))
+
+
+@contextmanager
+def registered(namespace: Namespace, kind: str, port: int, ca: Path) -> Iterator[None]:
+    """Let the API server call the webhook for the ConfigMaps of one namespace."""
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "resources": ["configmaps"]}
+    hook = {
+        "name": "teams.example.org",
+        "admissionReviewVersions": ["v1"],
+        "sideEffects": "None",
+        "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace.name}},
+        "rules": [rule | {"operations": ["CREATE"]}],
+        "clientConfig": {
+            "url": f"https://127.0.0.1:{port}/{kind}",
+            "caBundle": base64.b64encode(ca.read_bytes()).decode(),
+        },
+    }
+    full_kind = f"{kind.title()}WebhookConfiguration"
+    version = "admissionregistration.k8s.io/v1"
+    namespace.apply(new(full_kind, namespace.name, version, webhooks=[hook]))
+    try:
+        yield
+    finally:
+        namespace.cluster.kubectl("delete", full_kind, namespace.name)
+
+
+@pytest.mark.parametrize(
+    ("kind", "unregistered"), [("validating", "201 Created"), ("mutating", "[unexpected-body]")]
+)
+def test_the_gate_opens_when_the_webhook_admits(
+    namespace: Namespace, tmp_path: Path, kind: str, unregistered: str
+) -> None:
+    """The gate waits while the webhook is not registered, is down, or denies everything."""
+
+    def log() -> str:
+        return namespace.kubectl("logs", "gate", check=False)
+
+    def wait_for_log(text: str) -> None:
+        until(lambda: text in log(), text)
+
+    port, loaded = free_port(), tmp_path / "loaded"
+    start_gate(namespace, kind)
+    wait_for_log(unregistered)
+    with Authority() as authority, registered(namespace, kind, port, authority.file):
+        wait_for_log("returned 500")
+        certificate = authority.issue("127.0.0.1")
+        words = map(str, (webhook.__file__, port, certificate.chain, certificate.key, loaded))
+        with Daemon(*namespace.cluster.inside(sys.executable, *words)):
+            # An attempt after the first denial shows that the gate is still closed.
+            until(lambda: log().count("returned 409") > 2, "further attempts")
+            loaded.touch()
+            namespace.kubectl("wait", "pod/gate", SUCCEEDED, "--timeout=120s")
+    assert "trial" not in namespace.kubectl("get", "configmaps", "--output=name")
