@@ -4,6 +4,8 @@ nav:
   - Guides:
       - Kubernetes: guides/kubernetes.md
       - Flux: guides/flux.md
+      - Helm with Flux: guides/helm.md
+      - Argo CD: guides/argo-cd.md
       - Docker Compose: guides/compose.md
       - Your own image: guides/own-image.md
       - CI: guides/ci.md

@@ -3,6 +3,7 @@ those that need Kubernetes are in `tests/cluster`."""
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 import subprocess
@@ -15,11 +16,16 @@ import yaml
 from service_precheck.cli.gate import understand
 from tests.bed.guides import DOCS, ROOT, blocks, commands, guide
 from tests.bed.ports import free_port
-from tests.bed.process import TOOLBOX, Gate, run
+from tests.bed.process import TOOLBOX, Gate, need_cached, run
 
 RUN = re.compile(r"<!-- run -->\n```console\n\$ precheck (.*?)\n(.*?)```", re.DOTALL)
 PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
 RUNS = [found for page in PAGES for found in RUN.findall(page.read_text())]
+
+
+def assert_shown(printed: str, shown: str) -> None:
+    pattern = ".*".join(map(re.escape, shown.split("...\n")))
+    assert re.fullmatch(pattern, printed, re.DOTALL), printed
 
 
 def test_first_success() -> None:
@@ -38,8 +44,7 @@ def test_first_success() -> None:
 def test_shown_output(command: str, shown: str) -> None:
     """A command after the mark `run` prints what its page shows. `...` stands for any lines."""
     printed = run(*shlex.split(command), command=TOOLBOX, cwd=ROOT).stdout
-    pattern = ".*".join(map(re.escape, shown.split("...\n")))
-    assert re.fullmatch(pattern, printed, re.DOTALL), printed
+    assert_shown(printed, shown)
 
 
 def test_every_sample_of_manifests_is_in_use() -> None:
@@ -78,6 +83,33 @@ def test_repository_for_flux(tmp_path: Path) -> None:
     text = "".join(path.read_text() for path in (tmp_path / "shop").glob("*.yaml"))
     assert set(re.findall(r"\.(\w+)\.svc", text)) == {namespace}
     assert set(re.findall(r"image: (.*precheck.*)", text)) == {push.split()[-1]}
+
+
+@pytest.mark.system
+@pytest.mark.timeout(180)
+@pytest.mark.parametrize(
+    ("name", "result"),
+    [("helm", "flux/precheck/kustomization.yaml"), ("argo-cd", "argo-cd/gates.yaml")],
+)
+def test_gates_for_a_chart(tmp_path: Path, name: str, result: str) -> None:
+    """Each command prints what the guide shows, and the chart gets a gate that logs in."""
+    folders = (Path(sys.executable).parent, Path(need_cached("helm")).parent, os.environ["PATH"])
+    env = {"PATH": os.pathsep.join(map(str, folders)), "HOME": str(tmp_path)}
+    clone, repository = tmp_path / "clone", tmp_path / "gitops"
+    clone.mkdir()
+    (clone / "examples").symlink_to(ROOT / "examples")
+
+    def shell(script: str, folder: Path) -> str:
+        words = ["sh", "-ec", script]
+        return subprocess.check_output(
+            words, cwd=folder, env=env, stderr=subprocess.STDOUT, text=True
+        )
+
+    shell("".join(blocks(guide(name), "sh")), clone)
+    for step in "".join(blocks(guide(name), "console")).split("$ ")[1:]:
+        command, _, shown = step.partition("\n")
+        assert_shown(shell(command, repository), shown)
+    assert "postgresql://db:5432/shop#user=app" in (repository / result).read_text()
 
 
 def test_recipe_for_migrations_is_the_example() -> None:

@@ -26,7 +26,11 @@ def test_all_words() -> None:
 
 
 @pytest.mark.parametrize(
-    "name", ["kubernetes", "flux", "compose", "own-image", "ci", "pytest", "django", "fastapi"]
+    "name",
+    [
+        *("kubernetes", "flux", "helm", "argo-cd", "compose", "own-image"),
+        *("ci", "pytest", "django", "fastapi"),
+    ],
 )
 def test_guide(name: str) -> None:
     """Each of the first guides has at most 400 words, including the files that it shows."""
