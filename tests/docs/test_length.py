@@ -5,24 +5,15 @@ from __future__ import annotations
 import pytest
 
 from tests.bed.guides import DOCS, ROOT, guide
-from tools.docs_tables import MARKS
-
-FILES = [path for path in DOCS.rglob("*") if path.is_file()]
 
 
 def words(text: str) -> int:
     return len(text.split())
 
 
-def test_words_by_hand() -> None:
-    """Without pictures and generated parts, the documentation has at most 40,000 words."""
-    texts = (path.read_text() for path in FILES if path.parent.name != "pictures")
-    assert sum(words(MARKS.sub("", text)) for text in texts) <= 40_000
-
-
 def test_all_words() -> None:
-    """All files in `docs/` together have fewer than 50,000 words."""
-    assert sum(len(path.read_bytes().split()) for path in FILES) < 50_000
+    """All pages together have fewer than 40,000 words, with their code and generated parts."""
+    assert sum(words(page.read_text()) for page in DOCS.rglob("*.md")) < 40_000
 
 
 @pytest.mark.parametrize(
