@@ -148,7 +148,6 @@ def limits(field: Field, *, quick: bool) -> Iterator[Row]:
             # Start each program in a new control group. In a shared group, the CPU time of one
             # program would count towards the limit of the next.
             with Cgroup(cpu=0.1) as group:
-                groups = list(group.folders.values())
-                run = scene.launcher.run(command(ports.address(0)), groups=groups)
+                run = scene.launcher.run(command(ports.address(0)), groups=group.folders)
             times[name].append((run.ended - run.began) * MILLI)
     yield Row("limit/10", "time from start to exit, with 10% of a CPU", "ms", times)

@@ -17,9 +17,9 @@ from typing import NamedTuple, TypeVar
 
 from bench import store
 from tests.cluster.bed import Cluster
-from tools.cluster.settings import CONTROL_GROUPS, control_group
+from tools import cgroups
+from tools.cluster.settings import control_group
 
-CPU = CONTROL_GROUPS / "cpuacct"
 # The machine is quiet if other programs use at most MAX_BUSY_PERCENT percent of its CPU time during
 # QUIET_SECONDS seconds. We wait at most TIMEOUT_SECONDS seconds for this.
 MAX_BUSY_PERCENT, QUIET_SECONDS, TIMEOUT_SECONDS = 10.0, 3.0, 600.0
@@ -33,12 +33,8 @@ T = TypeVar("T")
 def kept(cluster: Cluster) -> Iterator[None]:
     """Move the cluster and this process into the cluster's control group, which counts their CPU
     time."""
-    before = next(
-        line.rpartition(":")[2]
-        for line in Path("/proc/self/cgroup").read_text().splitlines()
-        if "cpuacct" in line.split(":")[1].split(",")
-    )
-    group = CPU / control_group() / "own"
+    before = cgroups.folder("cpuacct", cgroups.own_group("cpuacct"))
+    group = cgroups.folder("cpuacct", f"{control_group()}/own")
     group.mkdir(exist_ok=True)
     space = os.readlink(f"/proc/{cluster.first}/ns/pid")
     for folder in Path("/proc").glob("[0-9]*"):
@@ -46,17 +42,12 @@ def kept(cluster: Cluster) -> Iterator[None]:
             inside = os.readlink(folder / "ns" / "pid") == space
             # The pods already belong to the cluster's control group.
             if inside and "/kubepods" not in (folder / "cgroup").read_text():
-                move(int(folder.name), group)
-    move(os.getpid(), group)
+                cgroups.move(int(folder.name), group)
+    cgroups.move(os.getpid(), group)
     try:
         yield
     finally:
-        move(os.getpid(), CPU / before.lstrip("/"))
-
-
-def move(pid: int, group: Path) -> None:
-    """Move a process into a group. Its future children start there, too."""
-    (group / "cgroup.procs").write_text(str(pid))
+        cgroups.move(os.getpid(), before)
 
 
 class Account(NamedTuple):
@@ -78,7 +69,7 @@ class Account(NamedTuple):
 
 def account() -> Account:
     """Return the current counters."""
-    own = int((CPU / control_group() / "cpuacct.usage").read_text()) / 1e9
+    own = cgroups.cpu_seconds(control_group())
     return Account(store.jiffies(), time.monotonic(), own)
 
 

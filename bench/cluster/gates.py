@@ -16,7 +16,8 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Self
 
-from tools.cluster.settings import CONTROL_GROUPS, NODES, control_group
+from tools import cgroups
+from tools.cluster.settings import NODES, control_group
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -37,10 +38,9 @@ class Used(NamedTuple):
 class Sampler:
     """Reads the control groups of all containers, until the context ends."""
 
-    def __init__(self, hierarchies: Path = CONTROL_GROUPS, group: str = "") -> None:
+    def __init__(self, group: str = "") -> None:
         group = group or control_group()
-        self._memory = hierarchies / "memory"
-        self._cpu = hierarchies / "cpuacct"
+        self._cpu = cgroups.folder("cpuacct")
         self._roots = [Path(group, node, "kubepods") for node in NODES]
         self._seen: dict[str, Used] = {}
         self._stop = threading.Event()
@@ -71,11 +71,10 @@ class Sampler:
                     for container in folders(pod):
                         self._look_at(container)
 
-    def _look_at(self, group: Path) -> None:
-        peak = self._memory / group.relative_to(self._cpu) / "memory.max_usage_in_bytes"
+    def _look_at(self, container: Path) -> None:
+        group = str(container.relative_to(self._cpu))
         try:
-            cpu = int((group / "cpuacct.usage").read_text()) / 1e9
-            self._seen[group.name] = Used(cpu, int(peak.read_text()))
+            self._seen[container.name] = Used(cgroups.cpu_seconds(group), cgroups.peak_bytes(group))
         except OSError:
             # The container ended in the meantime.
             return

@@ -19,10 +19,9 @@ from typing import Any, NamedTuple
 
 from bench.launch import Failed
 from tests.cluster.bed import Cluster
+from tools import cgroups
 from tools.cluster.daemons import AUDIT, WRITES, nodes
 from tools.cluster.settings import control_group
-
-from .account import CPU, move
 
 Event = dict[str, Any]
 SYSTEM = "kube-system"
@@ -121,18 +120,19 @@ class Meters:
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
-        self._groups: dict[str, list[Path]] = {"kubelet": [], "containerd": []}
+        self._groups: dict[str, list[str]] = {"kubelet": [], "containerd": []}
         for node in nodes():
             marks = {
                 "kubelet": (f"--config={node.folder}/kubelet.json",),
                 "containerd": (f"{node.folder}/containerd.toml", str(node.socket)),
             }
             for kind, groups in self._groups.items():
-                group = CPU / control_group() / f"{node.name}-{kind}"
-                group.mkdir(exist_ok=True)
+                group = f"{control_group()}/{node.name}-{kind}"
+                folder = cgroups.folder("cpuacct", group)
+                folder.mkdir(exist_ok=True)
                 groups.append(group)
                 for pid in processes(*marks[kind]):
-                    move(pid, group)
+                    cgroups.move(pid, folder)
 
     def read(self) -> Reading:
         """Return the current totals."""
@@ -150,7 +150,7 @@ class Meters:
         )
 
     def _cpu(self, kind: str) -> float:
-        return sum(int((group / "cpuacct.usage").read_text()) / 1e9 for group in self._groups[kind])
+        return sum(cgroups.cpu_seconds(group) for group in self._groups[kind])
 
 
 def coredns(cluster: Cluster) -> str:

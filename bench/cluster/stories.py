@@ -27,7 +27,8 @@ from bench.launch import Failed
 from bench.results import MEBI, MILLI, Row
 from bench.rivals import GATE, Field
 from tests.cluster.bed import EXAMPLES, Cluster, Namespace, until
-from tools.cluster.settings import CONTROL_GROUPS, NODES, control_group
+from tools import cgroups
+from tools.cluster.settings import NODES, control_group
 
 from . import images, meters
 from .account import account, quiet, undisturbed
@@ -313,7 +314,7 @@ def happened(namespace: Namespace) -> int:
 def containers() -> int:
     """Return the number of containers with a control group, including those that hold a pod's
     namespaces."""
-    cpu = CONTROL_GROUPS / "cpuacct" / control_group()
+    cpu = cgroups.folder("cpuacct", control_group())
     return sum(
         len(folders(pod))
         for node in NODES

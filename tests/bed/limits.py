@@ -8,8 +8,7 @@
 | `Cgroup(pids=20)`           | the program has at most 20 processes and threads            |
 
 Use a `Cgroup` as a context manager, and start the program within its `with` block. `group.peak` is
-the group's highest memory use. `group.stat(...)` reads a number from the group's files. The machine
-must have cgroup v1.
+the group's highest memory use.
 
 If process 1 does not handle a signal, the kernel drops the signal. If SIGKILL ends process 1, the
 exit status is that of `unshare`, which is 1 instead of 137.
@@ -29,6 +28,7 @@ from typing import TYPE_CHECKING, Self
 import pytest
 
 from tests.bed.process import need, need_root
+from tools import cgroups
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -55,7 +55,7 @@ PID1 = Pid1()
 
 
 class Cgroup:
-    """A cgroup (v1) that limits the memory (in bytes), the CPU time (in CPUs) and the number of
+    """A cgroup that limits the memory (in bytes), the CPU time (in CPUs) and the number of
     processes."""
 
     rank = 20
@@ -65,32 +65,31 @@ class Cgroup:
     def __init__(
         self, *, memory: int | None = None, cpu: float | None = None, pids: int | None = None
     ) -> None:
-        self._limits: dict[str, dict[str, int]] = {}
-        if memory is not None:
-            self._limits["memory"] = {"memory.limit_in_bytes": memory}
-        if cpu is not None:
-            self._limits["cpu"] = {
-                "cpu.cfs_period_us": 100_000,
-                "cpu.cfs_quota_us": round(cpu * 100_000),
-            }
-        if pids is not None:
-            self._limits["pids"] = {"pids.max": pids}
-        name = f"bed-{os.getpid()}-{next(self._numbers)}"
-        self.folders = {kind: Path("/sys/fs/cgroup", kind, name) for kind in self._limits}
+        self._memory, self._cpu, self._pids = memory, cpu, pids
+        limits = {"memory": memory, "cpu": cpu, "pids": pids}
+        self._controllers = [name for name, limit in limits.items() if limit is not None]
+        self.name = f"bed-{os.getpid()}-{next(self._numbers)}"
+        self.folders = sorted({cgroups.folder(name, self.name) for name in self._controllers})
 
     def __enter__(self) -> Self:
         need_root("a cgroup")
-        for kind, folder in self.folders.items():
-            if not (folder.parent / "cgroup.procs").exists():
-                pytest.skip(f"needs the cgroup v1 hierarchy {folder.parent}")
+        for controller in self._controllers:
+            if not cgroups.has(controller):
+                pytest.skip(f"needs writable cgroups with the controller {controller}")
+        cgroups.prepare()
+        for folder in self.folders:
             # Remove cgroups that killed test processes have left behind.
             for orphan in folder.parent.glob("bed-*-*"):
                 if not Path("/proc", orphan.name.split("-")[1]).exists():
                     with contextlib.suppress(OSError):
                         orphan.rmdir()
             folder.mkdir()
-            for name, value in self._limits[kind].items():
-                (folder / name).write_text(str(value))
+        if self._memory is not None:
+            cgroups.limit_memory(self.name, self._memory)
+        if self._cpu is not None:
+            cgroups.limit_cpu(self.name, self._cpu)
+        if self._pids is not None:
+            (cgroups.folder("pids", self.name) / "pids.max").write_text(str(self._pids))
         return self
 
     def __exit__(
@@ -99,12 +98,12 @@ class Cgroup:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        for folder in self.folders.values():
+        for folder in self.folders:
             end = time.monotonic() + 30
             while folder.exists():
-                for pid in (folder / "cgroup.procs").read_text().split():
+                for pid in cgroups.processes(folder):
                     with contextlib.suppress(ProcessLookupError):
-                        os.kill(int(pid), signal.SIGKILL)
+                        os.kill(pid, signal.SIGKILL)
                 with contextlib.suppress(OSError):
                     folder.rmdir()
                 assert time.monotonic() < end, f"{folder} stays busy"
@@ -117,16 +116,10 @@ class Cgroup:
         The program's own command line follows.
         """
         script = 'for f in {}; do echo $$ > "$f/cgroup.procs" || exit 125; done; exec "$@"'
-        folders = " ".join(shlex.quote(str(folder)) for folder in self.folders.values())
+        folders = " ".join(shlex.quote(str(folder)) for folder in self.folders)
         return ["/bin/sh", "-c", script.format(folders), "sh"]
 
     @property
     def peak(self) -> int:
         """The highest memory use of the group, in bytes."""
-        return int((self.folders["memory"] / "memory.max_usage_in_bytes").read_text())
-
-    def stat(self, kind: str, file: str, field: str) -> int:
-        """Return a number from a file of the group, like `stat("cpu", "cpu.stat",
-        "nr_throttled")`."""
-        lines = (self.folders[kind] / file).read_text().splitlines()
-        return next(int(line.split()[1]) for line in lines if line.split()[0] == field)
+        return cgroups.peak_bytes(self.name)

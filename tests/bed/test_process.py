@@ -19,6 +19,7 @@ import pytest
 from tests.bed.daemon import Daemon
 from tests.bed.limits import PID1, Cgroup
 from tests.bed.process import Gate, need, need_cached, need_root
+from tools import cgroups
 from tools.servers.paths import link
 
 PYTHON = [sys.executable, "-I", "-S", "-c"]
@@ -184,7 +185,7 @@ def test_memory_limit() -> None:
             with Gate(f"b'x' * {size}", command=PYTHON, inside=[group]) as gate:
                 assert gate.wait().status == status
             assert group.peak >= min(size, 32 << 20)
-        assert not any(folder.exists() for folder in group.folders.values())
+        assert not any(folder.exists() for folder in group.folders)
 
 
 @pytest.mark.system
@@ -193,7 +194,7 @@ def test_cpu_limit() -> None:
     script = "import time\nwhile time.process_time() < 0.1: pass"
     with Cgroup(cpu=0.1) as group, Gate(script, command=PYTHON, inside=[group]) as gate:
         assert gate.wait().seconds > 0.4
-        assert group.stat("cpu", "cpu.stat", "nr_throttled") > 0
+        assert cgroups.cpu_statistics(group.name)["nr_throttled"] > 0
 
 
 @pytest.mark.system

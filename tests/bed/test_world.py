@@ -182,8 +182,8 @@ def test_everything_together(world: World) -> None:
 
     It still sees the machine's cgroups.
     """
-    script = "cat /etc/hosts; echo $$; ls /sys/fs/cgroup; cat /proc/1/cgroup"
     with Cgroup(memory=64 << 20) as group, Etc(hosts="here\n") as etc:
+        script = f"cat /etc/hosts; echo $$; cat {group.folders[0]}/cgroup.procs"
         inside: list[Wrapper] = [PID1, group, etc, world]
         done = run(script, command=["/bin/sh", "-c"], inside=inside)
         with Gate(command=["sleep", "1000"], inside=inside) as gate:
@@ -191,8 +191,7 @@ def test_everything_together(world: World) -> None:
             gate.signal(signal.SIGKILL)
             assert gate.wait().status != 0
     assert done.stdout.startswith("here\n1\n")
-    assert "memory" in done.stdout.split()
-    assert f"memory:/{group.folders['memory'].name}" in done.stdout
+    assert "1" in done.stdout.splitlines()[2:]
 
 
 def test_cleanup() -> None:

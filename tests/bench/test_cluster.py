@@ -19,6 +19,7 @@ from bench.cluster.ways import WAYS, is_gate, pod_spec, rewritten, ungated
 from bench.launch import Failed
 from bench.rivals import GATE, NSLOOKUP, WAIT4X
 from tests.cluster.bed import EXAMPLES, IMAGES
+from tools import cgroups
 from tools.cluster.airflow import NAME, REQUIREMENTS
 from tools.cluster.images import REGISTRY
 
@@ -336,23 +337,31 @@ def test_disturbed_runs_are_repeated() -> None:
         assert list(left) == []
 
 
-def test_sampler_keeps_the_last_figures(tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_v2", [False, True])
+def test_sampler_keeps_the_last_figures(
+    is_v2: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The sampler keeps the last figures of a container that has ended.
 
     It has no figures for a container that it has never seen.
     """
+    monkeypatch.setattr(cgroups, "ROOT", tmp_path)
+    monkeypatch.setattr(cgroups, "IS_V2", is_v2)
+    if is_v2:
+        cpu = "{}/cpu.stat"
+        files = {cpu: "usage_usec 25000\nuser_usec 20000\n", "{}/memory.peak": "4096\n"}
+    else:
+        cpu = "cpuacct/{}/cpuacct.usage"
+        files = {cpu: "25000000\n", "memory/{}/memory.max_usage_in_bytes": "4096\n"}
     for kind in ("", "besteffort"):
         for name in ("gate", "app"):
-            where = Path("cluster/node-1/kubepods", kind, f"pod{kind}", kind + name)
-            for hierarchy, file, value in (
-                ("cpuacct", "cpuacct.usage", 25_000_000),
-                ("memory", "memory.max_usage_in_bytes", 4096),
-            ):
-                (tmp_path / hierarchy / where).mkdir(parents=True, exist_ok=True)
-                (tmp_path / hierarchy / where / file).write_text(f"{value}\n")
-    sampler = Sampler(tmp_path, "cluster")
+            group = Path("cluster/node-1/kubepods", kind, f"pod{kind}", kind + name)
+            for pattern, text in files.items():
+                file = tmp_path / pattern.format(group)
+                file.parent.mkdir(parents=True, exist_ok=True)
+                file.write_text(text)
+    sampler = Sampler("cluster")
     sampler.look()
-    gone = tmp_path / "cpuacct/cluster/node-1/kubepods/pod/gate"
-    (gone / "cpuacct.usage").unlink()
+    (tmp_path / cpu.format("cluster/node-1/kubepods/pod/gate")).unlink()
     sampler.look()
     assert sampler.used(["gate", "besteffortgate", "never"]) == [Used(0.025, 4096)] * 2

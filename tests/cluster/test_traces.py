@@ -20,9 +20,10 @@ import pytest
 
 from tests.bed.fixtures import Enter
 from tests.cluster.bed import ROOT, Cluster, Namespace, until
+from tools import cgroups
 from tools.cluster.images import REGISTRY
 from tools.cluster.inside import FOLDERS, KERNEL
-from tools.cluster.settings import CONTROL_GROUPS, STATE, STATUS
+from tools.cluster.settings import STATE, STATUS
 
 pytestmark = [pytest.mark.timeout(300)]
 
@@ -72,7 +73,8 @@ def traces(marks: set[str]) -> list[str]:
     """Return the machine's mounts, control groups, folders and processes that contain one of these
     marks."""
     found = Path("/proc/self/mountinfo").read_text().splitlines()
-    found += map(str, [*CONTROL_GROUPS.glob("*/*"), *STATE.parent.iterdir()])
+    for folder in (*cgroups.hierarchies(), STATE.parent):
+        found += map(str, folder.iterdir())
     for process in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
             command = (process / "cmdline").read_bytes().decode(errors="replace")

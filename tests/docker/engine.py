@@ -16,6 +16,7 @@ import pytest
 from tests.bed.daemon import Daemon
 from tests.bed.guides import ROOT
 from tests.bed.process import need, need_root
+from tools import cgroups
 from tools.servers import chroot
 
 HERE = Path(__file__).parent
@@ -94,12 +95,13 @@ class Engine:
 def running_engine(*options: str | Path) -> Iterator[Engine]:
     """Run dockerd with these options, and without a route to the outside."""
     need_root("Docker")
+    cgroups.prepare()
     namespaces = ("--mount", "--net", "--pid", "--ipc", "--uts")
     with ExitStack() as stack:
         work = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="precheck-docker-")))
-        stack.callback(_remove_control_group, work.name)
+        stack.callback(cgroups.remove, work.name)
         script = ("sh", HERE / "engine.sh", _need(chroot.DOCKER), work, ROOT)
-        words = map(str, (*script, f"--cgroup-parent={work.name}", *options))
+        words = map(str, (*script, f"--cgroup-parent=/{work.name}", *options))
         daemon = stack.enter_context(Daemon("unshare", *namespaces, "--kill-child", *words))
         engine = Engine(daemon, work)
         # The kernel ends all containers together with the first process of the namespace.
@@ -112,9 +114,3 @@ def _need(root: chroot.Root) -> Path:
     if not root.folder.exists():
         pytest.skip(f"needs {root.folder}, which `make docker-test` installs")
     return root.folder
-
-
-def _remove_control_group(name: str) -> None:
-    for folder, _, _ in os.walk("/sys/fs/cgroup", topdown=False):
-        if name in Path(folder).parts:
-            os.rmdir(folder)

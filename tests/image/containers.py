@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
 from tests.bed.process import Gate, need, need_root
+from tools import cgroups
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -113,6 +114,7 @@ class Container(Gate):
     ) -> None:
         need_root("a container")
         runc = need("runc", "runc")
+        cgroups.prepare()
         settings = image.config["config"]
         own_user, own_group = map(int, settings["User"].split(":"))
         resources: Json = {"devices": [{"allow": False, "access": "rwm"}]}
@@ -203,13 +205,11 @@ class Container(Gate):
 
     def peak(self) -> int:
         """Return the container's peak memory in bytes, including the page cache."""
-        group = Path("/sys/fs/cgroup/memory", self.identity)
-        return int((group / "memory.max_usage_in_bytes").read_text())
+        return cgroups.peak_bytes(self.identity)
 
     def resident(self) -> int:
         """Return the peak memory of the container's only process in bytes, including shared
         libraries."""
-        group = Path("/sys/fs/cgroup/memory", self.identity)
-        (process,) = (group / "cgroup.procs").read_text().split()
+        (process,) = cgroups.processes(cgroups.folder("memory", self.identity))
         status = Path(f"/proc/{process}/status").read_text()
         return int(status.partition("VmHWM:")[2].split()[0]) << 10

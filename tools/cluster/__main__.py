@@ -12,11 +12,12 @@ import sys
 import time
 from pathlib import Path
 
+from tools import cgroups
+
 from . import images
 from .daemons import nodes
 from .settings import (
     BIN,
-    CONTROL_GROUPS,
     NUMBER,
     OWNER,
     ROOT,
@@ -40,10 +41,8 @@ def missing() -> str:
     """Return why a cluster cannot run on this machine, or an empty string if it can."""
     if sys.platform != "linux" or os.geteuid() != 0:
         return "it needs root on Linux"
-    if not (CONTROL_GROUPS / "memory" / "cgroup.procs").exists():
-        return (
-            f"it needs control groups of version 1, and {CONTROL_GROUPS} has none (see cgroups(7))"
-        )
+    if not cgroups.has("memory"):
+        return "it needs writable cgroups with the controller memory"
     names = [name for name in PROGRAMS if not (BIN / name).exists()]
     names += [name for name in TOOLS if shutil.which(name) is None]
     if not names:
@@ -90,6 +89,7 @@ def up(owner: int = 0) -> int:
         print("the cluster is already running", file=sys.stderr)
         return 0
     sweep()
+    cgroups.prepare()
     STATE.mkdir(parents=True)
     OWNER.write_text(str(owner))
     NUMBER.write_text(f"{os.getpid()}-{time.monotonic_ns() & 0xFFFFFF:x}")
@@ -135,7 +135,7 @@ def clean_up_later(outer: int, owner: int) -> None:
 
     If the owner was killed, this process also removes the cluster's files.
     """
-    groups = " ".join(str(hierarchy / control_group()) for hierarchy in CONTROL_GROUPS.iterdir())
+    groups = " ".join(str(hierarchy / control_group()) for hierarchy in cgroups.hierarchies())
     down = shlex.join([sys.executable, "-m", "tools.cluster", "down"])
     script = f"""
     while kill -0 {outer} 2>/dev/null; do
@@ -186,20 +186,9 @@ def down() -> int:
 
 def sweep() -> None:
     """Remove the control groups and files that this checkout's cluster left when it ended."""
-    groups = (
-        [hierarchy / control_group() for hierarchy in CONTROL_GROUPS.iterdir()]
-        if NUMBER.exists()
-        else []
-    )
-    for folder in (folder for group in groups for folder, _, _ in os.walk(group, topdown=False)):
-        for _ in range(50):
-            try:
-                os.rmdir(folder)
-                break
-            except FileNotFoundError:
-                break
-            except OSError:
-                time.sleep(0.05)
+    # There may have been no cluster, and a busy group must not block the next one.
+    with contextlib.suppress(OSError):
+        cgroups.remove(control_group())
     shutil.rmtree(STATE, ignore_errors=True)
 
 

@@ -17,6 +17,8 @@ import urllib.request
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from tools import cgroups
+
 from . import addons, images, pki
 from .daemons import (
     Daemons,
@@ -26,7 +28,7 @@ from .daemons import (
     nodes,
     scheduler,
 )
-from .settings import ADDRESSES, API, CONTROL_GROUPS, NODES, PODS, STATE, STATUS, control_group
+from .settings import ADDRESSES, API, NODES, PODS, STATE, STATUS, control_group
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -184,15 +186,9 @@ def connect_nodes() -> int:
 def control_groups() -> None:
     """Create a control group for each node in every hierarchy, because the kubelet does not do
     this."""
-    for hierarchy in CONTROL_GROUPS.iterdir():
-        if not (hierarchy / "cgroup.procs").exists():
-            continue
-        for node in NODES:
-            for group in (hierarchy / control_group(), hierarchy / control_group() / node):
-                group.mkdir(exist_ok=True)
-                for name in ("cpuset.cpus", "cpuset.mems"):
-                    if (group / name).exists():
-                        (group / name).write_text((group.parent / name).read_text())
+    cgroups.create(control_group())
+    for node in NODES:
+        cgroups.create(f"{control_group()}/{node}")
 
 
 def api_is_ready() -> bool:

@@ -25,7 +25,6 @@ PODS = {"node-1": "10.78.1.0/24", "node-2": "10.78.2.0/24"}
 SERVICES = "10.96.0.0/16"
 API_SERVICE, DNS_SERVICE = "10.96.0.1", "10.96.0.10"
 API = f"https://{ADDRESSES['node-1']}:6443"
-CONTROL_GROUPS = Path("/sys/fs/cgroup")
 
 
 def kubeconfig(user: str) -> Path:
