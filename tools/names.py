@@ -22,7 +22,9 @@ ROOT = Path(__file__).resolve().parent.parent
 MODULE = "src/service_precheck/core/project.py"
 SUFFIXES = (".md", ".tpl", ".yaml", ".yml")
 NOTICE = re.compile(r"^\**Nothing is published yet(?:.*:\n\n```(?s:.*?)```|.*)\n\n", re.MULTILINE)
-INSTALLATIONS = {
+# The commands that become simpler.
+COMMANDS = {
+    " --image registry.example/service-precheck:1": "",
     "pipx install . ": "pipx install service-precheck ",
     "uv tool install .\n": "uv tool install service-precheck\n",
     "PATH-TO-CLONE": "service-precheck",
@@ -34,7 +36,6 @@ BEFORE_IMAGE = (
     'image: "',
     'image | default "',
     "`image` | `",
-    "--image ",
     "COPY --from=",
     "docker build -t ",
     "docker run --entrypoint precheck ",
@@ -101,8 +102,8 @@ def changes(root: Path, new: Names) -> dict[Path, str]:
 
 def _renamed(text: str, old: Names, new: Names) -> str:
     text = NOTICE.sub("", text)
-    for from_clone, from_index in INSTALLATIONS.items():
-        text = text.replace(from_clone, from_index)
+    for unpublished, published in COMMANDS.items():
+        text = text.replace(unpublished, published)
     for before in BEFORE_IMAGE:
         text = _replace_name(text, before + old.image, before + new.image)
     for before in BEFORE_REPOSITORY:

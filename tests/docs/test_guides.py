@@ -14,6 +14,7 @@ import pytest
 import yaml
 
 from service_precheck.cli.gate import understand
+from service_precheck.core.project import IMAGE
 from tests.bed.guides import DOCS, ROOT, blocks, commands, guide
 from tests.bed.ports import free_port
 from tests.bed.process import TOOLBOX, Gate, need_cached, run
@@ -65,13 +66,14 @@ def test_targets_for_pods_are_valid(name: str) -> None:
 def test_repository_for_flux(tmp_path: Path) -> None:
     """The Flux guide creates a repository that has no errors in the Kustomization's namespace.
 
-    Its gates use the image that the guide has pushed.
+    Its gates use the image that the guide has pushed, or else the published one.
     """
     page = guide("flux")
     for name in ("clone", "shop"):
         (tmp_path / name).mkdir()
     (tmp_path / "clone/examples").symlink_to(ROOT / "examples")
-    push, copy, _ = blocks(page, "sh")
+    copy = "".join(block for block in blocks(page, "sh") if block.startswith(("cp ", "sed ")))
+    pushed = re.findall(r"docker push (.+)", page)
     # BSD's sed needs an argument after -i.
     subprocess.run(
         ["sh", "-ec", copy.replace(" -i ", " -i.old ")], cwd=tmp_path / "clone", check=True
@@ -82,7 +84,7 @@ def test_repository_for_flux(tmp_path: Path) -> None:
     assert done.status == 0, done.stdout
     text = "".join(path.read_text() for path in (tmp_path / "shop").glob("*.yaml"))
     assert set(re.findall(r"\.(\w+)\.svc", text)) == {namespace}
-    assert set(re.findall(r"image: (.*precheck.*)", text)) == {push.split()[-1]}
+    assert set(re.findall(r"image: (.*precheck.*)", text)) == set(pushed or [IMAGE])
 
 
 @pytest.mark.system
