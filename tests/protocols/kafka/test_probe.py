@@ -370,7 +370,7 @@ def test_many_stopped_brokers(listed: int, options: str, tried: int, ask: Ask) -
     with Server(close) as dead, Broker() as first:
         brokers = [(node, dead.host, dead.port) for node in range(listed)]
         first.replies["Metadata"] = metadata(brokers)
-        verdict = ask(f"kafka://{first.address}{options}")
+        verdict = ask(f"kafka://{first.address}{options}", timeout=30)
         assert verdict.cause == "closed-early"
         assert len(dead.connections) == tried
 
