@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import subprocess
+import sys
 from typing import Any
 
 from .images import REGISTRY
@@ -60,6 +61,7 @@ def apply() -> None:
     """Create the objects of CoreDNS."""
     objects = {"apiVersion": "v1", "kind": "List", "items": coredns()}
     done = kubectl("apply", "--server-side", "-f", "-", stdin=json.dumps(objects))
+    sys.stderr.write(done.stderr)
     done.check_returncode()
 
 
