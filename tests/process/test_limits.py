@@ -26,6 +26,7 @@ from tests.bed.process import GATE, SOURCE, Gate, Wrapper, need_root, run
 from tests.bed.sockets import Connection, Full, Server, hang
 from tests.bed.tls import TLS, Authority
 from tests.bed.world import Etc, World, resolv_conf
+from tests.monitor.running import until
 
 
 @pytest.fixture
@@ -348,6 +349,8 @@ def test_a_thousand_targets_in_48_mib() -> None:
         # one.
         gate.wait_output("closed49", 100)
         gate.wait_output("10.54.0.1:10899 did not answer", 100)
+        # An open port gets its verdict later than a closed one, because it must stay open.
+        until(lambda: gate.stderr.count(" ready: open") > 40)
         gate.signal(signal.SIGTERM)
         done = gate.wait()
         assert done.status == 143
