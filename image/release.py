@@ -72,7 +72,8 @@ def check() -> None:
     repository = os.environ.get("GITHUB_REPOSITORY", REPOSITORY)
     if tag and repository != REPOSITORY:
         problems.append(
-            f"the files name the repository {REPOSITORY}; run `make names REPOSITORY={repository}`"
+            f"the files name the repository {REPOSITORY}; "
+            f"run `make names REPOSITORY={repository} IMAGE=...`"
         )
     entry = re.search(r"^## (\S+) \((.+)\)$", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
     if entry is None or entry.group(1) != version:
@@ -99,7 +100,7 @@ def check() -> None:
 def release() -> None:
     """Push the images and sign them. Raise Failed if a step fails."""
     if not IS_PUBLISHED:
-        raise Failed("the image has no registry; run `make names REPOSITORY=OWNER/NAME`")
+        raise Failed("the image has no registry; run `make names` as in RELEASING.md")
     check()
     moved = publish(IMAGE, _version(), sign=_run)
     # The site and the release's page follow `latest`.

@@ -1,8 +1,8 @@
 """Write the names of the repository and the image into the project's files.
 
-    make names REPOSITORY=OWNER/NAME [IMAGE=REGISTRY/PATH/service-precheck]
+    make names REPOSITORY=OWNER/NAME IMAGE=REGISTRY/PATH/service-precheck
 
-The image's default place is GitHub's registry. You can run this again, also with other names.
+You can run this again, also with other names.
 
 This removes each paragraph that starts with "Nothing is published yet". If the paragraph ends with
 a colon, it also removes the next block of code.
@@ -52,12 +52,10 @@ class Names(NamedTuple):
     image: str
 
 
-def main(repository: str, image: str = "", root: Path = ROOT) -> None:
+def main(repository: str, image: str, root: Path = ROOT) -> None:
     """Change the files below `root`. Exit without any change if a name is invalid."""
     if not re.fullmatch(r"[A-Za-z0-9-]+/[\w.-]+(?<!\.git)", repository, re.ASCII):
         sys.exit(f"{repository!r} is not a repository on GitHub; write REPOSITORY=OWNER/NAME")
-    if not image:
-        image = f"ghcr.io/{repository.partition('/')[0].lower()}/service-precheck"
     # `lint` and `why` recognise a gate by the last part of this name.
     if not re.fullmatch(r"[a-z0-9-]+[.:][a-z0-9.:-]+(/[a-z0-9._-]+)*/service-precheck", image):
         sys.exit(

@@ -17,7 +17,7 @@ from tests.bed.guides import ROOT
 from tools import names
 
 REPOSITORY = "Example-Owner/Gate"
-IMAGE = "ghcr.io/example-owner/service-precheck"
+IMAGE = "images.example/example-owner/service-precheck"
 SITE = "https://example-owner.github.io/Gate/"
 OUTDATED = re.compile(
     r"(published|PyPI|registry) yet|OWNER/|PATH-TO-CLONE|(pipx|tool) install \."
@@ -34,7 +34,7 @@ def copy(tmp_path_factory: pytest.TempPathFactory) -> Path:
     for file in ("README.md", "pyproject.toml", "zensical.toml"):
         shutil.copy(ROOT / file, root)
     names.main("first-owner/service-precheck", "first-owner.example:5000/service-precheck", root)
-    names.main(REPOSITORY, root=root)
+    names.main(REPOSITORY, IMAGE, root)
     return root
 
 
@@ -96,6 +96,7 @@ def test_hints_follow(copy: Path, target: str, hint: str) -> None:
         ("", ""),
         ("https://github.com/a/b", ""),
         ("a/b.git", ""),
+        ("a/b", ""),
         ("a/b", "a/service-precheck"),
         ("a/b", "registry.example/A/service-precheck"),
         ("a/b", "registry.example/service-precheck:1"),
