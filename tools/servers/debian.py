@@ -93,8 +93,12 @@ CLUSTER = (
 )
 IMAGE = (
     "binutils",
+    "clickhouse-client",
+    "clickhouse-server",
     "containerd",
     "mariadb-server",
+    "mosquitto",
+    "nats-server",
     "podman",
     "postgresql",
     "redis-server",
