@@ -12,6 +12,8 @@ from textwrap import indent
 
 import yaml
 
+from .documents import InvalidYaml, load_values
+
 # The start of a comment that belongs to the lines above it. No insertion separates them.
 END_MARKER = "# precheck: end"
 _CLOSING_LINE = re.compile(rf" *{END_MARKER}.*\n")
@@ -115,7 +117,7 @@ def with_folder(text: str, name: str, folder: str) -> str:
             return _in_brackets(text, value, spelling)
     elif root.is_flow:
         return _in_brackets(text, root, f'"{name}": ["{spelling}"]')
-    return with_items(text, [name], f"- {spelling}\n", document=index)
+    return _valid(with_items(text, [name], f"- {spelling}\n", document=index))
 
 
 def line_break(text: str) -> str:
@@ -127,7 +129,16 @@ def _in_brackets(text: str, collection: _Node, item: str) -> str:
     index = collection.end - 1
     if collection.children:
         index, item = collection.children[-1].end, f", {item}"
-    return text[:index] + item + text[index:]
+    return _valid(text[:index] + item + text[index:])
+
+
+def _valid(text: str) -> str:
+    """Return an edited text. Raises NotEditable if the edit broke it, as after an empty key."""
+    try:
+        load_values(text)
+    except InvalidYaml:
+        raise NotEditable from None
+    return text
 
 
 def _inserted(text: str, index: int, lines: str, column: int) -> str:
