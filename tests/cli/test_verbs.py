@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from service_precheck.cli import verbs
-from service_precheck.cli.gate import VERSION
 from service_precheck.command_line import VERBS, misplaced_verb, read_gate_arguments
+from service_precheck.core.project import VERSION
 from service_precheck.core.runtime import Runtime
 from tests.bed.process import GATE, TOOLBOX, Finished, need_root, run
 

@@ -13,9 +13,10 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.cli.gate import VERSION, understand
+from service_precheck.cli.gate import understand
 from service_precheck.command_line import _FOREIGN_OPTIONS, GATE_OPTIONS, variable
 from service_precheck.core.errors import OperatorError
+from service_precheck.core.project import VERSION
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG
 from tests.bed.fixtures import Enter

@@ -20,6 +20,7 @@ from service_precheck.command_line import (
     variable,
 )
 from service_precheck.core.errors import OperatorError, closest
+from service_precheck.core.project import VERSION
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import counted, escaped
 from service_precheck.engine.gate import Gate
@@ -38,7 +39,6 @@ from .handover import candidates, execute
 from .sources import Request, read_request
 from .syntax import Syntax
 
-VERSION = "0.3.0"
 # The same gate, except that its first target may have the name of a verb.
 WAIT = "precheck wait"
 DESCRIPTION = """\

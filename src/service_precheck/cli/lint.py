@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from service_precheck.core.errors import OperatorError
+from service_precheck.core.project import VERSION
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.boundary import write_named
 from service_precheck.stack.lint.findings import Level
@@ -15,7 +16,6 @@ from service_precheck.stack.lint.output.skipped import skip_notes
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import PATH, choice
 
-from .gate import VERSION
 from .printing import print_error
 from .stacks import INPUT_OPTIONS, read_inputs
 from .syntax import Syntax

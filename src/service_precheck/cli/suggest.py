@@ -8,7 +8,7 @@ from functools import partial
 
 from service_precheck.command_line import Arguments
 from service_precheck.core.errors import Masked, Mistake, OperatorError
-from service_precheck.core.project import IMAGE, IS_PUBLISHED
+from service_precheck.core.project import IMAGE, IS_PUBLISHED, VERSION
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.reader import Reader
 from service_precheck.stack.inputs.repository import Inputs
@@ -27,7 +27,6 @@ from service_precheck.stack.suggest.writing.write import Planner, draft
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import DURATION, FLAG, TEXT, ValueKind, choice, write_duration
 
-from .gate import VERSION
 from .printing import print_error
 from .stacks import INPUT_OPTIONS, reader_for, report_gaps, require_objects, warn_about_fields
 from .syntax import Syntax

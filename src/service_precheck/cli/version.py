@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.project import VERSION
 
-from .gate import VERSION
 from .syntax import Syntax
 
 SYNTAX = Syntax("precheck version", "[-h]", "Print the version.")

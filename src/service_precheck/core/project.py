@@ -1,5 +1,8 @@
-"""The names under which this project is published. `make names` sets them."""
+"""The version, and the names under which this project is published."""
 
+VERSION = "0.3.0"
+
+# `make names` sets these two.
 REPOSITORY = "OWNER/service-precheck"
 IMAGE = "service-precheck"
 
