@@ -106,7 +106,7 @@ def _renamed(text: str, old: Names, new: Names) -> str:
         text = _replace_name(text, before + old.image, before + new.image)
     for before in BEFORE_REPOSITORY:
         text = _replace_name(text, before + old.repository, before + new.repository)
-    return text
+    return text.replace(" a clone", f" [a clone](https://github.com/{new.repository})")
 
 
 def _replace_name(text: str, old: str, new: str) -> str:

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.cli.gate import VERSION
 from service_precheck.core import project
+from service_precheck.core.project import VERSION
 from tests.bed.guides import ROOT
 from tools import names
 
@@ -59,6 +59,7 @@ def test_no_old_name_remains(copy: Path) -> None:
     assert lines_with(re.compile("first-owner"), copy) == []
     assert f"image: {IMAGE}\n" in (copy / "examples/kubernetes/first.yaml").read_text()
     assert f"uses: {REPOSITORY}@" in (copy / "examples/ci/github.yml").read_text()
+    assert f"(https://github.com/{REPOSITORY})" in (copy / "docs/guides/helm.md").read_text()
 
 
 def test_links_work_on_the_package_index(copy: Path) -> None:
