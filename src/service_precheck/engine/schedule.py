@@ -5,7 +5,7 @@ the lower limit depends on the scheme. The upper limit is one second for the fir
 Then it grows with the time waited, up to 30 s. So a gate is at most 2% late, and makes at most 520
 attempts in five minutes and 1,300 in an hour.
 
-A closed port gets longer delays, because `net.knock` ends a delay when the port opens.
+A closed port is the exception: its delays are a second, and `net.knock` ends them when it opens.
 """
 
 from __future__ import annotations
