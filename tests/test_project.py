@@ -269,3 +269,9 @@ def test_the_rooms() -> None:
         module = ast.parse(file.read_text())
         assert ast.get_docstring(module), file
         assert len(module.body) == 1, file
+
+
+def test_no_pattern_has_a_possessive_group() -> None:
+    """Before 3.11.5, Python matches `(?:...)*+` wrongly (gh-106052). Write `(?>(?:...)*)`."""
+    possessive = re.compile(r"(?<![(\\])\)(?:[*+?]|\{+[\d,]+\}+)\+")
+    assert [path for path in ROOT.glob("src/**/*.py") if possessive.search(path.read_text())] == []

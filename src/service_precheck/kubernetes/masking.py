@@ -66,7 +66,7 @@ _MISSING_SECRET = re.compile(
 )
 # `password x`, `the token is x`, `password for user app: x`
 _FOLLOWING = re.compile(
-    rf"(?P<name>{LABEL}s?)\s+(?:(?:is|was|set to|for(?: \S+?){{1,2}}(?=:)):?\s+)?+{_VALUE}",
+    rf"(?P<name>{LABEL}s?)\s+(?>(?:(?:is|was|set to|for(?: \S+?){{1,2}}(?=:)):?\s+)?){_VALUE}",
     re.IGNORECASE,
 )
 # After "password" or "token" and a space, these words continue a sentence. Other words may be the

@@ -13,9 +13,9 @@ from service_precheck.core.errors import Masked
 # Only mistakes need these patterns, so `re` compiles them at their first use.
 _HARMLESS = r"""(?x)
     (?!-\w.)                                # not an option with its value, such as -pSECRET
-    (?: dotnet:(?:postgresql|mysql|sqlserver|redis):(?=env\(\w+\)\Z) )?+
-    (?: (?:jdbc:)?[a-z]+:(?=/) )?+          # a scheme, perhaps with too few slashes
-    (?: ://
+    (?>(?: dotnet:(?:postgresql|mysql|sqlserver|redis):(?=env\(\w+\)\Z) )?)
+    (?>(?: (?:jdbc:)?[a-z]+:(?=/) )?)       # a scheme, perhaps with too few slashes
+    (?>(?: ://
       | :\d{0,5} (?=[/,)]|\Z)               # a port
       | :(?=\$[({]?\w+[)}]?+(?:[/,)]|\Z))   # the colon before a port in a variable
       | :(?=env\([A-Z_\d]+\)(?:[/,)]|\Z))
@@ -23,7 +23,7 @@ _HARMLESS = r"""(?x)
       | \[[\da-f:.]+\]                      # an IPv6 address
       | ,[ ]?
       | [\w./~*()!-]
-    )*+
+    )*)
 """
 _SCHEME = r"(?:jdbc:)?[a-z][a-z3+]{1,24}://"
 # A setting in a connection string, whose value may be in quotes or braces.

@@ -17,8 +17,8 @@ from service_precheck.targets.values import Wrong
 MAX_ASSIGNMENT_LINES = 100
 # Python's parser can overflow a thread's stack. So it gets only strings, None and a few brackets.
 _QUOTES = ('"{3}', "'{3}", '"', "'")
-_STRING = "|".join(rf"{quote}(?:(?!{quote})[^\\]|\\.)*+{quote}" for quote in _QUOTES)
-_FLAT = rf"(?:[uUrR]?(?:{_STRING})|None|#[^\n]*|[\s,)\]\\])*+"
+_STRING = "|".join(rf"{quote}(?>(?:(?!{quote})[^\\]|\\.)*){quote}" for quote in _QUOTES)
+_FLAT = rf"(?>(?:[uUrR]?(?:{_STRING})|None|#[^\n]*|[\s,)\]\\])*)"
 _SHALLOW = re.compile(rf"(?:{_FLAT}[(\[]){{0,10}}{_FLAT}", re.DOTALL)
 
 

@@ -22,7 +22,7 @@ from service_precheck.targets.problems import rejected
 from service_precheck.targets.target import listed_parameters, quoted, unknown_notes
 
 # `;NAME=VALUE`, or `;NAME={VALUE}` with `}}` for a brace.
-_PROPERTY = re.compile(r";([\w. ]++)= *+(?:\{((?:[^}]|\}\})*+)\} *|(?!\{)([^;]*))(?=;|$)")
+_PROPERTY = re.compile(r";([\w. ]++)= *+(?:\{((?>(?:[^}]|\}\})*))\} *|(?!\{)([^;]*))(?=;|$)")
 _LOGIN_PROPERTY = re.compile("user|uid|password|pwd|secret", re.IGNORECASE)
 _SYNONYMS = {"databasename": "database", "username": "user", "portnumber": "port"}
 _SYNONYMS |= {"initial catalog": "database", "uid": "user", "user id": "user", "pwd": "password"}
@@ -35,7 +35,7 @@ _ABOUT_CERTIFICATE = (
 _ORACLE = re.compile(r'jdbc:oracle:(?:thin|oci8?):(?:([^/@]*)(?:/(?:"(.*)"|(.*)))?)@([^@]+)')
 _ORACLE_PARAMETERS = ("config_dir", "ssl_server_cert_dn", "wallet_location", "wallet_password")
 # `HOST:PORT:SID` or `HOST:PORT/SERVICE`. The port is optional.
-_EASY_CONNECT = re.compile(r"([\w.-]+|\[[\w:]+\])(?::(\d+))?+(?::([\w.$-]+)|/([\w.$-]+))")
+_EASY_CONNECT = re.compile(r"([\w.-]+|\[[\w:]+\])(?>(?::(\d+))?)(?::([\w.$-]+)|/([\w.$-]+))")
 # `tcps://HOST:PORT/`, or a descriptor with a single `(HOST=...)(PORT=...)`.
 _ONLY_HOST = re.compile(
     r"(?i)(?:tcps://|(?>.*?\(HOST=))([\w.-]+)(?::|\)\(PORT=)(\d+)[/)](?!.*HOST=)"

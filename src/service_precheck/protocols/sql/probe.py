@@ -35,7 +35,7 @@ _LOGIN_PARAMETER = re.compile("password|pwd|token|key", re.IGNORECASE)
 # Oracle's random ID would make each attempt look like news. The rest is from pymssql.
 _NOISE = re.compile(r" \(CONNECTION_ID=\S*\)|DB-Lib error message (20018(?s:.*)|.*:\n)")
 _QUOTED = re.compile(
-    r"""'[^']*'|"[^"]*"|`[^`]*`|\[(]]|[^];]){0,128}+]|--[^\r\n]*|/\*((?!/\*)[\s\S])*?\*/"""
+    r"""'[^']*'|"[^"]*"|`[^`]*`|\[(?>(]]|[^];]){0,128})]|--[^\r\n]*|/\*((?!/\*)[\s\S])*?\*/"""
 )
 # A rollback is not enough: DDL may commit, and SQL Server needs no ; between statements. It needs
 # no space after a number either. Databases disagree about where a nested comment ends.

@@ -18,7 +18,7 @@ _VARIABLE = r"\$[{(][\w?]+[})]"
 _ADDRESS = re.compile(
     r"(?:(?P<scheme>[a-z][\w+]*)://)?(?P<login>[^/:@]*(?::(?!\d+/.*\?).*)?@)?"
     rf"(?P<host>(?:[\w.-]|{_VARIABLE})+|\[[\da-f:]+\])(?::(?P<port>\d{{1,5}}|{_VARIABLE}))?"
-    rf"(?P<path>/(?:{_VARIABLE}|[^?#;])*+)?(?P<query>[?#;].*)?"
+    rf"(?P<path>/(?>(?:{_VARIABLE}|[^?#;])*))?(?P<query>[?#;].*)?"
 )
 _PROXY_VARIABLES = frozenset(("all_proxy", "http_proxy", "https_proxy"))
 MAX_ADDRESS_LENGTH = 1000

@@ -55,7 +55,9 @@ _ESCAPE = "%$%"
 # The starts of .NET's connection strings: `Host=db;` and `cache:6379,ssl=`. Most targets do not
 # need these patterns, so `re` compiles them at their first use.
 _DOTNET = r"dotnet:[A-Za-z]+:|(?i:trusted_)?[A-Za-z][A-Za-z -]*=[^;#]*;"
-_DOTNET_REDIS = r"dotnet:redis:|(?![\w.-]++:\d*+[^, ])[\w.:\[\] -]++,(?:[\w.:\[\] -]*+,)*+[\w%$ ]+="
+_DOTNET_REDIS = (
+    r"dotnet:redis:|(?![\w.-]++:\d*+[^, ])[\w.:\[\] -]++,(?>(?:[\w.:\[\] -]*+,)*)[\w%$ ]+="
+)
 
 
 @dataclass(repr=False)
@@ -170,7 +172,9 @@ def ends_in_dotnet_value(text: str) -> bool:
     """Return True if the start of a connection string of .NET ends inside a value."""
     if is_dotnet_redis(text):
         return "=" in text.rpartition(",")[2]
-    whole_settings = r"""(?:[^=]*+= *+(?:(?:"[^"]*+")++|(?:'[^']*+')++|(?!["']))[^;]*+;)*+"""
+    whole_settings = (
+        r"""(?>(?:[^=]*+= *+(?:(?>(?:"[^"]*+")+)|(?>(?:'[^']*+')+)|(?!["']))[^;]*+;)*)"""
+    )
     return bool(re.match(f"{whole_settings}[^=]*=", text))
 
 

@@ -45,7 +45,7 @@ MAX_REFERENCES = 100
 # The spellings of other tools, such as `env("NAME")`, `ENV(NAME)`, `env:NAME` and `{env:NAME}`.
 _MISSPELT = re.compile(r"(?<![^/:@,=( ])(?i:env\(|\{env[:.])|^env:(?://)?[A-Z_]\w*$")
 # The start of a TCP target that ends inside an option with backslash escapes.
-_IN_BYTES = re.compile(r"(?:(?i:tcp)://|(?![^#]*://))(?:[^#]*+#)++(?:send|expect)=[^#]*")
+_IN_BYTES = re.compile(r"(?:(?i:tcp)://|(?![^#]*://))(?>(?:[^#]*+#)+)(?:send|expect)=[^#]*")
 # These characters would end a user's name, a password or a parameter, so they are encoded there.
 _IN_LOGIN = b"+:/?@ $"
 _IN_QUERY = b"&=+;/:?@ $"

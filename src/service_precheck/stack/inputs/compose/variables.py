@@ -15,7 +15,8 @@ CALLERS = re.compile(rf"{INHERITED.pattern}|DOCKER_C(ONFIG|LI_\w+)|PWD|OLDPWD|TM
 _START = re.compile(r"\$\$|(?P<sign>\$\{?)(?P<name>\w+)")
 # `$NAME`, `${NAME}` or `${NAME:?message}`
 _WITHOUT_DEFAULT = re.compile(
-    r"\$\$|\$(?P<bare>[A-Za-z_]\w*)|\$\{(?P<name>\w++)(?:(?P<colon>:?)\?(?:[^{}]|\{\w*+\})*+)?\}"
+    r"\$\$|\$(?P<bare>[A-Za-z_]\w*)"
+    r"|\$\{(?P<name>\w++)(?:(?P<colon>:?)\?(?>(?:[^{}]|\{\w*+\})*))?\}"
 )
 _WITH_DEFAULT = re.compile(r"\$\{\w++:?-([^${}]*+)\}")
 # A name, `HOST:PORT` or a URL without a password. `*` is a variable.

@@ -25,8 +25,8 @@ _STAND_INS = {
 }
 _FUNCTION = re.compile(rf"(?<=[\s({{|=])(?:{'|'.join(_STAND_INS)})(?![^\s)|}}])")
 # A comment or a string. Each pattern matches even without its end, which keeps the time linear.
-_LITERAL = r'/\*.*?(?:\*/|\Z)|"(?:[^"\\\n]|\\.)*+"?|`[^`]*+`?'
-_ACTION = re.compile(rf"\{{\{{(?:[^}}\"`/\\]++|\\.|{_LITERAL}|/)*+", re.DOTALL)
+_LITERAL = r'/\*.*?(?:\*/|\Z)|"(?>(?:[^"\\\n]|\\.)*)"?|`[^`]*+`?'
+_ACTION = re.compile(rf"\{{\{{(?>(?:[^}}\"`/\\]++|\\.|{_LITERAL}|/)*)", re.DOTALL)
 _TOKEN = re.compile(rf"\\.|{_LITERAL}|{_FUNCTION.pattern}", re.DOTALL)
 _KIND = re.compile(r"\nkind: *[\"']?(\w*)")
 _OTHER_OUTPUT = re.compile(r"\{\{-? *define |\n\{\{-? *(include|template|tpl) ")

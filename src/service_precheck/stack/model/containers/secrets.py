@@ -20,7 +20,7 @@ from service_precheck.targets.parsing.grammar import lines
 from .settings import HOST_NAME, SERVER_SCHEME, Candidate, Meaning, candidates, key_named, port_in
 
 _SCHEME = rf"(?:http|{SERVER_SCHEME.pattern})[a-z\d+]*+"
-_SERVERS = rf"{HOST_NAME}(?::\d{{1,5}})?(?:, ?{HOST_NAME}(?::\d{{1,5}})?)*+"
+_SERVERS = rf"{HOST_NAME}(?::\d{{1,5}})?(?>(?:, ?{HOST_NAME}(?::\d{{1,5}})?)*)"
 # The login ends at the last `@`, unless that may be part of a path or a parameter.
 _URL = re.compile(
     rf"((?:jdbc:)?{_SCHEME}://)"

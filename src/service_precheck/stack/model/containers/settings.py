@@ -34,7 +34,7 @@ def _server_schemes() -> Iterator[str]:
 MAX_PORT = 65535
 MAX_KEY_LENGTH = 200
 # The services of Docker Compose may have underscores.
-HOST_NAME = r"[a-z0-9][a-z0-9_-]*+(?:\.[a-z0-9][a-z0-9-]*+)*+"
+HOST_NAME = r"[a-z0-9][a-z0-9_-]*+(?>(?:\.[a-z0-9][a-z0-9-]*+)*)"
 # Unlike `https://` and `s3://`, these never start a link or the name of a bucket.
 SERVER_SCHEME = re.compile("|".join(_server_schemes()))
 _STORAGE_SCHEMES = ("file", "gs", "s3", "s3a", "sqlite", "unix")
@@ -77,11 +77,11 @@ _HINT = re.compile(
     r"://|:\d\d|\.svc|host|server|addr|point|ur[li]|port|broker|seed|nodes|quorum|--|-h "
 )
 _TOKEN = re.compile(
-    r"""(?P<url>(?:\w++:){0,2}[a-zA-Z][\w+.-]*+://(?:(?![,;]["']?[\w+]++://|["'],|</)\S)*+)
+    r"""(?P<url>(?:\w++:){0,2}[a-zA-Z][\w+.-]*+://(?>(?:(?![,;]["']?[\w+]++://|["'],|</)\S)*))
     | <(?P<tag>[\w.-]++)>
     | (?P<key>(?i:data\ source)|[\w.-]++)(?:["']:|["']?[ ]*+(?:=>?|:(?=[\s"'\[{]|$)))
     | (?P<option>--?[a-zA-Z][\w.-]*+)
-    | (?P<word>(?:\$\{[^\s${}]*+\}|[^\s"'`,;=<>\[\]{}|&])++)
+    | (?P<word>(?>(?:\$\{[^\s${}]*+\}|[^\s"'`,;=<>\[\]{}|&])+))
     | (?P<mark>[,;{}|&])""",
     re.VERBOSE,
 )

@@ -21,7 +21,7 @@ from service_precheck.targets.parsing.variables import is_secret
 from .addresses import HiddenAddress, Shape, shared_reference
 
 _FLUX_VARIABLE = re.compile(r"\$\{(\w+)(?::?[-=][\w.-]*)?\}")
-_PART = r"(?:[\w.-]|\$\([\w.-]+\)|\$\{\w+(?::?[-=][\w.-]*)?\})++"
+_PART = r"(?>(?:[\w.-]|\$\([\w.-]+\)|\$\{\w+(?::?[-=][\w.-]*)?\})+)"
 # No `@` may follow the server, so that it cannot be a part of a password.
 _SERVER = re.compile(
     rf"""(?: (?:\w+:)? (?P<scheme>[\w+]+) :// )? (?: [^?;\s]*@ (?:tcp\()? )?

@@ -17,7 +17,8 @@ from .keywords import DATABASES, OF_OTHER_APIS, OF_WINDOWS, PROTOCOLS, REDIS, WI
 
 # `NAME=VALUE;`. Inside quotes, a doubled quote means one quote. A doubled = belongs to the name.
 _SETTING = re.compile(
-    r"""([\w -]++)=(?!=) *+("(?:[^"]|"")*+"|'(?:[^']|'')*+'|(?!["'])[^;]*+) *+(?:;[; ]*+|\Z)"""
+    r"([\w -]++)=(?!=) *+"
+    r"""("(?>(?:[^"]|"")*)"|'(?>(?:[^']|'')*)'|(?!["'])[^;]*+) *+(?:;[; ]*+|\Z)"""
 )
 _PASSWORD = re.compile(r"(?i)(password|passwd|pwd|psw)\s*=")
 _HOW_TO_NAME = (
