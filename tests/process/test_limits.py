@@ -141,10 +141,11 @@ def test_a_signal_during_a_login() -> None:
 def test_a_read_only_file_system(open_port: str) -> None:
     """The gate works on a read-only file system, because it needs no temporary files."""
     need_root("a mount namespace")
-    if SOURCE.stat().st_dev != Path("/").stat().st_dev:
-        pytest.skip("needs the sources on the root file system")
+    # The checkout may be on a file system of its own.
+    checkout = shlex.quote(str(SOURCE.parent))
     steps = (
         *("mount --bind / /mnt", "mount -o remount,ro,bind /mnt", "mount -t proc proc /mnt/proc"),
+        f"mount --bind -o ro {checkout} /mnt{checkout}",
         *("mount --rbind /dev /mnt/dev", 'exec chroot /mnt "$@"'),
     )
     words = ["unshare", "--mount", "--pid", "--fork", "sh", "-c", " && ".join(steps), "sh"]

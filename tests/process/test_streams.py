@@ -240,5 +240,5 @@ def test_a_reader_that_stops_early() -> None:
     done = run(command=["bash", "-c", script, "bash", *words])
     assert done.stdout == "124\n"
     with Server(hang) as server:
-        words = [*GATE, f"127.0.0.1:{server.port}", "--interval=25ms", "-v"]
+        words = [*GATE, f"127.0.0.1:{server.port}", "-v"]
         assert run(command=["bash", "-c", script, "bash", *words]).stdout == "0\n"
