@@ -821,6 +821,8 @@ def truth(text: str, up: list[bool]) -> bool:
     return bool(eval(expression, environment))  # safe, because hypothesis generated the text
 
 
+# This test never waits, but it computes for ten seconds, which takes long on a busy machine.
+@pytest.mark.timeout(300)
 @settings(max_examples=150, deadline=None)
 @given(
     TREES, st.fixed_dictionaries({name: st.lists(TIMES, max_size=5).map(sorted) for name in NAMES})

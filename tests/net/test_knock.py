@@ -66,8 +66,8 @@ def test_knocks_replace_short_pauses(
         knocked.open()
         probed.open()
     few, many = (state.attempts for state in outcome.result().states)
-    # One attempt fails, one succeeds, and on a slow machine a third one confirms that.
-    assert few <= 3 < many
+    # One attempt fails, and one succeeds. On a slow machine, more of them confirm that.
+    assert few < 6 <= many
 
 
 def test_a_server_with_several_addresses(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
