@@ -7,6 +7,7 @@ test in CI.
 
 from __future__ import annotations
 
+import gc
 import os
 import signal
 from typing import TYPE_CHECKING
@@ -44,6 +45,16 @@ IN_CI = os.environ.get("CI") == "true"
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     suites.current.set(suites.suite_of(item))
+
+
+@pytest.fixture(scope="module", autouse=True)
+def short_collections() -> None:
+    """Hide the objects of pytest and of earlier tests from the garbage collector.
+
+    A search through them stops all threads for 0.3 s, which is longer than many probes' deadlines.
+    """
+    gc.collect()
+    gc.freeze()
 
 
 def fail_if_skipped(report: pytest.TestReport | pytest.CollectReport) -> None:
