@@ -28,6 +28,8 @@ NAMED = (GATE, WAIT4X, NSLOOKUP, GETADDRINFO)
 PORTED = (GATE, WAIT4X, WAIT_FOR_IT)
 # How many processes of each program wait for a closed port.
 COPIES = 3
+# The programs for one moment need almost a second of CPU time to start on a slow machine.
+STAGGER_SECONDS = 2.0
 
 Steps = list[tuple[float, Callable[[], None]]]
 
@@ -72,11 +74,8 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
         ports = stack.enter_context(Ports(scene.world, count))
         steps: Steps = []
         # The launcher notices no exit while it starts programs, so few programs must start at once.
-        # Start the longer waits one after another, and then the short ones in groups of eight.
         for place, after in enumerate([*long, *middle, *short]):
-            wave, turn = divmod(place - len(long) - len(middle), 8)
-            begins = 0.3 * place if wave < 0 else 10.0 * (wave + bool(long)) + 0.2 * turn
-            begins += draw.uniform(0, 0.2)
+            begins = STAGGER_SECONDS * place + draw.uniform(0, 0.2)
             name = f"db-{place}.db.shop"
             for kind, target, up in (
                 (NAME, name, lambda name=name: scene.publish(name)),
