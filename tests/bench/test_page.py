@@ -63,7 +63,7 @@ def test_resume_skips_only_current_measures(
 
 
 def test_lateness_shows_means(tmp_path: Path) -> None:
-    """Only stored rows appear, with their run. The best figure is bold, whoever has it."""
+    """Only stored rows appear, with their run. The best figure is bold."""
     samples = stored(
         tmp_path,
         Row("slow-start/port", "", "ms", {GATE: [1, 1, 10], WAIT4X: [3], "loop": [9]}),

@@ -67,7 +67,7 @@ def repository(tree: bytes, step: int = 3) -> str:
 
 
 def _echo(words: Sequence[str], variables: dict[str, str], _limits: object) -> programs.Completed:
-    """Stand in for Helm, kustomize and Compose, which are too slow. Print their input as it is."""
+    """Replace Helm, kustomize and Compose, which are too slow. Print their input as it is."""
     top = Path(variables["TMPDIR"])
     files = {path: path.read_bytes() for path in sorted(top.rglob("*")) if path.is_file()}
     assert "s3cret" not in str(words), "a secret is in a command line"
