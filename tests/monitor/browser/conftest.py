@@ -65,8 +65,11 @@ class Page:
 
 
 @pytest.fixture
-def page(browser: Chrome) -> Iterator[Page]:
+def page(browser: Chrome, monkeypatch: pytest.MonkeyPatch) -> Iterator[Page]:
     """Return a page without dependencies. Call `show` first."""
+    # Chromium keeps a spare connection open. The server would then repeat its last page for a
+    # moment, and a quick test would miss its own change.
+    monkeypatch.setattr("service_precheck.monitor.server.MAX_REUSE_SECONDS", 0)
     port = free_port()
     page = Page(browser, port)
     server = PageServer(lambda: page.health, port, "127.0.0.1")
