@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator
 
 from tests.bed.recording import Recording, all_recordings, at, replay, shown
+from tests.bed.signals import reset_ignored_signals
 from tests.bed.sockets import Behaviour, Connection, Server, hang
 from tests.bed.suspending import count_hanging_gates, suspend_a_monitor
 from tests.bed.tls import TLS, Authority
@@ -68,6 +69,7 @@ def sigterm(field: Field, *, quick: bool) -> Iterator[Row]:
 
 def suspend(_field: Field, *, quick: bool) -> Iterator[Row]:
     """Suspend and resume many gates, and one monitor as often. Both run on this Python."""
+    reset_ignored_signals()
     count = GATES_AT_ONCE if quick else 200
     hangs = sum(count_hanging_gates(GATES_AT_ONCE) for _ in range(count // GATES_AT_ONCE))
     title = f"gates of {count} that hang after Ctrl-Z"

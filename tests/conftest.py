@@ -9,13 +9,13 @@ from __future__ import annotations
 
 import gc
 import os
-import signal
 from typing import TYPE_CHECKING
 
 import pytest
 from hypothesis import HealthCheck, settings
 
 from tests.bed import suites
+from tests.bed.signals import reset_ignored_signals
 
 if TYPE_CHECKING:
     from collections.abc import Generator
@@ -29,12 +29,7 @@ settings.register_profile(
 )
 settings.load_profile("project")
 
-# If you start the tests with nohup or in the background, they ignore some signals. The programs
-# under test would inherit this setting.
-for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM):
-    if signal.getsignal(number) is signal.SIG_IGN:
-        default = signal.default_int_handler if number == signal.SIGINT else signal.SIG_DFL
-        signal.signal(number, default)
+reset_ignored_signals()
 
 # The tests themselves may run in a pod.
 os.environ.pop("KUBERNETES_SERVICE_HOST", None)

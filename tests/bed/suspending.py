@@ -54,7 +54,9 @@ def _suspend_and_resume(programs: list[Gate], number: signal.Signals) -> None:
     time.sleep(random.uniform(0, PAUSE_SECONDS))
     for program in programs:
         program.signal(number)
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while any(program.status_line("State")[0] != "T" for program in programs):
+        assert time.monotonic() < deadline, f"{number.name} did not suspend the programs"
         time.sleep(0.01)
     time.sleep(PAUSE_SECONDS)
     for program in programs:

@@ -1,0 +1,14 @@
+"""The signals that the programs in tests and benchmarks inherit."""
+
+import signal
+
+
+def reset_ignored_signals() -> None:
+    """Stop ignoring the signals that a start with nohup or in the background ignores.
+
+    A gate would inherit this setting, and then behave like a background job.
+    """
+    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM):
+        if signal.getsignal(number) is signal.SIG_IGN:
+            default = signal.default_int_handler if number == signal.SIGINT else signal.SIG_DFL
+            signal.signal(number, default)
