@@ -133,7 +133,7 @@ coverage: .venv/dev.stamp .venv/docs.stamp servers ## run the main tests and rep
 	$(BIN)/coverage report
 
 .PHONY: bench
-bench: .venv/dev.stamp image ## compare the gate and the monitor with other programs (half an hour)
+bench: .venv/dev.stamp image ## compare the gate and the monitor with other programs (an hour)
 	@$(BIN)/python -m tools.servers base services docker
 	$(BIN)/python -m tools.fetch_wait4x
 	$(BIN)/python -m bench $(if $(WAIT4X),--wait4x "$(WAIT4X)") $(ARGS)
