@@ -4,9 +4,9 @@ import signal
 
 
 def reset_ignored_signals() -> None:
-    """Stop ignoring the signals that a start with nohup or in the background ignores.
+    """Restore the default action of each signal that nohup or `COMMAND &` has turned off.
 
-    A gate would inherit this setting, and then behave like a background job.
+    Otherwise a gate would ignore them too, and behave like a background job.
     """
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM):
         if signal.getsignal(number) is signal.SIG_IGN:
