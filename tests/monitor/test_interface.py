@@ -162,16 +162,10 @@ def test_names() -> None:
 
 def test_two_dependencies_with_one_name() -> None:
     """An application must not use a dependency if half of it is down."""
-    health = Monitor("file:///no/such/file#name=db", TARGET, every=0.1)
-    end = time.monotonic() + 20
-    try:
+    with closing(Monitor("file:///no/such/file#name=db", TARGET, every=0.1)) as health:
         health.start()
-        while [state.ready for state in health.states()] != [False, True] or health["db"]:
-            assert time.monotonic() < end
-            time.sleep(0.01)
+        until(lambda: [half.usable for half in health.health().dependencies] == [False, True])
         assert health["db"] is False
-    finally:
-        health.close()
 
 
 def page(port: int) -> bytes:
