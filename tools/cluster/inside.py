@@ -21,6 +21,7 @@ from tools import cgroups
 
 from . import addons, images, pki
 from .daemons import (
+    LOGS,
     Daemons,
     api_server,
     controller_manager,
@@ -37,6 +38,8 @@ if TYPE_CHECKING:
 TIMEOUT_SECONDS = 120.0
 # Container runtimes always write to these folders, and no option changes that.
 FOLDERS = ("/var/lib/cni", "/var/lib/kubelet", "/var/log/containers", "/var/log/pods")
+# Each kubelet replaces this socket when it starts. If two do that at once, one of them ends.
+DEVICE_SOCKET = Path("/var/lib/kubelet/device-plugins/kubelet.sock")
 # The kubelet sets these parameters of the whole machine, unless they already have these values.
 KERNEL = {
     "kernel/keys/root_maxbytes": 25_000_000,
@@ -74,6 +77,7 @@ def main() -> None:
         for node in (first, second):
             daemons.start(f"{node.name}-kubelet", node.kubelet(), node.network)
             daemons.start(f"{node.name}-kube-proxy", node.proxy(), node.network)
+            until(DEVICE_SOCKET.exists, daemons)
         addons.apply()
         until(addons.ready, daemons)
         report("ready", f"{time.monotonic() - began:.1f}")
@@ -102,7 +106,9 @@ def until(condition: Callable[[], bool], daemons: Daemons) -> None:
     end = time.monotonic() + TIMEOUT_SECONDS
     while not condition():
         if name := daemons.ended():
-            raise Failed(f"{name} ended; see the logs in {STATE}/logs")
+            # The tests and the benchmarks delete the logs with the cluster.
+            lines = (LOGS / f"{name}.log").read_text().splitlines()
+            raise Failed("\n".join([f"{name} ended:", *lines[-10:]]))
         if time.monotonic() > end:
             raise Failed(
                 f"the cluster is not ready after {TIMEOUT_SECONDS:.0f} s; see {STATE}/logs"
