@@ -9,12 +9,13 @@ from __future__ import annotations
 
 import gc
 import os
+import threading
 from typing import TYPE_CHECKING
 
 import pytest
 from hypothesis import HealthCheck, settings
 
-from tests.bed import suites
+from tests.bed import process, suites
 from tests.bed.signals import reset_ignored_signals
 
 if TYPE_CHECKING:
@@ -40,6 +41,7 @@ IN_CI = os.environ.get("CI") == "true"
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     suites.current.set(suites.suite_of(item))
+    process.earlier_threads[:] = threading.enumerate()
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -430,9 +430,13 @@ class Gate:
         return {number for number in range(1, 65) if mask >> (number - 1) & 1} - {32, 33}
 
 
+# The threads that were running when the current test began. They may end at any time.
+earlier_threads: list[threading.Thread] = []
+
+
 def own_threads() -> list[str]:
-    """Return the names of the threads that the package has started in this process."""
-    names = (thread.name for thread in threading.enumerate())
+    """Return the names of the running threads that the package has started during this test."""
+    names = (thread.name for thread in threading.enumerate() if thread not in earlier_threads)
     return [name for name in names if name.startswith("precheck-")]
 
 

@@ -47,38 +47,35 @@ def test_a_call_in_another_thread() -> None:
 def test_an_idle_thread_is_reused() -> None:
     """One thread does all jobs that arrive one after the other. `close` ends the thread."""
     workers = Workers()
-    before = len(own_threads())
     for number in range(50):
         workers.submit(number, lambda: "done")
         assert next_result(workers) == (number, "done")
-    assert len(own_threads()) == before + 1
+    assert len(own_threads()) == 1
     workers.close()
-    until(lambda: len(own_threads()) == before)
+    until(lambda: not own_threads())
 
 
 def test_stuck_jobs_do_not_delay_others() -> None:
     """While a job blocks its thread, another thread does the other jobs."""
     workers = Workers()
-    before = len(own_threads())
     gate = threading.Event()
     workers.submit("stuck", gate.wait)
     for number in range(50):
         workers.submit(number, lambda: "done")
     assert {next_result(workers)[0] for _ in range(50)} == set(range(50))
-    assert len(own_threads()) >= before + 2
+    assert len(own_threads()) >= 2
     gate.set()
     assert next_result(workers) == ("stuck", True)
     workers.close()
-    until(lambda: len(own_threads()) == before)
+    until(lambda: not own_threads())
 
 
 def test_jobs_take_turns() -> None:
     """With `max_threads=2`, two threads do all twenty jobs."""
     workers = Workers(max_threads=2)
-    before = len(own_threads())
     for number in range(20):
         workers.submit(number, lambda: time.sleep(0.001))
-    assert len(own_threads()) <= before + 2
+    assert len(own_threads()) <= 2
     assert {next_result(workers)[0] for _ in range(20)} == set(range(20))
     workers.close()
 

@@ -107,13 +107,14 @@ def test_a_check_with_yield() -> None:
 @pytest.fixture
 def loop() -> Iterator[asyncio.AbstractEventLoop]:
     """Return the event loop of an application, which runs in another thread."""
-    made = asyncio.new_event_loop()
-    thread = threading.Thread(target=made.run_forever)
-    thread.start()
-    yield made
-    made.call_soon_threadsafe(made.stop)
-    thread.join(30)
-    made.close()
+    # At its end, the runner cancels the checks that still run, so their threads end, too.
+    with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:
+        made = runner.get_loop()
+        thread = threading.Thread(target=made.run_forever)
+        thread.start()
+        yield made
+        made.call_soon_threadsafe(made.stop)
+        thread.join(30)
 
 
 def watched_in(loop: asyncio.AbstractEventLoop, *functions: Callable[[], object]) -> Running:
