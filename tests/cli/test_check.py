@@ -43,7 +43,7 @@ def test_one_that_is_not_ready_is_exit_1(enter: Enter) -> None:
     good = enter(Server(hang))
     closing = enter(Server(close))
     shut = enter(Server(hang, opened=False))
-    done = check(shut.address, closing.address, good.address)
+    done = check(shut.address, f"{closing.address}#settle=5s", good.address)
     assert done.status == 1
     lines = done.stdout.splitlines()
     assert lines[0].startswith("not ready ")

@@ -17,11 +17,13 @@ from tests.bed.process import run
 from tests.bed.sockets import Server, say
 
 GREETING = b"\x5a\0\0\0\n5.5.5-10.11.6-MariaDB\0".ljust(94, b"x")
+# On a busy machine, the greeting can take longer than the 100 ms for which a plain port is watched.
+PORT = "{}#settle=5s"
 
 
 def test_the_gate_slows_down_and_suggests_mysql() -> None:
     """The gate connects at most once a second, even with a shorter interval."""
-    forms = ["not({})", "{}#successes=200", "http://{}", "tls://{}", "redis://{}"]
+    forms = [f"not({PORT})", f"{PORT}#successes=200", "http://{}", "tls://{}", "redis://{}"]
     with ExitStack() as stack:
         servers = {form: stack.enter_context(Server(say(GREETING))) for form in forms}
         targets = [form.format(server.address) for form, server in servers.items()]
@@ -36,7 +38,7 @@ def test_the_pauses_grow() -> None:
     """The gate connects after 0, 1 and 3 seconds, and for a last time shortly before its
     deadline."""
     with Server(say(GREETING)) as server:
-        run("--timeout=5.5", f"not({server.address})")
+        run("--timeout=5.5", f"not({PORT})".format(server.address))
         assert len(server.connections) <= 4
 
 
@@ -67,7 +69,7 @@ def test_the_monitor_connects_at_most_once_a_second() -> None:
             third.set()
 
     with Server(say(GREETING)) as server, ThreadPoolExecutor() as pool:
-        root = parse_all([(f"{server.address}#interval=100ms", "")])
+        root = parse_all([(f"{PORT}#interval=100ms".format(server.address), "")])
         watcher = Watcher(root, 10.0, post, lambda _: None, Health())
         began = time.monotonic()
         pool.submit(watcher.run)

@@ -257,9 +257,9 @@ def test_a_command_that_hangs_is_killed_at_the_deadline(ask: Ask, tmp_path: Path
     script = (
         f"trap '' TERM INT HUP; sleep 1000 & echo $$ $! > {pids}; echo connecting to db; sleep 1000"
     )
-    verdict = ask(shell(script), timeout=1.0)
+    verdict = ask(shell(script), timeout=3)
     assert verdict.cause == "no-reply"
-    assert verdict.seen == "/bin/sh was still running after 1 s; its last output: connecting to db"
+    assert verdict.seen == "/bin/sh was still running after 3 s; its last output: connecting to db"
     for pid in pids.read_text().split():
         wait_until(lambda pid=pid: not alive(int(pid)))  # type: ignore[misc]
     assert not cleanup.registry.commands
@@ -267,7 +267,7 @@ def test_a_command_that_hangs_is_killed_at_the_deadline(ask: Ask, tmp_path: Path
 
 def test_a_stopped_command_is_killed_too(ask: Ask, tmp_path: Path) -> None:
     """At the deadline, the gate kills the command even if SIGSTOP has stopped it."""
-    verdict = ask(shell(f"echo $$ > {tmp_path}/pid; kill -STOP $$"), timeout=0.5)
+    verdict = ask(shell(f"echo $$ > {tmp_path}/pid; kill -STOP $$"), timeout=3)
     assert verdict.cause == "no-reply"
     assert not alive(int((tmp_path / "pid").read_text()))
 

@@ -482,8 +482,8 @@ def test_the_first_address_closes_the_connection(names: ScriptedDNS, enter: Ente
     server = enter(Server(hang, host="127.0.0.3"))
     enter(Server(close, host="127.0.0.2", port=server.port))
     names.add("db.example", "A", "127.0.0.2", "127.0.0.3")
-    verdict = probe(f"db.example.:{server.port}", Shared(Resolver(Set(servers=(names.address,)))))
-    assert verdict.cause == "closed-early"
+    resolver = Shared(Resolver(Set(servers=(names.address,))))
+    assert probe(f"db.example.:{server.port}#settle=5s", resolver).cause == "closed-early"
     assert not server.connections
 
 

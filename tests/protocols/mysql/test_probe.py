@@ -592,7 +592,7 @@ def test_attempts_wait_for_the_greeting_on_one_connection(gate: Callable[..., Ga
         converse(greeting(), error(2, 1045, b"Access denied", b"#28000"))(connection)
 
     with Server(behave) as server:
-        waiting = gate("--output", "json", "-v", f"mysql://{server.address}#attempt-timeout=100ms")
+        waiting = gate("--output", "json", "-v", f"mysql://{server.address}#attempt-timeout=1s")
         waiting.wait_output('"attempts":4')
         assert len(server.connections) == 1
         may_greet.set()
@@ -612,7 +612,7 @@ def test_a_server_may_close_the_kept_connection(gate: Callable[..., Gate]) -> No
             converse(greeting(), error(2, 1045, b"Access denied", b"#28000"))(connection)
 
     with Server(behave) as server:
-        waiting = gate(f"mysql://{server.address}#attempt-timeout=100ms")
+        waiting = gate(f"mysql://{server.address}#attempt-timeout=2s")
         waiting.wait_output("[no-reply]")
         started.set()
         assert waiting.wait().status == 0

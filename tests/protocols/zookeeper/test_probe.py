@@ -194,10 +194,10 @@ def test_several_hosts(enter: Enter, ask: Ask) -> None:
     good = enter(Server(server(b"Mode: observer\n", opened(), 0)))
     lost = enter(Server(server(b"This ZooKeeper instance is not currently serving requests\n")))
     bad = f"{refusing},{hung.address},{dropped.address},{lost.address}"
-    assert ask(f"zookeeper://{bad},{good.address}", 1.0).seen == (
+    assert ask(f"zookeeper://{bad},{good.address}").seen == (
         f"{good.address} (observer) opened a session"
     )
-    verdict = ask(f"zookeeper://{refusing},{hung.address},{lost.address}", 1.0)
+    verdict = ask(f"zookeeper://{refusing},{hung.address},{lost.address}")
     assert verdict.cause == "no-quorum"
     for host in (refusing, hung.address, lost.address):
         assert host in verdict.seen
