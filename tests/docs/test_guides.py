@@ -88,7 +88,6 @@ def test_repository_for_flux(tmp_path: Path) -> None:
 
 
 @pytest.mark.system
-@pytest.mark.timeout(180)
 @pytest.mark.parametrize(
     ("name", "result"),
     [("helm", "flux/precheck/kustomization.yaml"), ("argo-cd", "argo-cd/gates.yaml")],

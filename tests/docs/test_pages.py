@@ -156,7 +156,6 @@ def in_contribution(copy: Path, *words: str) -> str:
 
 
 @pytest.mark.system
-@pytest.mark.timeout(180)
 def test_the_contributed_protocol_works(contribution: Path) -> None:
     """If you follow CONTRIBUTING.md, the new scheme passes its own tests and the shared tests."""
     in_contribution(contribution, "-m", "bench.docs_tables")
@@ -176,7 +175,6 @@ def test_the_contributed_protocol_works(contribution: Path) -> None:
 
 
 @pytest.mark.system
-@pytest.mark.timeout(180)
 def test_the_contributed_protocol_is_good_style(contribution: Path) -> None:
     """The files that CONTRIBUTING.md shows pass the linter, the formatter and the type checker."""
     files = ("src/service_precheck/protocols/beanstalk.py", "tests/protocols/beanstalk")

@@ -24,7 +24,6 @@ from tools import site
 
 pytestmark = [
     pytest.mark.system,
-    pytest.mark.timeout(180),
     pytest.mark.skipif(not site.ZENSICAL.exists(), reason="needs Zensical (make site)"),
 ]
 

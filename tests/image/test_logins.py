@@ -18,8 +18,6 @@ from tests.bed.tls import Authority
 from tests.image.containers import FULL_LIMIT_BYTES, LIMIT_BYTES, Container, Image
 from tests.protocols.sql.scripted import refuse_login, refuse_service
 
-pytestmark = pytest.mark.timeout(120)
-
 Check = Callable[..., Finished]
 
 

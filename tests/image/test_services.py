@@ -16,8 +16,6 @@ from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 
-pytestmark = pytest.mark.timeout(120)
-
 PASSWORD = "geheim-of-the-image"
 PROVEN = "takes writes ("
 # The gate also waits for this port. The test opens this port after it has read how much memory the

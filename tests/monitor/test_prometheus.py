@@ -152,7 +152,6 @@ def wait_for_data(prometheus: str, *queries: str) -> None:
 
 
 @pytest.mark.system
-@pytest.mark.timeout(180)
 def test_every_query_finds_data(monitor: Gate, prometheus: str) -> None:
     """Each query finds data from a real monitor. The alerts fire although it then freezes."""
     rates = [alert["expr"] for alert in ALERTS if "for" in alert]

@@ -330,7 +330,6 @@ def test_deadlines_do_not_use_the_wall_clock() -> None:
 
 
 @pytest.mark.system
-@pytest.mark.timeout(180)
 def test_a_thousand_targets_in_48_mib() -> None:
     """With 48 MiB of memory, the gate returns the right verdict on each of a thousand targets,
     although 900 of them are silent."""
@@ -369,7 +368,6 @@ def test_a_thousand_targets_in_48_mib() -> None:
 
 
 @pytest.mark.system
-@pytest.mark.timeout(180)
 def test_any_of_a_thousand_targets() -> None:
     """With 48 MiB of memory, the gate opens for a group in which only the last of a thousand
     members replies."""

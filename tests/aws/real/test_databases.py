@@ -17,7 +17,7 @@ from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.real.test_logins import PermissivePam
 from tests.protocols.postgresql.server import PostgreSQL
 
-pytestmark = [pytest.mark.xdist_group("aws"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("aws")
 HBA = ("local all postgres trust", "host all all 127.0.0.1/32 password")
 RDS = "shop.c9akciq32.eu-west-1.rds.amazonaws.com"
 

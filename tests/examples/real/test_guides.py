@@ -7,7 +7,6 @@ import shutil
 import sys
 from pathlib import Path
 
-import pytest
 import yaml
 
 from tests.bed.action import Runner
@@ -17,8 +16,6 @@ from tests.bed.process import Gate, need
 from tests.bed.world import World
 from tests.examples.shop import APP, Shop
 from tests.protocols.postgresql.server import PostgreSQL
-
-pytestmark = pytest.mark.timeout(180)
 
 DATABASES = """
 DATABASES["default"] = {

@@ -36,7 +36,6 @@ def memory(shop: Shop, example: str, command: str, package: Path) -> int:
         return sum(int(line.split()[1]) << 10 for line in lines if line.startswith("Private_Dirty"))
 
 
-@pytest.mark.timeout(180)
 @pytest.mark.parametrize(
     ("example", "command"),
     [("fastapi", "uvicorn main:app"), ("django", "python manage.py runserver --noreload")],

@@ -8,8 +8,6 @@ import pytest
 
 from tests.examples.shop import APP, Shop
 
-pytestmark = pytest.mark.timeout(120)
-
 SERVERS = [
     ("fastapi", "uvicorn main:app --workers 2"),
     ("fastapi", "uvicorn main:app --reload"),

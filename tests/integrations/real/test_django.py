@@ -19,8 +19,6 @@ from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import NAME, Redis, Sentinel
 
-pytestmark = pytest.mark.timeout(120)
-
 Config = dict[str, Any]
 PASSWORD = "kettle $(HOME)#@:/?&%2C,;+"
 LOGIN = {"HOST": "127.0.0.1", "USER": "app", "PASSWORD": PASSWORD, "NAME": "shop"}

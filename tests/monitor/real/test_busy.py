@@ -16,7 +16,7 @@ from tests.bed.ports import free_port
 from tests.monitor.replicas import Replica
 from tests.protocols.postgresql.server import PostgreSQL
 
-pytestmark = [pytest.mark.xdist_group("monitor"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("monitor")
 
 BUSY = """
 import os

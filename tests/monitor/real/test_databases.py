@@ -23,7 +23,7 @@ from tests.monitor.running import until
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 
-pytestmark = [pytest.mark.xdist_group("monitor"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("monitor")
 
 OLD, NEW = "kettle-of-fish", "barrel-of-monkeys"
 

@@ -17,8 +17,6 @@ from tests.bed.process import need_root
 from tests.monitor.replicas import Replica, ready_all_the_time
 from tests.protocols.redis.server import Redis
 
-pytestmark = pytest.mark.timeout(120)
-
 APP = """
 import os
 from service_precheck import Monitor

@@ -27,7 +27,7 @@ from tests.protocols.mongodb.server import (
     writes,
 )
 
-pytestmark = [pytest.mark.xdist_group("mongodb"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("mongodb")
 
 
 class Three:

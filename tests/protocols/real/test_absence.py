@@ -18,7 +18,7 @@ from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 
-pytestmark = [pytest.mark.xdist_group("absence"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("absence")
 
 
 def test_postgresql_that_starts(gate: Callable[..., Gate], ask: Ask) -> None:

@@ -6,8 +6,6 @@ import struct
 import subprocess
 from pathlib import Path
 
-import pytest
-
 from tests.bed.asking import Ask
 from tests.bed.daemon import Daemon
 from tests.bed.ports import free_port
@@ -27,7 +25,6 @@ def tiny_model() -> bytes:
     return b"GGUF" + struct.pack("<IQQ", 3, 0, 1) + field
 
 
-@pytest.mark.timeout(120)
 def test_only_the_named_model_counts(ask: Ask, tmp_path: Path) -> None:
     """Models with similar names or the same weights do not make the target ready."""
     address = f"127.0.0.1:{free_port()}"

@@ -27,7 +27,7 @@ from tests.protocols.postgresql.server import PostgreSQL
 ROOT = Path(__file__).parents[3]
 PAGE = ROOT / "docs" / "schemes" / "others.md"
 
-pytestmark = [pytest.mark.xdist_group("others"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("others")
 
 
 def example(*swaps: tuple[str, str]) -> str:

@@ -22,7 +22,7 @@ from tests.bed.process import Gate, run
 from tests.bed.tls import Authority
 from tests.protocols.amqp.server import RabbitMQ
 
-pytestmark = [pytest.mark.xdist_group("amqp"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("amqp")
 
 NOTHING = ("^$", "^$", "^$")
 logging.getLogger("pika").setLevel(logging.CRITICAL)

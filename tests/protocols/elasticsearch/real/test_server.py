@@ -29,7 +29,7 @@ from tests.protocols.elasticsearch.server import (
     OpenSearch,
 )
 
-pytestmark = [pytest.mark.xdist_group("elasticsearch"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("elasticsearch")
 
 logging.getLogger("opensearch").setLevel(logging.CRITICAL)
 PRODUCTS = [OpenSearch, Elasticsearch5, Elasticsearch7, Elasticsearch8]

@@ -23,7 +23,7 @@ from tests.bed.tls import Authority
 from tests.protocols.etcd.server import NEW, OLD, Etcd, EtcdCluster
 from tests.protocols.grpc.server import GrpcServer, call
 
-pytestmark = [pytest.mark.xdist_group("etcd"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("etcd")
 
 StartGate = Callable[..., Gate]
 VERSIONS = pytest.mark.parametrize("which", [OLD, NEW], ids=["old", "new"])

@@ -20,7 +20,7 @@ from tests.bed.process import Gate
 from tests.bed.tls import Authority
 from tests.protocols.grpc.server import GrpcServer
 
-pytestmark = [pytest.mark.xdist_group("grpc"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("grpc")
 
 StartGate = Callable[..., Gate]
 

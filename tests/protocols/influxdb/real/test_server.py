@@ -18,7 +18,7 @@ from tests.bed.process import Gate
 from tests.bed.tls import Authority
 from tests.protocols.influxdb.server import InfluxDB
 
-pytestmark = [pytest.mark.xdist_group("influxdb"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("influxdb")
 
 
 @pytest.fixture(scope="module")

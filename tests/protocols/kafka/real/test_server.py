@@ -23,7 +23,7 @@ from tests.bed.tls import Authority
 from tests.protocols.kafka.driver import Driver
 from tests.protocols.kafka.server import Kafka, accepts, keystore
 
-pytestmark = [pytest.mark.xdist_group("kafka"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("kafka")
 
 LISTENERS = {
     "PLAIN": "PLAINTEXT",

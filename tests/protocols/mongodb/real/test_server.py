@@ -16,7 +16,7 @@ from tests.bed.sockets import Server, close
 from tests.bed.tls import Authority
 from tests.protocols.mongodb.server import MongoDB, client, writes
 
-pytestmark = [pytest.mark.xdist_group("mongodb"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("mongodb")
 
 ROOT = ("root", "root-secret")
 

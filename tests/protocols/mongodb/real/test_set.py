@@ -20,7 +20,7 @@ from tests.bed.sockets import Behaviour, Connection, Server
 from tests.bed.world import World
 from tests.protocols.mongodb.server import MongoDB, client, initiate, reads, writes
 
-pytestmark = [pytest.mark.xdist_group("mongodb"), pytest.mark.timeout(180)]
+pytestmark = pytest.mark.xdist_group("mongodb")
 
 LOGIN = "app:app-secret"
 

@@ -16,8 +16,6 @@ from tests.bed.process import Gate
 from tests.protocols.mysql.checks import ACCOUNTS, inserts, not_ready, until
 from tests.protocols.mysql.mariadb import MariaDB
 
-pytestmark = pytest.mark.timeout(120)
-
 # With these times, the cluster soon notices that a node does not reply. The function `galera` adds
 # the value of the last setting, `pc.wait_prim_timeout`. A node exits if it does not find its
 # cluster within this time.

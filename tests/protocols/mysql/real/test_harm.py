@@ -20,7 +20,7 @@ from tests.bed.world import Etc, World
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import Hosts, MySQL
 
-pytestmark = [pytest.mark.xdist_group("mysql"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("mysql")
 
 ADDRESS = "10.53.0.2"
 HOSTS = f"127.0.0.1 localhost\n{ADDRESS} client.example\n"

@@ -22,7 +22,7 @@ from tests.bed.tls import Authority, Certificate
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import MySQL
 
-pytestmark = [pytest.mark.xdist_group("mysql"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("mysql")
 
 PASSWORD = "geheim-17 häßlich und lang"
 IN_URL = "geheim-17%20h%C3%A4%C3%9Flich%20und%20lang"

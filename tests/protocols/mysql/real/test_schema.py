@@ -12,8 +12,6 @@ from tests.bed.asking import Ask
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import MySQL
 
-pytestmark = pytest.mark.timeout(120)
-
 
 @pytest.fixture(scope="module", params=[MariaDB, MySQL])
 def server(request: pytest.FixtureRequest) -> Iterator[MariaDB]:

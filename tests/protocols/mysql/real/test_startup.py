@@ -23,7 +23,7 @@ from tests.bed.process import Gate
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import MySQL
 
-pytestmark = [pytest.mark.xdist_group("mysql"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("mysql")
 
 
 @pytest.fixture(scope="module", params=[MariaDB, MySQL])

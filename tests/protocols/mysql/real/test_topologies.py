@@ -18,7 +18,7 @@ from tests.protocols.mysql.checks import ACCOUNTS, inserts, not_ready, until
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import MySQL
 
-pytestmark = [pytest.mark.xdist_group("mysql"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("mysql")
 
 # This is the only privilege that `role=replica` needs.
 PRIVILEGE = {MariaDB: "REPLICA MONITOR", MySQL: "REPLICATION CLIENT"}

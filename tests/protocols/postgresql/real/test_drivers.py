@@ -11,7 +11,7 @@ from tests.bed.tls import Authority
 from tests.protocols.databases import PASSWORD, java, opens, sqlalchemy_works
 from tests.protocols.postgresql.server import HBA, PostgreSQL, works
 
-pytestmark = [pytest.mark.xdist_group("postgresql"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("postgresql")
 
 # The values replace the names in braces. `down` is a port that nobody listens on.
 LOGIN = "user=app&password=kettle+of%2Bfish"

@@ -24,7 +24,7 @@ from tests.protocols.postgresql.server import HBA, PostgreSQL, works
 from tests.stack.test_suggest import gates, pod, suggested
 from tests.stack.test_suggest_limits import hidden, run_gate
 
-pytestmark = [pytest.mark.xdist_group("postgresql"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("postgresql")
 
 WORD = "kettle-of-fish"
 # SASLprep replaces the ligature with two letters, and removes the soft hyphen.

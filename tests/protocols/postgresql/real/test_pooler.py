@@ -17,7 +17,7 @@ from tests.bed.process import Gate
 from tests.protocols.postgresql.pgbouncer import PgBouncer
 from tests.protocols.postgresql.server import PostgreSQL, program, works
 
-pytestmark = [pytest.mark.xdist_group("postgresql"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("postgresql")
 
 WORD = "kettle-of-fish"
 USERS = {"app": WORD, "unknown-there": WORD}

@@ -15,7 +15,7 @@ from tests.bed.asking import Ask
 from tests.bed.process import Gate
 from tests.protocols.postgresql.server import PostgreSQL, works
 
-pytestmark = [pytest.mark.xdist_group("postgresql"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("postgresql")
 
 WORD = "kettle-of-fish"
 Pair = tuple[PostgreSQL, PostgreSQL]

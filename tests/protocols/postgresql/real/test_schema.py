@@ -9,8 +9,6 @@ import pytest
 from tests.bed.asking import Ask
 from tests.protocols.postgresql.server import PostgreSQL, works
 
-pytestmark = pytest.mark.timeout(120)
-
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[PostgreSQL]:

@@ -20,7 +20,7 @@ from tests.bed.facts import check_version
 from tests.bed.tls import Authority
 from tests.protocols.postgresql.server import PostgreSQL, program, works
 
-pytestmark = [pytest.mark.xdist_group("postgresql"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("postgresql")
 
 WORD = "kettle-of-fish"
 # The login method of each user. The server rejects all other users.

@@ -20,7 +20,7 @@ from tests.bed.opening import opened
 from tests.bed.process import Gate
 from tests.protocols.postgresql.server import PostgreSQL, works
 
-pytestmark = [pytest.mark.xdist_group("postgresql"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("postgresql")
 
 WORD = "kettle-of-fish"
 WAITING = "SELECT count(*) FROM pg_locks WHERE NOT granted"

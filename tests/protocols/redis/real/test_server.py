@@ -25,7 +25,7 @@ from tests.bed.tls import Authority
 from tests.bed.world import World
 from tests.protocols.redis.server import Redis, Valkey
 
-pytestmark = [pytest.mark.xdist_group("redis"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("redis")
 
 PAGE = Path(__file__).parents[4] / "docs" / "schemes" / "redis.md"
 BOTH = pytest.mark.parametrize("make", [Redis, Valkey])

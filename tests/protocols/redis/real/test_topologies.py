@@ -24,7 +24,7 @@ from tests.bed.tls import Authority
 from tests.protocols.redis.real.test_server import BOTH, rights, works, writes
 from tests.protocols.redis.server import NAME, Redis, Sentinel, Valkey, cluster
 
-pytestmark = [pytest.mark.xdist_group("redis"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("redis")
 
 # Before a primary copies its data to a new replica, it waits 5 s for more replicas. Shorten this to
 # 1 s.

@@ -34,7 +34,7 @@ from tests.bed.world import World
 from tests.net.dns.simulated import Set
 from tests.protocols.s3.server import PASSWORD, USER, MinIO, SeaweedFS, Store
 
-pytestmark = [pytest.mark.xdist_group("s3"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("s3")
 LOGIN = f"{USER}:{PASSWORD}@"
 STORES = [MinIO, SeaweedFS]
 

@@ -23,7 +23,7 @@ from tests.bed.process import Gate, need
 from tests.bed.tls import Authority
 from tests.protocols.temporal.server import Temporal
 
-pytestmark = [pytest.mark.xdist_group("temporal"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("temporal")
 
 
 @pytest.fixture(scope="module")

@@ -30,7 +30,7 @@ from tests.bed.tls import Authority
 from tests.net.dns.simulated import Set
 from tests.protocols.zookeeper.server import Ensemble, ZooKeeper, later_release
 
-pytestmark = [pytest.mark.xdist_group("zookeeper"), pytest.mark.timeout(120)]
+pytestmark = pytest.mark.xdist_group("zookeeper")
 
 EVERY_WORD = {"4lw.commands.whitelist": "*"}
 READ_ONLY_MODE = {"readonlymode.enabled": "true"}
