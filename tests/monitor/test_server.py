@@ -177,11 +177,11 @@ def test_client_that_never_reads(monkeypatch: pytest.MonkeyPatch) -> None:
         client.settimeout(30)
         client.connect(("127.0.0.1", port))
         client.sendall(b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n")
-        assert client.recv(15) == b"HTTP/1.1 200 OK"
+        assert client.recv(15, socket.MSG_PEEK) == b"HTTP/1.1 200 OK"
         assert is_quick(port)
         # The client could notice the end only by reading.
-        time.sleep(server.CLIENT_TIMEOUT_SECONDS)
-        with pytest.raises(h11.RemoteProtocolError):
+        time.sleep(3 * server.CLIENT_TIMEOUT_SECONDS)
+        with pytest.raises(h11.RemoteProtocolError, match="complete message body"):
             received(client)
 
 
