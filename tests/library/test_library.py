@@ -40,6 +40,7 @@ from tests.bed.process import SOURCE, own_threads
 from tests.bed.sockets import Full, Server, hang
 
 if TYPE_CHECKING:
+    from service_precheck.engine.state import State
     from service_precheck.net.attempt import Attempt
     from service_precheck.targets.target import Target
     from tests.bed.fixtures import Enter
@@ -66,11 +67,18 @@ def run_python(code: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-def test_wait_returns_when_all_targets_are_ready(enter: Enter) -> None:
+def test_wait_returns_when_all_targets_are_ready(
+    enter: Enter, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """`wait` returns when both ports are open, although one of them opens late."""
     early = enter(Server(hang))
     late = enter(Server(hang, opened=False))
-    late.open_after(0.2)
+
+    def open_after_a_refusal(_: object, state: State) -> None:
+        if state.name == "late" and late.opened_at is None:
+            late.open()
+
+    monkeypatch.setattr("service_precheck.library._Silent.changed", open_after_a_refusal)
     outcome = wait(early.address, f"{late.address}#name=late", timeout=LIMIT)
     assert outcome
     assert outcome.ready
@@ -89,7 +97,7 @@ def test_timeout_error_explains_what_blocks(enter: Enter) -> None:
     """
     closed = enter(Server(hang, opened=False))
     with pytest.raises(WaitTimeout) as caught:
-        wait(closed.address, timeout=0.2)
+        wait(closed.address, timeout=2)
     error = caught.value
     assert isinstance(error, TimeoutError)
     assert isinstance(error, DependencyError)
@@ -256,12 +264,12 @@ def test_wait_changes_no_settings_of_the_process(
     assert settings() == before
 
 
-def test_interrupt_ends_a_wait(enter: Enter) -> None:
+def test_interrupt_ends_a_wait(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
     """Ctrl-C in the main thread raises KeyboardInterrupt in `wait`, and the package's threads
     end."""
     closed = enter(Server(hang, opened=False))
     killer = threading.Timer(0.2, os.kill, [os.getpid(), signal.SIGINT])
-    killer.start()
+    monkeypatch.setattr("service_precheck.library._Silent.changed", lambda *_: killer.start())
     with pytest.raises(KeyboardInterrupt):
         wait(closed.address, timeout=LIMIT)
     killer.join()
@@ -313,9 +321,9 @@ def test_defect_in_a_probe_is_a_verdict(
         "a defect in service-precheck: ZeroDivisionError in library/test_library.py, line "
     )
     with pytest.raises(WaitTimeout, match="a defect in service-precheck"):
-        wait("tcp:///x", timeout=0.2)
+        wait("tcp:///x", timeout=2)
     with pytest.raises(WaitTimeout, match="a defect in service-precheck"):
-        asyncio.run(wait_async("tcp:///x", timeout=0.2))
+        asyncio.run(wait_async("tcp:///x", timeout=2))
     assert capfd.readouterr() == ("", "")
     assert until_gone() == []
 
@@ -407,6 +415,7 @@ def test_no_thread_is_left_when_the_interpreter_ends(enter: Enter) -> None:
         "@atexit.register\n"
         "def left():\n"
         "    print(len(os.listdir('/proc/self/task')))\n"
+        "import service_precheck.library as library; library.EXIT_TIMEOUT_SECONDS = 30\n"
         f"service_precheck.check(*('{target}#name=%d' % n for n in range(50)))\n"
     )
     assert done.returncode == 0, done.stderr

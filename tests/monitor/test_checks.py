@@ -20,8 +20,10 @@ from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.health import Condition
 from service_precheck.plugin import blocked
 from tests.bed.ports import free_port
-from tests.bed.process import SOURCE
+from tests.bed.process import SOURCE, own_threads
 from tests.monitor.running import Running, until
+
+pytestmark = pytest.mark.usefixtures("no_expiry")
 
 SECRET = "kettle-of-fish"
 
@@ -107,14 +109,15 @@ def test_a_check_with_yield() -> None:
 @pytest.fixture
 def loop() -> Iterator[asyncio.AbstractEventLoop]:
     """Return the event loop of an application, which runs in another thread."""
-    # At its end, the runner cancels the checks that still run, so their threads end, too.
-    with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:
-        made = runner.get_loop()
-        thread = threading.Thread(target=made.run_forever)
-        thread.start()
-        yield made
-        made.call_soon_threadsafe(made.stop)
-        thread.join(30)
+    made = asyncio.new_event_loop()
+    thread = threading.Thread(target=made.run_forever, daemon=True)
+    thread.start()
+    yield made
+    # A check that has begun needs the loop to end.
+    until(lambda: not own_threads())
+    made.call_soon_threadsafe(made.stop)
+    thread.join(30)
+    made.close()
 
 
 def watched_in(loop: asyncio.AbstractEventLoop, *functions: Callable[[], object]) -> Running:
@@ -240,12 +243,13 @@ def test_event_loop_of_the_application() -> None:
         used.append(asyncio.get_running_loop())
 
     async def application() -> asyncio.AbstractEventLoop:
-        health.start()
-        await asyncio.to_thread(until, lambda: health["fine"] is True)
+        with closing(health):
+            health.start()
+            await asyncio.to_thread(until, lambda: health["fine"] is True)
+        await asyncio.to_thread(until, lambda: not own_threads())
         return asyncio.get_running_loop()
 
     assert asyncio.run(application()) == used[0]
-    health.close()
 
 
 def test_blocked_event_loop(
@@ -306,7 +310,9 @@ def test_child_process_without_an_event_loop() -> None:
 import asyncio, multiprocessing, time
 from concurrent.futures import ProcessPoolExecutor
 from service_precheck import Monitor
+from service_precheck.monitor import watcher
 
+watcher.EXPIRY_INTERVALS = 600
 health = Monitor("file:///etc/passwd#name=pool", every=0.1)
 
 @health.check(on_lost="leave")

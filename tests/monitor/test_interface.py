@@ -25,6 +25,8 @@ from tests.bed.sockets import Server as Occupant
 from tests.bed.sockets import answer
 from tests.monitor.running import until
 
+pytestmark = pytest.mark.usefixtures("no_expiry")
+
 TARGET = "file:///etc/hostname#name=db"
 
 

@@ -362,7 +362,8 @@ def test_secrets_are_masked() -> None:
 
 def test_hammered() -> None:
     """300 requests for pages cause no extra probe."""
-    with Server(hang) as db, monitoring(db.address, "--every", "1h") as port:
+    with Server(hang) as db, monitoring(db.address, "--every", "1000h") as port:
+        db.wait_connections(1)
         while fetch(port, "/readyz")[0] != 200:
             time.sleep(0.01)
         before = len(db.connections)

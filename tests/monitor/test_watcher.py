@@ -605,7 +605,7 @@ def test_no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     with Server(hang) as server, Running(server.address, "127.0.0.1:1") as running:
         running.wait_for(Condition.UP, Condition.DOWN)
         server.wait_connections(5)
-        assert running.watcher._workers.runs_inline
+        until(lambda: running.watcher._workers.runs_inline)
         assert refusals
         allowed.set()
         until(lambda: running.watcher._workers._thread_count > 0)

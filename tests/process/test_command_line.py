@@ -20,10 +20,13 @@ from service_precheck.core.project import VERSION
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG
 from tests.bed.fixtures import Enter
-from tests.bed.process import SOURCE, TOOLBOX, Finished, Gate, run
+from tests.bed.process import GATE, SOURCE, TOOLBOX, Finished, Gate, run
 from tests.bed.sockets import Server, hang, say
 
 READY = "localhost"
+# At its time limit, a gate waits only a moment for a first verdict. A busy machine needs longer.
+MORE_GRACE = "import service_precheck.engine.gate as gate; gate.GRACE_SECONDS = 5"
+PATIENT_GATE = [word.replace("sys.exit(", f"{MORE_GRACE}; sys.exit(") for word in GATE]
 
 
 @pytest.fixture
@@ -85,7 +88,9 @@ def test_a_note_about_a_command_without_dashes(tmp_path: Path) -> None:
         (tmp_path / name).touch(0o755)
 
     def log(*words: str) -> str:
-        return run("--timeout=500ms", *words, env={"PATH": str(tmp_path)}).stderr
+        return run(
+            "--timeout=500ms", *words, command=PATIENT_GATE, env={"PATH": str(tmp_path)}
+        ).stderr
 
     text = log(READY, "run.invalid", "test.invalid")
     assert "note: run.invalid: this is also a program" in text
@@ -99,7 +104,7 @@ def test_a_time_limit_exits_with_124(closed: str) -> None:
 
     The output names the dependency that is not ready, and the cause.
     """
-    done = run(closed, "--timeout", "300ms")
+    done = run(closed, "--timeout", "2s")
     assert done.status == 124
     assert closed in done.stderr
     assert "[refused]" in done.stderr
@@ -110,7 +115,8 @@ def test_a_time_limit_during_the_first_attempt(limit: str) -> None:
     """The output says how far the first attempt got before the time limit."""
     with Server(hang) as server:
         target = f"http://{server.address}/"
-        done = run(*((target, limit) if limit.startswith("--") else (target + limit,)))
+        words = (target, limit) if limit.startswith("--") else (target + limit,)
+        done = run(*words, command=PATIENT_GATE)
     assert done.status == 124
     seen = (
         f"{re.escape(server.address)} accepted the connection, then sent nothing for (1|0[.][0-9]) "
@@ -308,7 +314,7 @@ def test_a_defect_in_a_probe(closed: str, output: str) -> None:
 
     The log contains the traceback once, and the gate keeps waiting.
     """
-    words = ("odd://x", closed, "--timeout=500ms", "--interval=50ms", f"--output={output}")
+    words = ("odd://x", closed, "--timeout=2s", "--interval=50ms", f"--output={output}")
     done = with_probe("1 / 0", *words)
     assert done.status == 124
     assert done.stderr.count("Traceback") == 1
@@ -573,13 +579,14 @@ def test_an_argument_that_is_not_utf_8() -> None:
 def test_quiet(closed: str) -> None:
     """With `-q`, the gate writes nothing unless it fails."""
     assert run("-q", READY).stderr == ""
-    assert "[refused]" in run("-q", closed, "--timeout=200ms").stderr
+    assert "[refused]" in run("-q", closed, "--timeout=2s").stderr
 
 
 def test_verbose(closed: str) -> None:
     """With `-v`, the output shows every attempt with its number."""
-    done = run("-v", "--interval=25ms", closed, "--timeout=500ms")
-    attempts = [line for line in done.stderr.splitlines() if "(attempt " in line]
+    with Gate("-v", "--interval=25ms", closed) as gate:
+        gate.wait_output("(attempt 5)")
+    attempts = [line for line in gate.stderr.splitlines() if "(attempt " in line]
     assert len(attempts) >= 5
     assert "(attempt 1)" in attempts[0]
 

@@ -287,6 +287,15 @@ def started(gate: Gate) -> bool:
     return False
 
 
+def processes_of(program: Path) -> list[int]:
+    found = []
+    for process in Path("/proc").glob("[0-9]*/cmdline"):
+        with suppress(OSError):
+            if process.read_bytes().startswith(bytes(program)):
+                found.append(int(process.parent.name))
+    return found
+
+
 def test_a_starting_command_ends_with_the_gate(tmp_path: Path) -> None:
     """If a signal arrives while the gate starts the program of an `exec` target, this program ends
     too."""
@@ -300,11 +309,10 @@ def test_a_starting_command_ends_with_the_gate(tmp_path: Path) -> None:
                 assert time.monotonic() < until
             gate.signal(signal.SIGTERM)
             assert gate.wait(SOON).status == 143
-    left = []
-    for process in Path("/proc").glob("[0-9]*/cmdline"):
-        with suppress(OSError):
-            if process.read_bytes().startswith(bytes(program)):
-                left.append(int(process.parent.name))
+    # A killed process ends only when it next gets a CPU.
+    until = time.monotonic() + SOON
+    while (left := processes_of(program)) and time.monotonic() < until:
+        time.sleep(0.01)
     for number in left:
         os.kill(number, signal.SIGKILL)
     assert not left
