@@ -264,7 +264,7 @@ def test_programs_end_with_killed_tests(metered: bool) -> None:
         "import os, signal\nfrom tests.bed.process import Gate\n"
         f"gate = Gate(command=['sleep', '1000'], metered={metered}).__enter__()\n"
         # Wait until setpriv has set the signal and replaced itself with the program.
-        "while b'setpriv' in gate.proc('cmdline').read_bytes(): pass\n"
+        "while gate.status_line('Name') != 'sleep': pass\n"
         "print(gate.pid, flush=True)\nos.kill(os.getpid(), signal.SIGKILL)"
     )
     env = {"PYTHONPATH": os.pathsep.join(sys.path)}
@@ -272,7 +272,8 @@ def test_programs_end_with_killed_tests(metered: bool) -> None:
         done = tests.wait()
     assert done.status == 137
     stat = Path(f"/proc/{int(done.stdout)}/stat")
-    with contextlib.suppress(FileNotFoundError):  # Process 1 may not have reaped the program yet.
+    # Process 1 may not have reaped the program yet.
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
         while ") Z " not in stat.read_text():
             assert time.monotonic() < tests.started_at + 30
             time.sleep(0.01)

@@ -25,9 +25,10 @@ def test_close() -> None:
 
 def test_reset() -> None:
     """The client gets ECONNRESET, but not before the chosen time."""
-    with Server(reset(after=0.05)) as server, connect(server) as client:
+    with Server(reset(after=0.05)) as server:
         before = time.monotonic()
-        with pytest.raises(ConnectionResetError):
+        # A late client notices the reset while it is still connecting.
+        with pytest.raises(ConnectionResetError), connect(server) as client:
             client.recv(1)
         assert time.monotonic() - before >= 0.04
 
@@ -44,8 +45,8 @@ def test_hang() -> None:
 
 def test_trickle() -> None:
     """The greeting arrives byte by byte, so it takes some time until it is complete."""
+    before = time.monotonic()
     with Server(trickle(b"hello", every=0.02, then=close)) as server, connect(server) as client:
-        before = time.monotonic()
         got = b""
         while data := client.recv(64):
             got += data

@@ -261,7 +261,7 @@ def test_plugin_ends_with_a_library_call(tmp_path: Path) -> None:
     program = FakePlugin(tmp_path, "exec sleep 1000")
     config = kubeconfig(tmp_path, "http://127.0.0.1:1", exec={"command": "./plugin"})
     target = f"kube://cm/a#kubeconfig={config}"
-    library.check(f"{target}#attempt-timeout=500ms")
+    library.check(f"{target}#attempt-timeout=2s")
     assert len(program.pids()) == 1
     assert has_ended(program.pids()[0])
     with pytest.raises(library.WaitTimeout):

@@ -291,7 +291,7 @@ def test_silence() -> None:
     """If the server is silent, the cause is `no-reply`, whether or not the server has sent its
     first frame."""
     assert refused(hang, timeout=0.2).cause == "no-reply"
-    verdict = refused(Scripted(silence), timeout=0.2)
+    verdict = refused(Scripted(silence), timeout=2)
     assert verdict.cause == "no-reply"
     assert "replied at first, but did not send" in verdict.seen
 

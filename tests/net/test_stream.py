@@ -223,7 +223,8 @@ def test_a_connection_that_ends_early_is_explained(enter: Enter, connect: Connec
         "closed-early",
         f"{client.peer} closed the connection after 3 bytes, before it sent its greeting",
     )
-    client = connect(enter(Server(reset(after=0.05))))
+    client = connect(enter(Server(answer(b"!", b"", then=reset()))))
+    client.write(b"!")
     assert verdict(lambda: client.read_until(b"\n")).seen == f"{client.peer} reset the connection"
     client = connect(enter(Server(close)))
     assert verdict(lambda: client.read_until(b"\n")).cause == "closed-early"

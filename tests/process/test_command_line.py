@@ -20,13 +20,10 @@ from service_precheck.core.project import VERSION
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG
 from tests.bed.fixtures import Enter
-from tests.bed.process import GATE, SOURCE, TOOLBOX, Finished, Gate, run
+from tests.bed.process import PATIENT_GATE, SOURCE, TOOLBOX, Finished, Gate, run
 from tests.bed.sockets import Server, hang, say
 
 READY = "localhost"
-# At its time limit, a gate waits only a moment for a first verdict. A busy machine needs longer.
-MORE_GRACE = "import service_precheck.engine.gate as gate; gate.GRACE_SECONDS = 5"
-PATIENT_GATE = [word.replace("sys.exit(", f"{MORE_GRACE}; sys.exit(") for word in GATE]
 
 
 @pytest.fixture

@@ -113,9 +113,11 @@ def test_a_connection_that_closes_soon_is_not_ready(ask: Ask, lifetime: float) -
     The first attempt already notices this.
     """
     with Server(after(lifetime, close)) as server:
-        begun = time.monotonic()
+        begun, count = time.monotonic(), 0
         while (verdict := ask(server.address)).ready:
             # On a busy machine, the server may close the connection too late.
+            count += 1
+            server.wait_connections(count)
             connection = server.connections[-1]
             assert connection.ended.wait(30)
             assert connection.ended_at is not None
@@ -657,8 +659,8 @@ def test_every_descriptor_is_closed(ask: Ask) -> None:
             ask(bad.address)
             ask(shut.address)
             ask(full.address, timeout=0.005)
-        for server in (good, bad):
-            server.wait_connections(25)
+        for server, count in ((good, 26), (bad, 25)):
+            server.wait_connections(count)
             for connection in list(server.connections):
                 assert connection.ended.wait(30)
         assert set(os.listdir("/proc/self/fd")) <= before

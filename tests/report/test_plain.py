@@ -16,7 +16,7 @@ from service_precheck.report.plain import RECENT_SECONDS, Plain
 from service_precheck.report.words import advice, line, needs_advice, reasons, sentence
 from service_precheck.system import clock
 from tests.bed.lateness import as_if_punctual
-from tests.bed.process import Gate, run
+from tests.bed.process import PATIENT_GATE, Gate, run
 from tests.bed.sockets import Server, hang
 from tests.report import states
 from tests.report.states import group, leaf, unchecked
@@ -120,7 +120,7 @@ def test_single_target_that_fails_takes_three_lines(options: list[str], hint: bo
         # PostgreSQL's probe has a hint for a server that stays silent.
         target = f"postgresql://{server.address}#user=app" if hint else server.address
         own = "" if options else "#timeout=300ms"
-        done = run(f"{target}{own}", "--output", "plain", *options)
+        done = run(f"{target}{own}", "--output", "plain", *options, command=PATIENT_GATE)
     lines = texts(as_if_punctual(done.stderr, 0.3))
     assert done.status == 124
     assert len(lines) == 3

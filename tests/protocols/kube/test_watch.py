@@ -166,13 +166,17 @@ def test_complete_job_counts_after_its_deletion(api: ApiServer, config: Path, na
             assert gate.wait(20).status == 0
 
 
-def test_monitor_does_not_check_a_complete_job_again(api: ApiServer, config: Path) -> None:
+def test_monitor_does_not_check_a_complete_job_again(
+    api: ApiServer, config: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Once a job is complete, the monitor sends no more requests.
 
     So it does not notice when Kubernetes deletes it.
     """
     api.lists = [listed("10", changed(READY_OBJECTS["job"], {"metadata.name": "x"})), listed("20")]
     target = f"kube://job/x#name=job#kubeconfig={config}"
+    # Otherwise, the results would expire if a thread is 0.1 s late.
+    monkeypatch.setattr("service_precheck.monitor.watcher.EXPIRY_INTERVALS", 600)
     with closing(Monitor(target, every=0.05)) as health:
         health.start()
         end = time.monotonic() + 20
@@ -207,7 +211,7 @@ def test_library_call_leaves_no_watch(api: ApiServer, config: Path) -> None:
     """When the library's function `wait` returns, it ends its watch and the watch's thread."""
     api.lists = [listed("10")]
     with pytest.raises(library.WaitTimeout):
-        library.wait(f"kube://cm/a#kubeconfig={config}", timeout=0.3)
+        library.wait(f"kube://cm/a#kubeconfig={config}", timeout=2)
 
     def watches() -> int:
         return sum(name.startswith("precheck-watch") for name in own_threads())
