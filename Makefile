@@ -139,7 +139,7 @@ bench: .venv/dev.stamp image ## compare the gate and the monitor with other prog
 	$(BIN)/python -m bench $(if $(WAIT4X),--wait4x "$(WAIT4X)") $(ARGS)
 
 .PHONY: bench-cluster
-bench-cluster: .venv/dev.stamp servers cluster-servers image ## compare them on a real Kubernetes (an hour and a half)
+bench-cluster: .venv/dev.stamp servers cluster-servers image ## compare them on a real Kubernetes (two hours)
 	$(BIN)/python -m tools.fetch_wait4x
 	$(BIN)/python -m bench.cluster $(ARGS)
 
