@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from importlib import import_module
 
 from service_precheck.command_line import VERBS
 from service_precheck.core.errors import Mistake, OperatorError, closest
@@ -12,7 +11,7 @@ from service_precheck.targets import schemes
 from service_precheck.targets.masking import mask
 from service_precheck.targets.parsing.foreign_schemes import our_scheme
 
-from . import gate
+from . import gate, subcommands
 from .syntax import Syntax
 
 OVERVIEW = """\
@@ -45,7 +44,7 @@ def _page(topic: str) -> str:
     if name == "wait":
         return gate.help_text(gate.WAIT)
     if name in VERBS:
-        syntax: Syntax = import_module(f".{name}", __package__).SYNTAX
+        syntax: Syntax = subcommands.load(name).SYNTAX
         return syntax.parser().format_help()
     try:
         scheme = schemes.load(name) or schemes.load(our_scheme(name))

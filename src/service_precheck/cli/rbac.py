@@ -21,7 +21,7 @@ from service_precheck.kubernetes.rights import WatchRule, rule
 from service_precheck.kubernetes.roles import manifests
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.system import clock
+from service_precheck.system import clock, extras
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import ValueKind, Wrong
@@ -87,6 +87,8 @@ def _rule(target: Target, namespace: str) -> WatchRule:
 
 def _discover(target: Target, word: str) -> kinds.Kind:
     """Return the kind that a word names, according to the API server."""
+    if missing := extras.missing("a kubeconfig file", target.scheme.requires(target)):
+        raise OperatorError((Mistake("", missing.problem, missing.remedy),))
     attempt = Attempt(clock.monotonic() + DISCOVERY_TIMEOUT_SECONDS, Shared())
     try:
         with (

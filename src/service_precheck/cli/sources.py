@@ -17,7 +17,7 @@ from service_precheck.command_line import (
 )
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.core.text import escaped, seconds
-from service_precheck.system import threads
+from service_precheck.system import extras, threads
 from service_precheck.targets.groups import Group
 from service_precheck.targets.masking import mask
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
@@ -70,7 +70,12 @@ def read_request(
 
 
 def _suggest(arguments: Sequence[str], environment: Mapping[str, str]) -> Mistake | None:
-    """Return a mistake with the targets to write, if the input is meant for another tool."""
+    """Return a mistake with the targets to write, if the input is meant for another tool.
+
+    Without the extra `cli`, there is no parser for other tools' commands, so this returns None.
+    """
+    if extras.missing_cli():
+        return None
     from service_precheck.stack.shell import suggestions  # noqa: PLC0415 it loads tree-sitter
 
     words = before_command(arguments)

@@ -9,14 +9,13 @@ from __future__ import annotations
 import sys
 from collections.abc import Mapping
 from contextlib import redirect_stdout
-from importlib import import_module
 
 from service_precheck.command_line import VERBS
 from service_precheck.core.errors import OperatorError
 from service_precheck.engine.state import ExitStatus
 from service_precheck.system import signals
 
-from . import gate
+from . import gate, subcommands
 from .help import OVERVIEW
 from .printing import ResultBuffer, print_error, print_result
 from .syntax import HelpRequested
@@ -29,7 +28,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Run the verb or the gate, and return the exit status."""
     match arguments:
         case [] if "_ARGCOMPLETE" in environment:
-            return int(import_module(".completion", __package__).complete())
+            return _complete()
         case []:
             print_error(OVERVIEW)
             return ExitStatus.MISTAKE
@@ -52,6 +51,13 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
             return gate.run_and_exit(arguments, environment)
 
 
+def _complete() -> int:
+    try:
+        return int(subcommands.load("completion").complete())
+    except OperatorError as error:
+        return _refuse(str(error))
+
+
 def _runs_here(verb: str) -> bool:
     return verb in WINDOWS_VERBS or sys.platform != "win32"
 
@@ -62,12 +68,11 @@ def _run_verb(verb: str, arguments: list[str], environment: Mapping[str, str]) -
         for stream in (sys.__stdin__, sys.__stdout__, sys.__stderr__):
             if stream is not None:
                 stream.reconfigure(encoding="utf-8", errors="replace")
-    module = import_module(f".{verb}", __package__)
     try:
         with redirect_stdout(ResultBuffer()) as result:
-            status = module.run(arguments, environment)
+            status = subcommands.load(verb).run(arguments, environment)
     except HelpRequested:
-        return print_result(module.SYNTAX.parser().format_help(), 0)
+        return print_result(subcommands.load(verb).SYNTAX.parser().format_help(), 0)
     except OperatorError as error:
         print_error("".join(f"precheck {verb}: {mistake}\n" for mistake in error.mistakes))
         return ExitStatus.MISTAKE

@@ -12,6 +12,7 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.net.addresses import read_port
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.tls_settings import Settings
+from service_precheck.system import extras
 from service_precheck.system.files import file_version, read_secret, read_text
 
 from .access import Access
@@ -29,6 +30,9 @@ def locate(attempt: Attempt, kubeconfig: str = "", context: str = "") -> Access:
     files = [kubeconfig] if kubeconfig else _default_files()
     host = os.environ.get("KUBERNETES_SERVICE_HOST", "")
     if files:
+        # The parser has checked this, unless the file has appeared since then.
+        if missing := extras.missing("a kubeconfig file", (extras.YAML,)):
+            raise blocked(Cause.LOCAL, missing.problem, missing.remedy)
         from .kubeconfig import read_access  # noqa: PLC0415 it loads PyYAML
 
         return read_access(files, context, attempt)
@@ -42,6 +46,11 @@ def locate(attempt: Attempt, kubeconfig: str = "", context: str = "") -> Access:
     listed = os.environ.get("KUBECONFIG", "")
     missing = f"{listed} in $KUBECONFIG does not exist" if listed else "there is no kubeconfig file"
     raise blocked(Cause.LOCAL, f"{missing}, and this is not a pod", _HINT)
+
+
+def requirements(kubeconfig: str) -> tuple[extras.Requirement, ...]:
+    """Return the packages that `locate` needs. A pod's service account needs none."""
+    return (extras.YAML,) if kubeconfig or _default_files() else ()
 
 
 def own_namespace() -> str:

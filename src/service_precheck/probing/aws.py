@@ -6,7 +6,7 @@ from dataclasses import replace
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.net.attempt import Attempt
-from service_precheck.targets.extras import AWS, Requirement
+from service_precheck.system.extras import AWS, Requirement
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, TEXT
 

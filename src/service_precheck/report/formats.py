@@ -69,15 +69,22 @@ def choose(format_name: str, verbose: bool, quiet: bool, termination_log: str) -
 
         reports.append(JsonLines(output.STDOUT, verbose, quiet))
     elif format_name == "live" and not quiet and not output.is_closed(output.STDERR):
-        from .live import Live  # noqa: PLC0415 it loads rich
-
-        reports.append(Live(output.STDERR, verbose))
+        reports.append(_live_or_plain(verbose))
     else:
         reports.append(Plain(output.STDERR, verbose, quiet))
     if termination_log != TERMINATION_LOG or file_version(termination_log):
         # By default, this file exists only in Kubernetes.
         reports.append(TerminationLog(termination_log))
     return CombinedReport(reports) if len(reports) > 1 else reports[0]
+
+
+def _live_or_plain(verbose: bool) -> Report:
+    """Return the live table, or plain lines if `rich` is missing or too old."""
+    try:
+        from .live import Live  # noqa: PLC0415 it loads rich
+    except ImportError:
+        return Plain(output.STDERR, verbose, quiet=False)
+    return Live(output.STDERR, verbose)
 
 
 def _is_terminal() -> bool:

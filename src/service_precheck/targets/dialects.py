@@ -1,11 +1,12 @@
 """SQLAlchemy's dialects: which schemes name one, and which packages they need."""
 
-from .extras import SQL, Requirement
+from service_precheck.system.extras import SQL, Images, Requirement
 
+_IN_FULL_IMAGE = ("pymssql", "oracledb")
 # The package and the module that each well-known scheme needs. The parser accepts these schemes on
 # every machine, and others only if their dialect is installed.
 KNOWN = {
-    name: Requirement(package, module, in_full_image=package in ("pymssql", "oracledb"))
+    name: Requirement(package, module, Images.FULL if package in _IN_FULL_IMAGE else Images.NONE)
     for names, package, module in (
         ("mssql mssql+pymssql", "pymssql", "pymssql"),
         ("mssql+pyodbc", "pyodbc", "pyodbc"),

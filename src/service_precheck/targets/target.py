@@ -20,8 +20,8 @@ from service_precheck.core.text import escaped, percent_decoded
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
+from service_precheck.system.extras import Requirement
 
-from .extras import Requirement
 from .values import DURATION, FLAG, LINE, LINK, NUMBER, TEXT, VARIABLE, ValueKind, choice
 
 # Kubernetes allows these names for environment variables.

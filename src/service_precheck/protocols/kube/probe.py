@@ -24,7 +24,7 @@ from service_precheck.kubernetes.access import Access
 from service_precheck.kubernetes.client import MAX_OBJECTS, Client, Gone
 from service_precheck.kubernetes.discovery import forget, kind_of, missing_kind
 from service_precheck.kubernetes.kinds import is_always_served
-from service_precheck.kubernetes.locate import locate
+from service_precheck.kubernetes.locate import locate, requirements
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.net.attempt import Attempt
 from service_precheck.probing import connections
@@ -242,6 +242,7 @@ SCHEMES = (
         options=OPTIONS,
         floor=1.0,
         check=check,
+        requires=lambda target: requirements(target.text("kubeconfig")),
         watch=watch,
     ),
 )

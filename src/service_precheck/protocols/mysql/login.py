@@ -19,6 +19,7 @@ from hashlib import sha1, sha256
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.system import extras
 
 from .client import MORE_DATA, OK, Capability, Client, ServerError, login_header, until_nul
 
@@ -164,6 +165,9 @@ class Login:
         if self._plugin == CACHING and data == _FULL:
             return self._password_or_key_request()
         if self._plugin in _KEY_REQUEST and self._any_key and not self._private:
+            if missing := extras.missing("that", (extras.CRYPTO,)):
+                what = f"requires the password to be encrypted with RSA, and {missing.problem}"
+                return self._give_up(what, missing.remedy)
             from . import rsa  # noqa: PLC0415 it loads cryptography
 
             masked = _xor(self._password + b"\0", self._nonce * (len(self._password) // 20 + 1))

@@ -12,6 +12,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
 from service_precheck.probing import connections, hosts
+from service_precheck.system.extras import CRYPTO
 from service_precheck.system.files import read_secret
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
@@ -125,5 +126,6 @@ SCHEMES = (
         floor=0.05,
         attempt_timeout=3.0,
         check=_check,
+        requires=lambda target: (CRYPTO,) if target.text("creds-file") else (),
     ),
 )

@@ -31,6 +31,7 @@ from service_precheck.probing import aws, connections
 from service_precheck.probing.migrations.check import check_migrations
 from service_precheck.probing.migrations.needs import waits_for_migrations
 from service_precheck.system import clock
+from service_precheck.system.extras import CRYPTO, Requirement
 from service_precheck.targets.options import security
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
@@ -187,6 +188,11 @@ def _explain(spec: Spec, error: ServerError, *, of_query: bool = False) -> NotRe
     return errors.explain(error, tls_off=spec.tls == "off", of_query=of_query)
 
 
+def _requires(target: Target) -> tuple[Requirement, ...]:
+    for_binding = (CRYPTO,) if target.flag("channel-binding") else ()
+    return (*aws.requirements(target), *for_binding)
+
+
 SCHEMES = (
     Scheme(
         "postgresql",
@@ -235,7 +241,7 @@ SCHEMES = (
         databases=True,
         floor=0.05,
         check=check,
-        requires=aws.requirements,
+        requires=_requires,
         common_name=True,
     ),
 )

@@ -16,8 +16,8 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.net.roots import system_roots
 from service_precheck.system import isolated
+from service_precheck.system.extras import SQL, Images, Requirement, dialect_remedy
 from service_precheck.targets import dialects
-from service_precheck.targets.extras import INSTALL_DIALECT, SQL, Requirement
 from service_precheck.targets.masking import secrets_in
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.security import (
@@ -67,7 +67,7 @@ def _requires(target: Target) -> tuple[Requirement, ...]:
     driver = _driver(target).partition("+")[2]
     package = dialects.KNOWN.get(_driver(target))
     if package is None and driver in _SHARED_DRIVERS:
-        package = Requirement(driver, driver, in_full_image=False)
+        package = Requirement(driver, driver, Images.NONE)
     return (SQL, package) if package and package != SQL else (SQL,)
 
 
@@ -170,7 +170,7 @@ def _failure(target: Target, cause: Cause, message: str) -> Verdict:
     if (cause == Cause.AUTH_REFUSED or may_need_login) and not has_login:
         return Verdict(Cause.AUTH_REQUIRED, seen, f"add {LOGIN}", urgent=True)
     if cause == Cause.LOCAL:
-        return Verdict(cause, seen, INSTALL_DIALECT, final=True)
+        return Verdict(cause, seen, dialect_remedy(), final=True)
     hint = "the certificate may be untrusted or have another name; give its CA with #ca=PATH"
     return Verdict(cause, seen, hint if cause == Cause.NOT_READY and target.text("ca") else "")
 

@@ -8,8 +8,8 @@ from collections.abc import Mapping
 
 from service_precheck.catalogue.services import SERVICES
 from service_precheck.core.errors import MistakeKind, closest
+from service_precheck.system import extras
 from service_precheck.targets import dialects, schemes
-from service_precheck.targets.extras import INSTALL_DIALECT
 from service_precheck.targets.groups import GroupKind
 from service_precheck.targets.masking import mask
 from service_precheck.targets.problems import Problem
@@ -165,7 +165,7 @@ def unknown_scheme(address: str) -> Problem:
         return Problem(message, f"did you mean {meant}://?", corrected=f"{meant}://{rest}")
     advice = (
         "write HOST:PORT to check only the port (this does not check TLS, a login or a database), "
-        f"or use one of {', '.join(names)}. For a SQLAlchemy dialect, {INSTALL_DIALECT}"
+        f"or use one of {', '.join(names)}. For a SQLAlchemy dialect, {extras.dialect_remedy()}"
     )
     return Problem(message, advice)
 

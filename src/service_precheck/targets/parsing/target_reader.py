@@ -11,8 +11,9 @@ from dataclasses import replace
 from service_precheck.core.errors import MistakeKind, origin
 from service_precheck.core.secrets import Secrets
 from service_precheck.net.addresses import is_address, is_name, one_spelling, read_port
+from service_precheck.system import extras
 from service_precheck.system.environment import secret_problem
-from service_precheck.targets import extras, schemes
+from service_precheck.targets import schemes
 from service_precheck.targets.drivers.logins import precedes_url
 from service_precheck.targets.options import proxies
 from service_precheck.targets.options.security import ENCODE_LOGIN, UNENCODED_LOGIN, wants_tls
@@ -61,7 +62,9 @@ def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
         raise rejected(message, "report it to the authors of the package") from None
     if environment is None:
         return target
-    problems = (*extras.missing(scheme.requires(target)), *_missing_secrets(target, environment))
+    problems = list(_missing_secrets(target, environment))
+    if missing := extras.missing("this target", scheme.requires(target)):
+        problems.insert(0, Problem(missing.problem, missing.remedy))
     if problems:
         raise Rejected(*problems)
     if proxies.PROXY in scheme.options:

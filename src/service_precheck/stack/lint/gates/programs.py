@@ -11,7 +11,7 @@ from service_precheck.stack.model.containers.gates import GateCall, gate, has_ga
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.needs.waits import targets_of
 from service_precheck.stack.shell.script import SHELLS
-from service_precheck.targets.extras import FULL_IMAGE
+from service_precheck.system.extras import FULL_IMAGE, Images
 from service_precheck.targets.groups import excusable_leaves
 
 # Another name, or a tag such as `1.0-psql`, may belong to an image with more programs.
@@ -79,7 +79,8 @@ def _missing_extras(found: GateCall, container: ResolvedContainer) -> Iterator[F
     modules = set()
     for target in found.leaves:
         for package in target.scheme.requires(target):
-            modules.add(package.module)
+            if package.images is not Images.BOTH:
+                modules.add(package.module)
     if modules and _is_default_image(container.spec.image):
         name, needed = container.name, ", ".join(sorted(modules))
         problem = f"the container {name} needs {needed}, which the default image does not have"

@@ -1,0 +1,94 @@
+"""A missing extra gives the command that installs it. See also `test_bare_install.py`."""
+
+import re
+import sys
+import tomllib
+from importlib.metadata import packages_distributions
+from pathlib import Path
+
+import pytest
+
+from service_precheck.cli import verbs
+from service_precheck.cli.gate import understand
+from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.kubernetes.locate import locate
+from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.system import extras
+from service_precheck.targets.parsing.grammar import parse_all
+from tests.bed.guides import ROOT
+
+
+@pytest.fixture
+def no_extras(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """Pretend that no extra is installed, and that there is no kubeconfig file."""
+    monkeypatch.setattr(extras, "find_spec", lambda _: None)
+    monkeypatch.setenv("KUBECONFIG", str(tmp_path / "kubeconfig"))
+
+
+@pytest.mark.usefixtures("no_extras")
+@pytest.mark.parametrize(
+    ("plain", "option", "extra"),
+    [
+        ("nats://db", "#creds-file=/creds", "crypto"),
+        ("postgresql://app:secret@db/shop", "#channel-binding", "crypto"),
+        ("postgresql://app:secret@db/shop", "?channel_binding=require", "crypto"),
+        ("kube://service/db", "#kubeconfig=/config", "cli"),
+    ],
+)
+def test_targets(plain: str, option: str, extra: str) -> None:
+    """Only a target with the option needs the extra, and only if the gate will probe it."""
+    parse_all([(plain, "")], {})
+    understand([plain + option], {})
+    with pytest.raises(OperatorError) as raised:
+        parse_all([(plain + option, "")], {})
+    assert str(raised.value).endswith(f"run `pip install 'service-precheck[{extra}]'`")
+
+
+@pytest.mark.usefixtures("no_extras")
+def test_default_kubeconfig(tmp_path: Path) -> None:
+    """kubectl's default file needs the extra, too, even if it appears while the gate waits."""
+    (tmp_path / "kubeconfig").touch()
+    with pytest.raises(OperatorError, match=r"service-precheck\[cli\]"):
+        parse_all([("kube://service/db", "")], {})
+    with pytest.raises(NotReady) as raised:
+        locate(Attempt(0.0, Shared()))
+    assert "service-precheck[cli]" in raised.value.verdict.hint
+
+
+@pytest.mark.usefixtures("no_extras")
+@pytest.mark.parametrize(
+    "arguments", [["lint", "."], ["help", "why"], ["rbac", "kube://a.b.example/c#kubeconfig=/a"]]
+)
+def test_subcommands(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> None:
+    """A subcommand that needs the extra `cli` exits with 2."""
+    assert verbs.run(arguments, {}) == 2
+    assert "pip install 'service-precheck[cli]'" in capsys.readouterr().err
+
+
+@pytest.mark.usefixtures("no_extras")
+@pytest.mark.parametrize(
+    ("receipt", "command"),
+    [
+        ("pipx_metadata.json", "pipx runpip {0.name} install"),
+        ("uv-receipt.toml", "uv pip install --python {0}"),
+    ],
+)
+def test_private_environments(
+    receipt: str, command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """After pipx or `uv tool`, the command installs into their environment."""
+    (tmp_path / receipt).touch()
+    monkeypatch.setattr(sys, "prefix", str(tmp_path))
+    missing = extras.missing_cli()
+    assert missing
+    assert missing.remedy == f"run `{command.format(tmp_path)} 'service-precheck[cli]'`"
+
+
+def test_the_check_covers_the_extra_cli() -> None:
+    """We look for each package of the extra `cli`, except for `rich`, which has a fallback."""
+    declared = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    cli, crypto = (declared["optional-dependencies"][name] for name in ("cli", "crypto"))
+    assert set(crypto) <= set(cli)
+    owners = packages_distributions()
+    checked = {re.sub("_", "-", owners[module][0]) for module in extras._CLI_MODULES}
+    assert checked | {"rich"} == {requirement.split()[0] for requirement in cli}
