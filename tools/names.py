@@ -25,9 +25,9 @@ NOTICE = re.compile(r"^\**Nothing is published yet(?:.*:\n\n```(?s:.*?)```|.*)\n
 # The commands that become simpler.
 COMMANDS = {
     " --image registry.example/service-precheck:1": "",
-    "pipx install . ": "pipx install service-precheck ",
-    "uv tool install .\n": "uv tool install service-precheck\n",
+    " install '.[cli]'": " install 'service-precheck[cli]'",
     "PATH-TO-CLONE": "service-precheck",
+    " @ git+https://github.com/OWNER/service-precheck": "",
     "git+https://github.com/OWNER/service-precheck": "service-precheck",
 }
 # At first, the image has the same name as the command. Only the text before it tells them apart.

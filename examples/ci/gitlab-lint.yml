@@ -4,5 +4,5 @@
 lint:
   image: python:3.13
   script:
-    - pip install git+https://github.com/OWNER/service-precheck
+    - pip install 'service-precheck[cli] @ git+https://github.com/OWNER/service-precheck'
     - precheck lint deploy

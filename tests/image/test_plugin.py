@@ -12,12 +12,13 @@ import pytest
 CYCLE = Path(__file__).parents[1] / "stack/stacks/33-two-wait-for-each-other"
 
 
+@pytest.mark.smoke
 @pytest.mark.timeout(300)
 def test_pipx_installs_the_plugin(dist: Path, tmp_path: Path) -> None:
-    """`pipx install` needs no extra to install a working `kubectl-precheck`."""
+    """The README's line for pipx installs a working `kubectl-precheck`."""
     (wheel,) = dist.glob("*.whl")
     folders = {f"PIPX_{name}": str(tmp_path / name) for name in ("HOME", "BIN_DIR", "MAN_DIR")}
-    install = [sys.executable, "-m", "pipx", "install", str(wheel)]
+    install = [sys.executable, "-m", "pipx", "install", f"{wheel}[cli]"]
     subprocess.run(install, env=os.environ | folders, check=True)
     plugin = Path(folders["PIPX_BIN_DIR"], "kubectl-precheck")
     result = subprocess.run([plugin, "lint", CYCLE], capture_output=True, text=True)

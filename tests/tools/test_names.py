@@ -16,11 +16,13 @@ from service_precheck.core.project import VERSION
 from tests.bed.guides import ROOT
 from tools import names
 
+pytestmark = pytest.mark.slow
+
 REPOSITORY = "Example-Owner/Gate"
 IMAGE = "images.example/example-owner/service-precheck"
 SITE = "https://example-owner.github.io/Gate/"
 OUTDATED = re.compile(
-    r"(published|PyPI|registry) yet|OWNER/|PATH-TO-CLONE|(pipx|tool) install \."
+    r"(published|PyPI|registry) yet|OWNER/|PATH-TO-CLONE|(pipx|tool) install '\."
     r"|(image\W+|--from=|FROM |docker .* )service-precheck"
 )
 
