@@ -15,11 +15,14 @@ from typing import TYPE_CHECKING
 import pytest
 from hypothesis import HealthCheck, settings
 
-from tests.bed import process, suites
+from tests.bed import guard, process, suites
 from tests.bed.signals import reset_ignored_signals
+from tests.bed.suites import Suite
+from tests.bed.tls import Authority
 
 if TYPE_CHECKING:
-    from collections.abc import Generator
+    from collections.abc import Generator, Iterator
+    from pathlib import Path
 
 pytest_plugins = ["tests.bed.fixtures"]
 
@@ -38,10 +41,26 @@ os.environ.pop("KUBERNETES_SERVICE_HOST", None)
 IN_CI = os.environ.get("CI") == "true"
 
 
-@pytest.hookimpl(tryfirst=True)
-def pytest_runtest_setup(item: pytest.Item) -> None:
-    suites.current.set(suites.suite_of(item))
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Keep a run of the fast tests from importing modules that only the other suites need."""
+    if config.getoption("markexpr") == Suite.FAST and suites.has_no_fast_tests(collection_path):
+        return True
+    return None
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    item.add_marker(suites.suite_of(item).value)
+
+
+@pytest.hookimpl(wrapper=True, trylast=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
+    suite = suites.suite_of(item)
+    suites.current.set(suite)
     process.earlier_threads[:] = threading.enumerate()
+    if suite is not Suite.FAST:
+        return (yield)
+    with guard.enforced(allows_processes=bool(item.get_closest_marker("e2e"))):
+        return (yield)
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -54,19 +73,38 @@ def short_collections() -> None:
     gc.freeze()
 
 
+@pytest.fixture(scope="session")
+def stranger() -> Iterator[Authority]:
+    """Return a certificate authority that issues nothing."""
+    with Authority() as authority:
+        yield authority
+
+
+@pytest.fixture(autouse=True)
+def cheap_roots(stranger: Authority) -> Iterator[None]:
+    """Spare the fast tests the system's root certificates, which take 0.2 s to read."""
+    with pytest.MonkeyPatch.context() as patch:
+        if suites.current.get() is Suite.FAST:
+            patch.setenv("SSL_CERT_FILE", str(stranger.file))
+        yield
+
+
 def fail_if_skipped(report: pytest.TestReport | pytest.CollectReport) -> None:
     if report.outcome != "skipped" or hasattr(report, "wasxfail"):
         return
     reason = report.longrepr[2] if isinstance(report.longrepr, tuple) else str(report.longrepr)
     report.outcome = "failed"
-    report.longrepr = f"{reason}\nIn `make test`, and with CI=true, a skipped test fails."
+    report.longrepr = f"{reason}\nA skipped test fails with CI=true, or if it needs only Python."
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
-    if IN_CI or suites.current.get() is suites.Suite.MAIN:
+    if IN_CI or suites.needs_only_python():
         fail_if_skipped(report)
+    if guard.violations and not report.failed:
+        report.outcome, report.longrepr = "failed", guard.violations[0]
+    guard.violations.clear()
     return report
 
 

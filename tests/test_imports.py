@@ -11,6 +11,8 @@ from tests.bed.recording import Recording, play
 from tests.bed.sockets import Server, hang
 from tests.bed.tls import TLS, Authority
 
+pytestmark = pytest.mark.slow
+
 HEAVY_MODULES = {
     "asyncio",
     "cryptography",

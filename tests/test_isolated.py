@@ -5,8 +5,12 @@ import shutil
 import sys
 from pathlib import Path
 
+import pytest
+
 import service_precheck
 from tests.bed.process import run
+
+pytestmark = pytest.mark.slow
 
 PROGRAM = """
 import sys

@@ -1,7 +1,7 @@
 """The package on macOS. On Linux, these tests run it in a process that lacks everything that macOS
 lacks.
 
-`make macos-test` runs them on a real Mac. See `tests.bed.macos`.
+The workflow `ci` runs them on a real Mac. See `tests.bed.macos`.
 """
 
 from __future__ import annotations
@@ -36,6 +36,8 @@ from tests.bed.tls import TLS, Authority
 from tests.kubernetes.scripted import kubeconfig, listed, named, tls_server
 from tests.monitor.running import until
 from tests.net.dns.simulated import Set
+
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="session")

@@ -113,6 +113,7 @@ def test_a_cut_inside_an_escape() -> None:
         assert printable("denied: p%40ss%2...") == "denied: ***%2..."
 
 
+@pytest.mark.slow
 def test_many_escapes_and_secrets() -> None:
     """The time that masking takes grows only in proportion to the length of the text."""
 

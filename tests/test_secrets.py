@@ -311,6 +311,7 @@ def groups(targets: list[str]) -> list[str]:
     return [f"quorum({', '.join(members)})", f"not(any({members[0]}, {members[1]}))"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("output", "end"), [*((output, "timeout") for output in OUTPUTS), ("plain", "signal")]
 )
@@ -339,6 +340,7 @@ def test_the_gates_output(output: str, end: str, bench: Bench, tmp_path: Path) -
         assert (done.stdout + done.stderr).count("***") > 50
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", ["file", "variable"])
 def test_targets_from_a_file_or_variable(source: str, bench: Bench, tmp_path: Path) -> None:
     """The gate also masks the secrets of targets from a file or a variable."""
@@ -352,6 +354,7 @@ def test_targets_from_a_file_or_variable(source: str, bench: Bench, tmp_path: Pa
     assert (found(done.stdout), found(done.stderr)) == ([], [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", [("check",), ("check", "--output=json"), ("explain",)])
 def test_the_toolbox(verb: tuple[str, ...], bench: Bench) -> None:
     """`precheck check` and `precheck explain` mask secrets."""
@@ -366,6 +369,7 @@ WITH_USER = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WITH_USER)
 def test_a_token_as_the_user(name: str, authority: Authority) -> None:
     """A user without a password may be a token, so no message contains it."""
@@ -396,6 +400,7 @@ SENT = [
 ] + [("kube", "#kubeconfig={kubeconfig}")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "given"), SENT)
 def test_each_secret_alone(name: str, given: str, authority: Authority, tmp_path: Path) -> None:
     """A secret is masked even if only one target contains it."""
@@ -497,6 +502,7 @@ def test_each_invalid_target() -> None:
     assert sum(bool(rejection(target)) for target in targets) > 0.8 * len(targets)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("program", ["gate", "check", "explain"])
 def test_invalid_targets(program: str, tmp_path: Path) -> None:
     """Messages about wrong targets do not contain the targets' secrets."""
@@ -513,6 +519,7 @@ def test_invalid_targets(program: str, tmp_path: Path) -> None:
     assert done.stderr.count("argument") > 0.8 * len(targets)
 
 
+@pytest.mark.slow
 def test_unknown_options() -> None:
     """If you pass a secret to an option that does not exist, the message does not repeat the
     secret."""
@@ -528,6 +535,7 @@ def test_unknown_options() -> None:
             assert found(done.stderr) == [], done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["--timeout", "--from", "--output"])
 def test_a_target_in_place_of_a_value(option: str) -> None:
     """In `--timeout $LIMIT "$URL"`, the URL becomes the option's value if the variable is empty."""
@@ -535,6 +543,7 @@ def test_a_target_in_place_of_a_value(option: str) -> None:
     assert (done.status, found(done.stderr)) == (2, [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "words",
     [
@@ -585,6 +594,7 @@ def test_the_path_of_a_secret(path: str) -> None:
     assert str(parse(f"redis://a#password-file={path}")).endswith(path)
 
 
+@pytest.mark.slow
 def test_a_user_without_a_password() -> None:
     """Many people write Redis's password in the place of the user."""
     with Server(say(b"-WRONGPASS invalid username-password pair\r\n")) as server:
@@ -594,6 +604,7 @@ def test_a_user_without_a_password() -> None:
     assert (done.status, found(done.stderr)) == (1, [])
 
 
+@pytest.mark.slow
 def test_a_traceback() -> None:
     """The traceback of a defect contains no secrets, and no commands for a terminal or a CI
     system."""
@@ -657,6 +668,7 @@ def test_secret_in_a_host_from_a_server(location: str) -> None:
     assert found(verdict.seen + verdict.hint) == []
 
 
+@pytest.mark.slow
 def test_secret_in_a_name_for_tls(authority: Authority) -> None:
     """The message about a certificate masks a secret in the name that the gate expected."""
     with ScriptedHTTP(tls=TLS(authority.issue())) as secure, Secrets((CANARY,)):

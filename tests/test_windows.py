@@ -15,6 +15,8 @@ from tests.bed import macos
 from tests.bed.process import GATE, SOURCE, TOOLBOX, run
 from tests.stack.snapshot import install_kubectl
 
+pytestmark = pytest.mark.slow
+
 ROOT = SOURCE.parent
 
 

@@ -30,6 +30,8 @@ from tests.bed.pages import HOLD, ScriptedHTTP, page
 from tests.bed.process import Gate, run
 from tests.bed.tls import Authority
 
+pytestmark = pytest.mark.slow
+
 # botocore may outlast the first attempt. Its error then has the same cause, so a plain log would
 # show it only in the first reminder.
 EVERY_ATTEMPT = "--verbose"

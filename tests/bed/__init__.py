@@ -20,6 +20,8 @@
 | `mesh`        | a pod in a service mesh, with a real proxy                               |
 | `recording`   | recorded exchanges with real servers                                     |
 | `facts`       | facts about each protocol, for the tests that all protocols share        |
+| `suites`      | the suite of each test, and what the suite may need                      |
+| `guard`       | the rules that keep fast tests independent of the machine's load         |
 | `fixtures`    | pytest fixtures for all of these                                         |
 
 Each server, network and process is a context manager that cleans up after itself. If the machine

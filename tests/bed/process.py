@@ -34,6 +34,7 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
+import io
 import os
 import shlex
 import shutil
@@ -48,9 +49,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Protocol, Self
+from unittest import mock
 
 import pytest
 
+from service_precheck.cli import verbs
 from tests.bed import suites
 from tests.bed.suites import Suite
 from tools.servers import debian
@@ -129,10 +132,10 @@ def need(program: str, package: str) -> str:
     Fail if the test's suite does not install the package, even if this machine has it. For a
     program that is not from Debian, use `need_cached`.
     """
-    suites.forbid_in_main(program)
+    suites.require_system(program)
     if suites.current.get() is Suite.SYSTEM and package not in debian.BASE:
         pytest.fail(
-            f"`make system-test` does not install {package}; move this test to a folder named real,"
+            f"the suite `system` does not install {package}; move this test to a folder named real,"
             " or add the package to BASE in tools/servers/debian.py"
         )
     path = shutil.which(program, path=f"{os.environ.get('PATH', '')}:/usr/sbin:/sbin")
@@ -144,7 +147,7 @@ def need(program: str, package: str) -> str:
 def need_cached(program: str) -> str:
     """Return the path of a server that `tools.servers` installs from conda-forge or builds with Go.
     If it is missing, skip the test."""
-    suites.forbid_in_main(program)
+    suites.require_system(program)
     path = cache() / "bin" / program
     if not path.exists():
         pytest.skip(f"needs {program} (python -m tools.servers base services)")
@@ -153,7 +156,7 @@ def need_cached(program: str) -> str:
 
 def need_root(why: str) -> None:
     """Skip the test unless it runs as root."""
-    suites.forbid_in_main("root")
+    suites.require_system("root")
     if os.geteuid() != 0:
         pytest.skip(f"needs root ({why})")
 
@@ -447,3 +450,18 @@ def run(*arguments: str, timeout: float = 50.0, **options: object) -> Finished:
     """Run the gate and return its result. The arguments are those of `Gate`."""
     with Gate(*arguments, **options) as gate:  # type: ignore[arg-type]
         return gate.wait(timeout)
+
+
+def call(*arguments: str, env: Mapping[str, str] | None = None) -> Finished:
+    """Run `precheck` in this process, which is much cheaper than `run`, and return its result.
+
+    This is only for subcommands that return: the gate and `monitor` end their process.
+    """
+    variables = {"PATH": os.environ["PATH"], **(env or {})}
+    with (
+        mock.patch.dict(os.environ, variables, clear=True),
+        contextlib.redirect_stdout(io.StringIO()) as stdout,
+        contextlib.redirect_stderr(io.StringIO()) as stderr,
+    ):
+        status = verbs.run(list(arguments), os.environ)
+    return Finished(status, stdout.getvalue(), stderr.getvalue(), seconds=0.0)

@@ -15,6 +15,8 @@ import pytest
 
 from tests.bed.names import RECORDS, Reply, ScriptedDNS
 
+pytestmark = pytest.mark.slow
+
 
 def ask(
     server: ScriptedDNS,

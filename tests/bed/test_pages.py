@@ -29,6 +29,8 @@ from tests.bed.pages import (
     slow,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def get(pages: ScriptedHTTP, path: str, headers: dict[str, str] | None = None) -> tuple[int, bytes]:
     """Send one request and return the status and the body."""

@@ -22,6 +22,8 @@ from tests.bed.process import Gate, need, need_cached, need_root
 from tools import cgroups
 from tools.servers.paths import link
 
+pytestmark = pytest.mark.slow
+
 PYTHON = [sys.executable, "-I", "-S", "-c"]
 WAITER = ["/bin/sh", "-c", 'trap "exit 7" TERM; echo up; while :; do sleep 0.01; done']
 
@@ -39,11 +41,11 @@ def test_a_cached_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
     assert Path(need_cached("server")).samefile(sys.executable)
 
 
-def test_a_main_test_needs_nothing() -> None:
-    """A main test can use neither root nor a program that only happens to be installed."""
-    with pytest.raises(pytest.fail.Exception, match="must not need sh"):
+def test_a_fast_test_needs_nothing() -> None:
+    """A fast test can use neither root nor a program that only happens to be installed."""
+    with pytest.raises(pytest.fail.Exception, match="needs sh; mark it"):
         need("sh", "util-linux")
-    with pytest.raises(pytest.fail.Exception, match="must not need root"):
+    with pytest.raises(pytest.fail.Exception, match="needs root; mark it"):
         need_root("a namespace")
 
 

@@ -12,6 +12,8 @@ from tests.bed import recording
 from tests.bed.ports import free_port
 from tests.bed.recording import BEGIN_TLS, Recording, all_recordings
 
+pytestmark = pytest.mark.slow
+
 
 def error_of(*arguments: str) -> str:
     """Run the command, which must fail, and return its error message."""

@@ -11,6 +11,8 @@ import pytest
 from tests.bed.ports import free_port, loopback_address
 from tests.bed.sockets import Full, Server, answer, close, echo, flood, reset, say, trickle
 
+pytestmark = pytest.mark.slow
+
 
 def connect(server: Server | Full) -> socket.socket:
     """Connect to a server, and return the socket."""

@@ -13,6 +13,8 @@ import pytest
 from tests.bed.sockets import Server, say
 from tests.bed.tls import TLS, Authority, Certificate, handshake
 
+pytestmark = pytest.mark.slow
+
 
 def refusal(authority: Authority, certificate: Certificate) -> str:
     """Return the reason why a client that trusts `authority` refuses the certificate."""

@@ -23,6 +23,8 @@ from tools import cgroups
 from tools.cluster.airflow import NAME, REQUIREMENTS
 from tools.cluster.images import REGISTRY
 
+pytestmark = pytest.mark.slow
+
 Object = dict[str, Any]
 
 

@@ -12,6 +12,8 @@ from bench.outages.deployments import WAGTAIL, Reply
 from bench.outages.prometheus import Alert
 from bench.outages.scores import Record, Report, goal_rows
 
+pytestmark = pytest.mark.slow
+
 OUTAGE = Record(Case(WAGTAIL, "broken", culprit="db"), began=0, ended=420, requests=[])
 
 

@@ -33,6 +33,7 @@ def stored(folder: Path, *rows: Row) -> Samples:
     return Samples(folder)
 
 
+@pytest.mark.slow
 def test_a_failed_measure_keeps_its_earlier_samples(tmp_path: Path) -> None:
     """A run stores each measure at once. Half a measure replaces nothing."""
 
@@ -50,6 +51,7 @@ def test_a_failed_measure_keeps_its_earlier_samples(tmp_path: Path) -> None:
     assert (tmp_path / "local.json").read_text() == before
 
 
+@pytest.mark.slow
 def test_resume_skips_only_current_measures(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -78,6 +78,7 @@ def test_substitutes(row: KnownService) -> None:
         assert substitute.form.format(address) in str(caught.value).replace("HOST", "far")
 
 
+@pytest.mark.slow
 @each([row for row in SERVICES if row.category is not Category.SERVICE])
 def test_graph(row: KnownService, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """`graph` finds the category by each image alone, and by each port alone."""

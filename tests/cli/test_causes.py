@@ -11,12 +11,12 @@ from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.core.runtime import Runtime
 from service_precheck.system import environment
-from tests.bed.process import TOOLBOX, run
+from tests.bed.process import call, run
 
 
 def test_all_causes_are_listed() -> None:
     """Without a name, the output has one line for each cause, in the same order as in the code."""
-    done = run("causes", command=TOOLBOX)
+    done = call("causes")
     assert done.status == 0
     lines = done.stdout.splitlines()
     assert tuple(line.split()[0] for line in lines) == tuple(Cause)
@@ -36,7 +36,7 @@ def test_each_cause_has_a_page(runtime: Runtime) -> None:
 
 def test_several_as_copied_from_a_log() -> None:
     """You can copy causes from a log, with their brackets, or write them in capitals."""
-    done = run("causes", "[refused],", "TLS-NAME", "--in=pod", command=TOOLBOX)
+    done = call("causes", "[refused],", "TLS-NAME", "--in=pod")
     assert done.status == 0
     pages = [remedies.text(name, Runtime.POD) for name in ("refused", "tls-name")]
     assert done.stdout == "\n".join(pages)
@@ -47,7 +47,7 @@ def test_an_unknown_cause_is_a_mistake() -> None:
 
     Standard output stays empty.
     """
-    done = run("causes", "refusd", "refused", "tls", "zzz", command=TOOLBOX)
+    done = call("causes", "refusd", "refused", "tls", "zzz")
     assert done.status == 2
     assert done.stdout == ""
     assert "'refusd'; did you mean refused?" in done.stderr
@@ -57,7 +57,7 @@ def test_an_unknown_cause_is_a_mistake() -> None:
 
 def test_help() -> None:
     """`--help` shows the usage."""
-    done = run("causes", "--help", command=TOOLBOX)
+    done = call("causes", "--help")
     assert done.status == 0
     assert done.stdout.startswith("usage: precheck causes [NAME...]")
 
@@ -91,11 +91,12 @@ def test_runtime_is_detected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     assert environment.detect_runtime({"KUBERNETES_SERVICE_HOST": "10.96.0.1"}) is Runtime.POD
 
 
+@pytest.mark.slow
 def test_a_pod_s_log_leads_to_the_remedy_for_pods() -> None:
     """The command in the log gives the right remedy on a laptop, too."""
     log = run("127.0.0.1:1", "--timeout=1s", env={"KUBERNETES_SERVICE_HOST": "127.0.0.1"}).stderr
     words = log.partition("What to do: precheck ")[2].split()
-    assert "targetPort" in run(*words, command=TOOLBOX).stdout
-    here = run("causes", "refused", command=TOOLBOX).stdout
+    assert "targetPort" in call(*words).stdout
+    here = call("causes", "refused").stdout
     assert "targetPort" not in here
     assert "--in pod" in here

@@ -14,17 +14,20 @@ import pytest
 from service_precheck.targets.target import quoted
 from tests.bed.fixtures import Enter
 from tests.bed.names import ScriptedDNS
-from tests.bed.process import TOOLBOX, Finished, Gate, run
-from tests.bed.sockets import Server, close, hang
+from tests.bed.process import TOOLBOX, Finished, Gate, call
+from tests.bed.sockets import Server, close, hang, say
+
+# A server that speaks first is ready at once, so that no real time has to pass.
+GREET = say(b"hello\n")
 
 
 def check(*arguments: str, env: dict[str, str] | None = None) -> Finished:
-    return run("check", *arguments, command=TOOLBOX, env=env)
+    return call("check", *arguments, env=env)
 
 
 def test_all_ready_is_exit_0(enter: Enter) -> None:
     """Each line says what was proven about a target. The last line counts the ready targets."""
-    first, two = enter(Server(hang)), enter(Server(hang))
+    first, two = enter(Server(GREET)), enter(Server(GREET))
     done = check(first.address, f"{two.address}#name=second")
     assert done.status == 0, done.stderr
     lines = done.stdout.splitlines()
@@ -40,7 +43,7 @@ def test_one_that_is_not_ready_is_exit_1(enter: Enter) -> None:
 
     The other targets are listed too.
     """
-    good = enter(Server(hang))
+    good = enter(Server(GREET))
     closing = enter(Server(close))
     shut = enter(Server(hang, opened=False))
     done = check(shut.address, f"{closing.address}#settle=5s", good.address)
@@ -56,7 +59,7 @@ def test_one_that_is_not_ready_is_exit_1(enter: Enter) -> None:
 
 def test_optional_target_does_not_change_the_exit_status(enter: Enter) -> None:
     """An optional target that is not ready has a line with the reason, but the exit status is 0."""
-    good = enter(Server(hang))
+    good = enter(Server(GREET))
     shut = enter(Server(hang, opened=False))
     done = check(good.address, f"{shut.address}#optional")
     assert done.status == 0
@@ -72,7 +75,7 @@ def test_members_are_listed_below_their_group(enter: Enter) -> None:
 
     Each member has a line below, with its own reason.
     """
-    good = enter(Server(hang))
+    good = enter(Server(GREET))
     shut = enter(Server(hang, opened=False))
     done = check(f"all({good.address}, not({good.address}), {shut.address})#name=world")
     assert done.status == 1
@@ -102,7 +105,7 @@ def test_json_is_one_object(enter: Enter) -> None:
 
     The documentation describes all its fields.
     """
-    good = enter(Server(hang))
+    good = enter(Server(GREET))
     shut = enter(Server(hang, opened=False))
     done = check("--output", "json", f"any({good.address}, {shut.address})", shut.address)
     assert done.status == 1
@@ -128,7 +131,7 @@ def test_targets_come_from_everywhere(enter: Enter, tmp_path: Path) -> None:
 
     `precheck check` ignores the gate's other variables.
     """
-    servers = [enter(Server(hang)) for _ in range(3)]
+    servers = [enter(Server(GREET)) for _ in range(3)]
     file = tmp_path / "targets"
     file.write_text(f"# needed\n{servers[1].address}\n")
     variables = {"PRECHECK_TARGETS": servers[2].address, "PRECHECK_OUTPUT": "live"}
@@ -142,7 +145,7 @@ def test_a_variable_names_the_file_with_targets(enter: Enter, tmp_path: Path) ->
     waits."""
     file = tmp_path / "targets"
     file.write_text(f"file://{tmp_path}/missing\n")
-    done = check(enter(Server(hang)).address, env={"PRECHECK_FROM": str(file)})
+    done = check(enter(Server(GREET)).address, env={"PRECHECK_FROM": str(file)})
     assert done.status == 1, done.stderr
     assert "1 of 2 " in done.stdout
 
@@ -181,9 +184,10 @@ def test_secrets_are_masked(enter: Enter) -> None:
         assert "***" in done.stdout
 
 
+@pytest.mark.slow
 def test_closed_output_is_no_crash(enter: Enter) -> None:
     """If nobody reads the output any more, `precheck check` writes no traceback."""
-    server = enter(Server(hang))
+    server = enter(Server(GREET))
     words = " ".join(f"'{word}'" for word in [*TOOLBOX, "check", server.address])
     done = subprocess.run(
         ["bash", "-c", f"{words} | true"], capture_output=True, text=True, timeout=50
@@ -199,6 +203,7 @@ def test_help_names_its_options() -> None:
         assert word in done.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGTERM, 143), (signal.SIGINT, 130)])
 def test_a_signal_ends_the_commands_of_targets(tmp_path: Path, number: int, status: int) -> None:
     """When a signal ends `precheck check`, the program of an `exec://` target ends too."""

@@ -22,6 +22,8 @@ from service_precheck.targets import schemes
 from service_precheck.targets.target import COMMON
 from tests.bed.process import TOOLBOX, need, run
 
+pytestmark = pytest.mark.slow
+
 TIMEOUT_SECONDS = 30.0
 SHELLS = ("bash", "zsh")
 # With this code, Control-T prints the current line and then empties it.

@@ -16,6 +16,8 @@ from tests.bed.process import PIP, SOURCE, run
 from tests.bed.sockets import Server, say
 from tests.cli.test_completion import choices
 
+pytestmark = pytest.mark.slow
+
 EXAMPLE = Path(__file__).parents[2] / "examples" / "custom-scheme"
 PRECHECK = [str(Path(PIP[0]).with_name("precheck"))]
 GREETING = b"220 mail.shop.example ESMTP\r\n"
@@ -27,7 +29,7 @@ def not_built_in() -> None:
     server."""
     assert "smtp" not in schemes.BUILT_IN, (
         "smtp:// is built in now, so examples/custom-scheme needs another scheme; "
-        "see step 6 in CONTRIBUTING.md"
+        "see step 6 in contributing/protocols.md"
     )
 
 

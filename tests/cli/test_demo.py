@@ -13,6 +13,8 @@ import pytest
 from tests.bed.process import TOOLBOX, Finished, Gate
 from tests.report.screen import Screen
 
+pytestmark = pytest.mark.slow
+
 
 def port_of(text: str, name: str) -> int:
     """Return the port of one of the demo's services. The output contains it in a command line."""

@@ -14,7 +14,7 @@ from service_precheck.report.explanation import attempts
 from service_precheck.targets import schemes
 from tests.bed.fixtures import Enter
 from tests.bed.names import ScriptedDNS
-from tests.bed.process import GATE, TOOLBOX, Finished, Wrapper, run
+from tests.bed.process import GATE, TOOLBOX, Finished, Wrapper, call, run
 from tests.bed.world import Etc, World, resolv_conf
 
 if TYPE_CHECKING:
@@ -32,7 +32,9 @@ def pod(tmp_path: Path) -> Path:
 
 
 def told(*arguments: str, inside: Sequence[Wrapper] = ()) -> Finished:
-    return run("explain", *arguments, command=TOOLBOX, inside=inside)
+    if inside:
+        return run("explain", *arguments, command=TOOLBOX, inside=inside)
+    return call("explain", *arguments)
 
 
 def fields(text: str) -> dict[str, list[str]]:

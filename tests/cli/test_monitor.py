@@ -18,6 +18,8 @@ from tests.bed.process import TOOLBOX, Gate, Wrapper, run
 from tests.bed.sockets import Full, Server, hang
 from tests.bed.world import Pod
 
+pytestmark = pytest.mark.slow
+
 
 def start(
     enter: Enter,

@@ -11,12 +11,12 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.bed.process import TOOLBOX, Finished, run
+from tests.bed.process import Finished, call
 from tests.kubernetes.scripted import ApiServer, kubeconfig, ok
 
 
 def rbac(*arguments: str, **more: str) -> Finished:
-    return run("rbac", *arguments, command=TOOLBOX, env=more)
+    return call("rbac", *arguments, env=more)
 
 
 def test_each_resource_has_one_rule() -> None:
@@ -148,10 +148,11 @@ def test_custom_kind_is_looked_up(tmp_path: Path) -> None:
     assert role["kind"] == "ClusterRole"
     assert role["rules"][0]["resources"] == ["gadgets"]
     api.close()
-    done = rbac("kube://gadget.example.org/one", KUBECONFIG=str(config))
+    # The process remembers the first kind.
+    done = rbac("kube://gizmo.example.org/one", KUBECONFIG=str(config))
     assert done.status == 1
     assert "refused the connection" in done.stderr
-    assert "cannot look up the custom kind of kube://gadget.example.org/one: " in done.stderr
+    assert "cannot look up the custom kind of kube://gizmo.example.org/one: " in done.stderr
 
 
 @pytest.mark.parametrize(

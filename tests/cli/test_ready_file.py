@@ -13,6 +13,8 @@ import pytest
 from service_precheck.cli.ready_file import INTERVAL_SECONDS
 from tests.bed.process import Gate
 
+pytestmark = pytest.mark.slow
+
 
 def test_the_file_follows_the_gate(tmp_path: Path) -> None:
     """The file of an earlier run goes at the start, and the new one at the end."""

@@ -20,6 +20,7 @@ def precheck(*arguments: str) -> Finished:
     return run(*arguments, command=TOOLBOX)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("word", ["--help", "-h", "help"])
 def test_help_lists_every_verb(word: str) -> None:
     """The help goes to standard output and explains each verb."""
@@ -29,6 +30,7 @@ def test_help_lists_every_verb(word: str) -> None:
         assert f"  {verb:12}{meaning}\n" in done.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("word", ["--version", "version"])
 def test_version_is_the_package_s(word: str) -> None:
     """`--version` prints the command and its version."""
@@ -36,6 +38,7 @@ def test_version_is_the_package_s(word: str) -> None:
     assert precheck(word, "db:5432").status == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", sorted(VERBS))
 def test_every_verb_has_help(verb: str) -> None:
     """Each verb accepts `--help`, and its help fits into 80 columns."""
@@ -46,6 +49,7 @@ def test_every_verb_has_help(verb: str) -> None:
     assert max(map(len, lines)) <= 80
 
 
+@pytest.mark.slow
 def test_no_verb_is_a_mistake_that_helps() -> None:
     """Without a verb, `precheck` prints its help to standard error, and exits with status 2."""
     done = precheck()
@@ -74,6 +78,7 @@ def test_unknown_verb_names_the_nearest(
     assert capsys.readouterr().err == f"precheck: {message}\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "words",
     [
@@ -92,12 +97,14 @@ def test_a_target_instead_of_a_verb_runs_the_gate(words: tuple[str, ...]) -> Non
     assert precheck(*words).status == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("host", ["cache", "mongo", "monitoring"])
 def test_a_host_that_resembles_a_verb_runs_the_gate(host: str) -> None:
     """A word is a misspelt verb only if it is one edit away from the verb."""
     assert precheck(host, "x:99999").stderr.startswith("service-precheck: 1 mistake in the input")
 
 
+@pytest.mark.slow
 def test_mistakes_in_a_target_are_those_of_the_gate() -> None:
     """A word with a dot, colon or slash is never a verb, even if it is wrong."""
     done = precheck("check:x")
@@ -105,6 +112,7 @@ def test_mistakes_in_a_target_are_those_of_the_gate() -> None:
     assert done.stderr.startswith("service-precheck: 1 mistake in the input")
 
 
+@pytest.mark.slow
 def test_reader_that_leaves_is_no_error() -> None:
     """If the reader closes the pipe early, as in `precheck causes | head -1`, there is no
     traceback."""
@@ -117,6 +125,7 @@ def test_reader_that_leaves_is_no_error() -> None:
     assert (done.returncode, done.stderr) == (141, b"")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "status"),
     [(["--help"], 0), (["causes"], 0), (["check", "localhost"], 0), (["check", "file:///no"], 1)],
@@ -137,6 +146,7 @@ def test_full_or_closed_output_changes_no_status(words: list[str], status: int) 
     assert (closed.returncode, closed.stderr) == (status, b"")
 
 
+@pytest.mark.slow
 def test_a_host_after_h_is_a_mistake() -> None:
     """`-h HOST` belongs to another tool. A script must not take the help for a successful check."""
     done = precheck("check", "pg_isready", "-h", "db")
@@ -147,6 +157,7 @@ def test_a_host_after_h_is_a_mistake() -> None:
     assert precheck("check", "db:5432", "-h").stdout.startswith("usage: precheck check")
 
 
+@pytest.mark.slow
 def test_importing_changes_no_signal_handler() -> None:
     """Only calling an entry point installs the handlers."""
     code = (
@@ -156,6 +167,7 @@ def test_importing_changes_no_signal_handler() -> None:
     subprocess.run([sys.executable, "-c", code], check=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("redirection", ["2>&-", "2>/dev/full"])
 @pytest.mark.parametrize(("target", "status"), [("db:x", 2), ("redis://127.0.0.1?with=note", 0)])
 def test_unusable_standard_error_changes_no_status(
@@ -166,6 +178,7 @@ def test_unusable_standard_error_changes_no_status(
     assert run("explain", target, command=command).status == status
 
 
+@pytest.mark.slow
 def test_output_that_is_not_utf_8() -> None:
     """A verb escapes the characters that the locale lacks."""
     done = run("check", "file:///etc#name=café", command=TOOLBOX, env={"PYTHONIOENCODING": "ascii"})
@@ -173,6 +186,7 @@ def test_output_that_is_not_utf_8() -> None:
     assert "caf\\xe9" in done.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "verb"),
     [
@@ -216,6 +230,7 @@ def test_a_host_with_the_name_of_a_verb(tmp_path: Path) -> None:
         assert (done.status, "verb" in done.stderr) == (0, False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "advice"),
     [

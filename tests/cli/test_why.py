@@ -10,6 +10,8 @@ import pytest
 from tests.bed.process import TOOLBOX, Finished, run
 from tests.stack.snapshot import install_kubectl
 
+pytestmark = pytest.mark.slow
+
 
 def why(folder: Path, *words: str) -> Finished:
     return run("why", *words, command=TOOLBOX, env={"PATH": str(folder)})

@@ -104,6 +104,7 @@ def test_dns_denies_only_missing_namespaces(namespace: Namespace) -> None:
     assert causes == {namespace.name: "[no-addresses]", missing: "[name-not-found]"}
 
 
+@pytest.mark.smoke
 def test_the_first_example(namespace: Namespace) -> None:
     """The commands of the Kubernetes guide start a pod, show its wait, and open its gate."""
     page = guide("kubernetes")
@@ -120,6 +121,7 @@ def test_the_first_example(namespace: Namespace) -> None:
     namespace.kubectl(*wait)
 
 
+@pytest.mark.smoke
 def test_pod_security_restricted(cluster: Cluster, namespace: Namespace) -> None:
     """A pod with a gate can run in a namespace that enforces the Pod Security level `restricted`.
 

@@ -766,6 +766,7 @@ def test_selectors_are_valid_for_the_api_server(namespace: Namespace) -> None:
     assert {selector for selector, _ in INVALID_SELECTORS if is_valid(selector)} == set()
 
 
+@pytest.mark.smoke
 def test_in_a_pod(account: Account) -> None:
     """An init container can query the API with its pod's service account, within 48 MiB of memory.
 

@@ -30,6 +30,7 @@ def story(module_namespace: Namespace, services: None) -> Namespace:
     return module_namespace
 
 
+@pytest.mark.smoke
 def test_apps_start_after_their_dependencies(story: Namespace) -> None:
     """No container restarts, and each app starts only after its dependencies are ready."""
     restarts = story.restarts()
@@ -56,6 +57,7 @@ def test_logs(story: Namespace) -> None:
         assert "message" not in gate_result(pod)
 
 
+@pytest.mark.smoke
 def test_write_reaches_the_replica(story: Namespace) -> None:
     """The app `orders` writes a row to the primary when it starts.
 

@@ -33,6 +33,7 @@ def story(module_namespace: Namespace, services: None) -> Namespace:
     return module_namespace
 
 
+@pytest.mark.smoke
 def test_nothing_restarts(story: Namespace) -> None:
     """All servers and apps start together and become ready, and no container restarts."""
     restarts = story.restarts()
@@ -40,6 +41,7 @@ def test_nothing_restarts(story: Namespace) -> None:
     assert len(restarts) == 10
 
 
+@pytest.mark.smoke
 def test_names_do_not_prove_a_quorum(story: Namespace) -> None:
     """A gate that waits for the servers' names opens before any server is ready.
 

@@ -112,5 +112,5 @@ def running_engine(*options: str | Path) -> Iterator[Engine]:
 
 def _need(root: chroot.Root) -> Path:
     if not root.folder.exists():
-        pytest.skip(f"needs {root.folder}, which `make docker-test` installs")
+        pytest.skip(f"needs {root.folder}, which `make test SUITE=docker` installs")
     return root.folder

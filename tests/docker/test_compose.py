@@ -91,6 +91,7 @@ def project(request: pytest.FixtureRequest, engine: Engine) -> Iterator[Project]
     project.compose("down", "--timeout=0", "--remove-orphans")
 
 
+@pytest.mark.smoke
 def test_the_guide(project: Project) -> None:
     """The example works with the guide's commands."""
     lines = [words[2:] for words in commands(guide("compose")) if words[1] == "compose"]

@@ -124,6 +124,7 @@ def test_the_authorities_of_the_image(engine: Engine, bundle: str) -> None:
     assert done.returncode == 0, done.stdout
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("base", BASES)
 def test_docker_stop(engine: Engine, base: str) -> None:
     """`docker stop` need not kill a gate that waits."""

@@ -28,6 +28,7 @@ def test_the_message_contains_the_translation(command: str, targets: str) -> Non
         assert translation.endswith(suggestion(*targets.split()))
 
 
+@pytest.mark.slow
 def test_the_gate_prints_what_the_page_shows() -> None:
     """The example at the top of the page shows the gate's real output."""
     ((command, output),) = re.findall(

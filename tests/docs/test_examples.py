@@ -82,6 +82,7 @@ def secrets(folder: Path) -> dict[str, str]:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("folder", STORIES, ids=lambda folder: folder.name)
 def test_you_can_apply_all_files_of_a_story_together(folder: Path) -> None:
     """The documented command, `sed ... *.yaml | kubectl apply`, applies all objects in all files of
@@ -91,6 +92,7 @@ def test_you_can_apply_all_files_of_a_story_together(folder: Path) -> None:
     assert list(joined) == [resource for path in files for resource in objects(path)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("folder", STORIES, ids=lambda folder: folder.name)
 def test_you_can_use_another_namespace(folder: Path) -> None:
     """The documented command replaces the namespace everywhere in the manifests of an example."""
@@ -111,6 +113,7 @@ def test_host_names_have_svc_after_the_namespace() -> None:
     assert [path for path in files if re.search(r"\w\.namespace(?!\.svc)", path.read_text())] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("folder", STORIES, ids=lambda folder: folder.name)
 def test_you_can_use_another_image(folder: Path) -> None:
     """The documented command replaces the gate's image in all manifests of an example."""
@@ -131,6 +134,7 @@ def test_sed_cannot_join_two_objects() -> None:
     assert [path for path in files if not path.read_text().startswith("---\n")] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", MANIFESTS, ids=lambda path: f"{path.parent.name}-{path.stem}")
 def test_manifests_are_valid(path: Path, tmp_path: Path) -> None:
     """Each example manifest contains a gate with valid targets. The gate does not set `command`."""
@@ -195,6 +199,7 @@ def test_monitor_example() -> None:
     assert yaml.safe_load(probe).items() <= pods["shop"]["containers"][0].items()
 
 
+@pytest.mark.slow
 def test_airflow_waits_for_the_migration_of_its_own_version() -> None:
     """After the README's command for an upgrade, each gate reads the new migrations."""
     folder = EXAMPLES / "kubernetes" / "airflow"
@@ -255,6 +260,7 @@ def test_gitlab_example() -> None:
     assert [str(leaf.port) for leaf in leaves(command.root)] == ["3306"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("stack", "status"), [("48-all-is-up", 0), ("33-two-wait-for-each-other", 1)]
 )
@@ -267,6 +273,7 @@ def test_gitlab_lint_job(stack: str, status: int, tmp_path: Path) -> None:
     assert (done.status, done.stderr) == (status, "")
 
 
+@pytest.mark.slow
 def test_every_example_has_a_test() -> None:
     """For each file in `examples/`, a test mentions the name of the file or of its folder."""
     sources = [ast.parse(path.read_text()) for path in (ROOT / "tests").rglob("test_*.py")]

@@ -29,6 +29,7 @@ def assert_shown(printed: str, shown: str) -> None:
     assert re.fullmatch(pattern, printed, re.DOTALL), printed
 
 
+@pytest.mark.slow
 def test_first_success() -> None:
     """The gate on the first page waits for the server, and then runs its command."""
     port = str(free_port())
@@ -41,6 +42,7 @@ def test_first_success() -> None:
     assert (done.status, done.stdout) == (0, "started\n")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("command", "shown"), RUNS, ids=[command for command, _ in RUNS])
 def test_shown_output(command: str, shown: str) -> None:
     """A command after the mark `run` prints what its page shows. `...` stands for any lines."""
@@ -63,6 +65,7 @@ def test_targets_for_pods_are_valid(name: str) -> None:
         assert understand(gate["args"], {}).root.members
 
 
+@pytest.mark.slow
 def test_repository_for_flux(tmp_path: Path) -> None:
     """The Flux guide creates a repository that has no errors in the Kustomization's namespace.
 

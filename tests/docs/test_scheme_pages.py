@@ -72,9 +72,7 @@ def test_targets_are_valid(page: Path) -> None:
         if example in INVALID:
             with pytest.raises(OperatorError):
                 parse(example)
-                pytest.fail(
-                    f"{example} is valid now; for a new scheme, see step 6 in CONTRIBUTING.md"
-                )
+                pytest.fail(f"{example} is valid now; see step 6 in contributing/protocols.md")
         else:
             parse(example)
 
@@ -136,7 +134,7 @@ def test_suggestions_are_on_their_page() -> None:
         grammar.parse(target)
         host = re.split("[:/]+", target.rpartition("://")[2])[0]
         assert host not in schemes.BUILT_IN, (
-            f"{host} has a scheme now; see step 6 in CONTRIBUTING.md"
+            f"{host} has a scheme now; see step 6 in contributing/protocols.md"
         )
         with pytest.raises(OperatorError) as caught:
             grammar.parse(f"{host}://{host}")

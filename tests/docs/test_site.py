@@ -122,6 +122,7 @@ def choose(browser: Chrome, section: str, entry: str) -> str:
     return browser.find_element(By.TAG_NAME, "h1").text
 
 
+@pytest.mark.smoke
 def test_navigation(browser: Chrome) -> None:
     """The navigation leads to a guide, and a link leads to an anchor."""
     assert choose(browser, "Guides", "Kubernetes").startswith("Kubernetes")

@@ -77,6 +77,7 @@ def test_unknown_mark_is_an_error(tmp_path: Path) -> None:
         docs_tables.main([], tmp_path)
 
 
+@pytest.mark.slow
 def test_help_docs_and_table_list_the_same_schemes() -> None:
     """`--help`, the index page and the code list the same schemes.
 
@@ -105,6 +106,7 @@ def test_examples_of_schemes_are_targets() -> None:
         cli.understand([scheme.example], {})
 
 
+@pytest.mark.slow
 def test_help_docs_and_table_list_the_same_options() -> None:
     """`--help` and the gate's page list the same options and variables, in the same order."""
     help_text = run("--help", command=GATE).stdout
@@ -118,6 +120,7 @@ def test_help_docs_and_table_list_the_same_options() -> None:
         assert f"`{variable(option)}`" in page.read_text()
 
 
+@pytest.mark.slow
 def test_exit_statuses_are_on_the_page() -> None:
     """The gate's page explains the same exit statuses as `--help`."""
     help_text = run("--help", command=GATE).stdout.partition("exit status:")[2]
@@ -127,6 +130,7 @@ def test_exit_statuses_are_on_the_page() -> None:
     assert listed == statuses
 
 
+@pytest.mark.slow
 def test_verbs_are_on_the_page_and_in_the_help() -> None:
     """The toolbox's page and `precheck --help` list all verbs."""
     help_text = run("--help", command=TOOLBOX).stdout.partition("verbs:")[2]
@@ -205,6 +209,7 @@ def causes_in(module: Path, seen: set[Path]) -> set[str]:
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [name for name in schemes.BUILT_IN if scheme_tables.scheme(name).cost]
 )

@@ -283,6 +283,7 @@ def test_group_explains_which_members_are_missing(sim: Simulation) -> None:
     assert [member.cause for member in state.members] == [None, "refused", "resolver-timeout"]
 
 
+@pytest.mark.slow
 def test_sentence_about_a_large_group_is_short(sim: Simulation) -> None:
     """The verdict on a group of a thousand members names a few of them, and counts the others."""
     names = [f"x://n{number}" for number in range(1000)]
@@ -581,6 +582,7 @@ def test_interval_is_the_longest_delay(sim: Simulation) -> None:
         assert max(waits) == pytest.approx(longest)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("length", "max_probes"), [(300.0, 520), (3600.0, 1300)])
 def test_number_of_probes_is_bounded(sim: Simulation, length: float, max_probes: int) -> None:
     """The gate probes each dependency at most 520 times in five minutes, and 1,300 times in an
@@ -822,6 +824,7 @@ def truth(text: str, up: list[bool]) -> bool:
 
 
 # This test never waits, but it computes for ten seconds, which takes long on a busy machine.
+@pytest.mark.slow
 @pytest.mark.timeout(300)
 @settings(max_examples=150, deadline=None)
 @given(

@@ -10,11 +10,15 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
+import pytest
+
 from service_precheck.monitor.health import Health
 from service_precheck.monitor.watcher import Watcher
 from service_precheck.targets.parsing.grammar import parse_all
 from tests.bed.process import run
 from tests.bed.sockets import Server, say
+
+pytestmark = pytest.mark.slow
 
 GREETING = b"\x5a\0\0\0\n5.5.5-10.11.6-MariaDB\0".ljust(94, b"x")
 # On a busy machine, the greeting can take longer than the 100 ms for which a plain port is watched.

@@ -42,6 +42,7 @@ def probes(
     return moments
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("floor", FLOORS)
 @pytest.mark.parametrize("draw", WORST)
 def test_number_of_probes_is_bounded(floor: float, draw: str) -> None:
@@ -50,6 +51,7 @@ def test_number_of_probes_is_bounded(floor: float, draw: str) -> None:
     assert len(probes(3600, floor, WORST[draw])) <= 1300
 
 
+@pytest.mark.slow
 @given(st.floats(0.0001, 5), st.integers(), st.floats(0, 0.05))
 def test_number_of_probes_is_bounded_with_random_jitter(
     floor: float, seed: int, takes: float
@@ -132,6 +134,7 @@ def shares(moments: list[float], grid: float, width: float) -> list[float]:
     return [count / len(moments) for count in bins]
 
 
+@pytest.mark.slow
 def test_gates_that_start_together_probe_at_different_times() -> None:
     """If a thousand gates start at the same moment, their later attempts are spread evenly over
     time."""

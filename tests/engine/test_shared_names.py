@@ -63,6 +63,7 @@ def wait(monkeypatch: pytest.MonkeyPatch, appears: float, seed: int, *targets: s
     return sim
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("appears", [0.7, 3.0, 20.0, 120.0])
 def test_targets_with_the_same_name_share_denials(

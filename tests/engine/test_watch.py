@@ -212,6 +212,7 @@ def test_time_limit_of_a_watched_target(sim: Simulation) -> None:
     assert (outcome.status, outcome.waited) == (ExitStatus.TIMED_OUT, 5.0)
 
 
+@pytest.mark.slow
 def test_watch_returns_verdicts_until_it_ends() -> None:
     """A watch returns verdicts while it runs, and does not block other jobs. Its last result is the
     exception that ended it."""

@@ -16,6 +16,8 @@ from service_precheck.engine.workers import Workers
 from service_precheck.system import threads
 from tests.bed.process import own_threads
 
+pytestmark = pytest.mark.slow
+
 
 def until(condition: Callable[[], bool]) -> None:
     end = time.monotonic() + 30

@@ -7,6 +7,8 @@ import textwrap
 import time
 from pathlib import Path
 
+import pytest
+
 from service_precheck import Monitor
 
 ROOT = Path(__file__).parents[2]
@@ -26,6 +28,7 @@ def test_the_page_shows_the_examples() -> None:
         assert code in (ROOT / "examples" / "python" / name).read_text()
 
 
+@pytest.mark.slow
 def test_the_check_on_the_page_gives_its_reason() -> None:
     """The example of a check works, and the monitor shows why it fails."""
     (code,) = re.findall(r"```python\n(from service_precheck.plugin.*?)```", PAGE, re.DOTALL)

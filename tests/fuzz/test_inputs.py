@@ -57,6 +57,7 @@ def run() -> Iterator[Run]:
     threading.stack_size(before)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", sorted(FOUND.glob("*/*")), ids=lambda file: file.name)
 def test_inputs_that_once_broke_the_code(file: Path, run: Run) -> None:
     """Each of these inputs broke the code when the fuzzer found it."""
@@ -92,6 +93,7 @@ def test_seeds_are_ready(name: str) -> None:
         assert verdict.ready, verdict
 
 
+@pytest.mark.slow
 def test_seeds_reach_the_model() -> None:
     """In each kind of repository, the commands find the workload and its database."""
     for seed in HARNESSES["repository"].seeds:

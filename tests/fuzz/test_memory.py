@@ -20,6 +20,8 @@ from tests.bed.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
 from tests.fuzz.exchanges import page
 from tests.fuzz.harnesses import HARNESSES
 
+pytestmark = pytest.mark.slow
+
 MAX_BYTES = 5 << 20
 
 

@@ -38,6 +38,7 @@ for name, bytecode, sources in pickle.load(sys.stdin.buffer):
 """
 
 
+@pytest.mark.smoke
 def test_is_small(image: Image, variant: Variant) -> None:
     """To pull the default image, a node downloads at most 25 MB. `full` has at most 40 MB."""
     limit = 25_000_000 if variant is Variant.DEFAULT else 40_000_000
@@ -160,6 +161,7 @@ def test_top_layer_is_the_wheel(image: Image, dist: Path) -> None:
     assert files == COMMANDS | {f"{SITE_PACKAGES}/{name}" for name in names}
 
 
+@pytest.mark.smoke
 def test_python_packages_are_locked_and_listed(image: Image, variant: Variant, bill: Json) -> None:
     """The lock file, the image and the bill of materials agree. Each package has a licence."""
     lock = (ROOT / variant.lock_file).read_text()

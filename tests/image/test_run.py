@@ -84,6 +84,7 @@ def termination_log(folder: Path) -> dict[str, Path]:
     return {"/dev/termination-log": path}
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("names", NAMES.values(), ids=NAMES)
 def test_waits_for_names_like_those_of_a_statefulset(
     names: list[str],
@@ -132,6 +133,7 @@ def test_waits_within_a_small_pods_limits(
         assert gate.wait().status == 0
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGTERM, 143), (signal.SIGINT, 130)])
 def test_a_signal_ends_process_one(
     number: int,
@@ -227,6 +229,7 @@ def test_explain_runs_next_to_a_waiting_gate(
     assert f"{name}.svc.cluster.local" in explained.stdout
 
 
+@pytest.mark.smoke
 def test_every_module_imports(start: Start) -> None:
     """The image can import each of our modules, and all that they import, even in functions."""
     names = set()
@@ -242,6 +245,7 @@ def test_every_module_imports(start: Start) -> None:
     assert (done.status, done.stderr) == (0, ""), done
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("verb", VERBS)
 def test_every_verb_has_help(verb: str, start: Start) -> None:
     """Each verb of the toolbox prints its help."""
@@ -250,6 +254,7 @@ def test_every_verb_has_help(verb: str, start: Start) -> None:
     assert (done.status, verb in done.stdout, done.stderr) == (0, True, ""), done
 
 
+@pytest.mark.smoke
 def test_lint_reads_manifests(start: Start) -> None:
     """`precheck lint` works in the image, with its compiled libraries."""
     cycle = Path(__file__).parents[1] / "stack/stacks/33-two-wait-for-each-other"
@@ -258,6 +263,7 @@ def test_lint_reads_manifests(start: Start) -> None:
     assert (done.status, "wait for each other" in done.stdout) == (1, True), done
 
 
+@pytest.mark.smoke
 def test_demo_runs(start: Start, tmp_path: Path) -> None:
     """The demo works with a writable /tmp. It uses most of our libraries."""
     scratch = tmp_path / "tmp"

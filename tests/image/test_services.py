@@ -69,6 +69,7 @@ def test_mysql(waits: Waits, world: World) -> None:
         waits(target, server.launch, PROVEN)
 
 
+@pytest.mark.smoke
 def test_postgresql(waits: Waits, world: World) -> None:
     """The gate logs in to PostgreSQL with SCRAM-SHA-256 and 4,096 rounds."""
     with PostgreSQL(inside=[world]) as server:

@@ -38,6 +38,7 @@ def test_scripts_contain_no_expressions() -> None:
     assert [step for step in ACTION["runs"]["steps"] if "${{" in step.get("run", "")] == []
 
 
+@pytest.mark.smoke
 @pytest.mark.system
 def test_actionlint(tmp_path: Path) -> None:
     """actionlint and ShellCheck accept the action, the examples and our own workflows."""
@@ -73,6 +74,7 @@ def test_wait(runner: Runner, pages: ScriptedHTTP, enter: Enter, tmp_path: Path)
     assert "[refused]" in log
 
 
+@pytest.mark.smoke
 @pytest.mark.system
 def test_lint(runner: Runner, tmp_path: Path) -> None:
     """The example fails for a deadlock, writes SARIF, and GitHub's matcher finds the line."""
@@ -149,6 +151,7 @@ def test_nothing_to_do(runner: Runner, tmp_path: Path) -> None:
     assert runner.run({"lint": "\n"}, tmp_path)[0] == 2
 
 
+@pytest.mark.smoke
 @pytest.mark.system
 def test_extras(tmp_path: Path) -> None:
     """With `full`, the action has SQLAlchemy. The installation runs no code of the repository."""

@@ -5,9 +5,13 @@ from __future__ import annotations
 import signal
 from pathlib import Path
 
+import pytest
+
 from tests.bed.sockets import Server, hang
 from tests.integrations.django_project import DjangoProject
 from tests.monitor.running import until
+
+pytestmark = pytest.mark.slow
 
 
 def test_migrations(tmp_path: Path) -> None:

@@ -141,6 +141,7 @@ def test_environment() -> None:
     assert [target.name for target in read({}, PRECHECK_TARGETS="a:1").targets] == ["db", "a:1"]
 
 
+@pytest.mark.slow
 @given(st.text(st.sampled_from("aX29C$(){}%#@:/?&=+,;'\"\\ é"), min_size=1))
 @example("$(HOME)")
 @example("env(HOME)")
@@ -222,6 +223,7 @@ def test_mistakes(values: Settings, message: str) -> None:
     assert SECRET not in str(caught.value)
 
 
+@pytest.mark.slow
 @given(st.text(st.characters(codec="utf-8", exclude_characters="\0"), min_size=1))
 @example("a b:1 #$(X)env(X)%2F+&,)@?c=://(")
 def test_login_of_sentinels(password: str) -> None:

@@ -160,6 +160,7 @@ def test_abandoned_span() -> None:
     assert not traced.processor._open
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 def test_fork() -> None:
     """The parent's open spans do not hang in its child."""

@@ -95,7 +95,7 @@ def test_each_target_has_its_own_result(run: Run, pages: ScriptedHTTP, enter: En
     closed = enter(Server(hang, opened=False)).address
     tests = f"""
 import pytest
-pytestmark = pytest.mark.precheck("{pages.url}/a")
+pytestmark = [pytest.mark.slow, pytest.mark.precheck("{pages.url}/a")]
 
 @pytest.mark.precheck("{pages.url}/b", "{closed}", timeout=2)
 def test_both(): pass

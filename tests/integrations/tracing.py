@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from opentelemetry.sdk.resources import Resource
 from opentelemetry.sdk.trace import ReadableSpan, TracerProvider
 from opentelemetry.sdk.trace.sampling import ALWAYS_ON, Sampler
 
@@ -28,7 +29,7 @@ class Traced:
     ) -> None:
         self.health = Monitor(*targets, limits=CallLimits(slow_seconds=slow))
         self.processor = MonitorSpanProcessor(self.health, ignore=ignore, skip=skip)
-        self.provider = TracerProvider(sampler, shutdown_on_exit=False)
+        self.provider = TracerProvider(sampler, Resource.get_empty(), shutdown_on_exit=False)
         self.provider.add_span_processor(self.processor)
 
     def results(self, name: str) -> list[str]:

@@ -65,6 +65,7 @@ def test_refused_login_ignores_retry_after(api: ApiServer, config: Path, ask: As
     assert ask(f"kube://cm/a#kubeconfig={config}").retry_after == 2.0
 
 
+@pytest.mark.slow
 def test_client_gives_up_an_overdue_watch(
     api: ApiServer, config: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -79,6 +80,7 @@ def test_client_gives_up_an_overdue_watch(
     assert error.value.verdict.cause == "no-reply"
 
 
+@pytest.mark.slow
 def test_silent_server_is_no_reply(tmp_path: Path, ask: Ask) -> None:
     """If the server accepts the connection but never replies, the cause is `no-reply`."""
     with Server(hang) as server:
@@ -124,6 +126,7 @@ GOOD = (
 )
 
 
+@pytest.mark.slow
 @settings(
     max_examples=150, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
 )

@@ -115,6 +115,7 @@ def test_a_malformed_status(status: object) -> None:
     assert "malformed" in verdict.seen
 
 
+@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(ANY_STATUS)
 def test_any_status_gets_a_verdict(status: object) -> None:
@@ -134,6 +135,7 @@ def test_an_unclear_status(api: ApiServer, kettle: str, ask: Ask, option: str) -
         assert ask(kettle + choice).ready
 
 
+@pytest.mark.slow
 def test_the_log_shows_an_unclear_status_at_once(api: ApiServer, kettle: str) -> None:
     """The gate does not wait for its next reminder, although the cause stays the same."""
     events: queue.Queue[Object | None] = queue.Queue()
@@ -149,6 +151,7 @@ def test_the_log_shows_an_unclear_status_at_once(api: ApiServer, kettle: str) ->
     assert "still waiting" not in done.stderr
 
 
+@pytest.mark.slow
 def test_the_monitor_has_the_same_rules(api: ApiServer, kettle: str) -> None:
     """A failed phase is down, and a good one is up."""
     events: queue.Queue[Object | None] = queue.Queue()

@@ -164,6 +164,7 @@ def test_python_without_files_in_memory(
     assert not any((tmp_path / "temporary").iterdir())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["data", "file", "plugin"])
 def test_client_certificate_logs_in(
     mutual_tls_api: tuple[ApiServer, Authority], tmp_path: Path, ask: Ask, how: str
@@ -486,6 +487,7 @@ YAMLS = st.lists(
 ).map("".join)
 
 
+@pytest.mark.slow
 @settings(
     max_examples=400, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
 )

@@ -31,6 +31,7 @@ def read(text: bytes, size: int) -> tuple[list[Object], object]:
     return list(reader.items()), reader.fields.get("metadata")
 
 
+@pytest.mark.slow
 @given(
     fields=LISTS,
     items=st.lists(ANY_OBJECT | VALUES) | VALUES,
@@ -50,6 +51,7 @@ def test_any_list(
     assert read(text, size) == (objects, value.get("metadata"))
 
 
+@pytest.mark.slow
 @given(
     text=st.binary(max_size=20) | st.text(alphabet='{}[]",: 0aitems').map(str.encode),
     size=st.integers(1, 9),
@@ -99,6 +101,7 @@ def test_a_large_object_needs_three_times_its_size() -> None:
     assert peak < 3.5 * size
 
 
+@pytest.mark.slow
 @given(
     texts=st.lists(st.text('"\\xn\n😀', max_size=6), max_size=4),
     ascii_only=st.booleans(),

@@ -34,6 +34,8 @@ from tests.kubernetes.scripted import (
     status,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def has_ended(pid: int) -> bool:
     """Return True if the process has ended, even if its parent has not read the exit status yet."""

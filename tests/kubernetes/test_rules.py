@@ -245,6 +245,7 @@ def test_outdated_condition_does_not_count(
     assert status == ("True" if counts else rules.OUTDATED)
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(ANY_OBJECT)
 def test_any_object_gets_a_verdict(resource: Object) -> None:

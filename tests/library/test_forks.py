@@ -8,6 +8,8 @@ import pytest
 
 from tests.bed.process import SOURCE, run
 
+pytestmark = pytest.mark.slow
+
 # The child of `fork_idle_child` lives as long as its parent.
 PRELUDE = """
 import os, signal, socket, threading, time

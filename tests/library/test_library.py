@@ -67,6 +67,7 @@ def run_python(code: str) -> subprocess.CompletedProcess[str]:
     )
 
 
+@pytest.mark.slow
 def test_wait_returns_when_all_targets_are_ready(
     enter: Enter, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -90,6 +91,7 @@ def test_wait_returns_when_all_targets_are_ready(
     assert own_threads() == [] or until_gone() == []
 
 
+@pytest.mark.slow
 def test_timeout_error_explains_what_blocks(enter: Enter) -> None:
     """The message of WaitTimeout contains the dependency's name and the cause.
 
@@ -109,6 +111,7 @@ def test_timeout_error_explains_what_blocks(enter: Enter) -> None:
     assert "[refused]" in str(error)
 
 
+@pytest.mark.slow
 def test_failed_dependency_ends_the_wait(
     enter: Enter, folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -186,6 +189,7 @@ def test_durations_are_numbers() -> None:
         wait("db:1", timeout="30s")  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_check_probes_once_and_returns_all_verdicts(enter: Enter) -> None:
     """`check` opens only one connection for each target, even if `successes` is greater than 1. It
     raises no exception if a target is not ready."""
@@ -202,6 +206,7 @@ def test_check_probes_once_and_returns_all_verdicts(enter: Enter) -> None:
     assert len(good.connections) == 1
 
 
+@pytest.mark.slow
 def test_results_are_immutable(enter: Enter) -> None:
     """You cannot change an outcome. Two outcomes with the same content are equal."""
     outcome = check(enter(Server(hang)).address)
@@ -216,6 +221,7 @@ def test_results_are_immutable(enter: Enter) -> None:
     assert verdict == verdict.replace()
 
 
+@pytest.mark.slow
 def test_wait_works_in_any_thread(enter: Enter) -> None:
     """`wait` can run in eight threads at the same time.
 
@@ -238,6 +244,7 @@ def test_wait_works_in_any_thread(enter: Enter) -> None:
     assert until_gone() == []
 
 
+@pytest.mark.slow
 def test_wait_changes_no_settings_of_the_process(
     enter: Enter, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -264,6 +271,7 @@ def test_wait_changes_no_settings_of_the_process(
     assert settings() == before
 
 
+@pytest.mark.slow
 def test_interrupt_ends_a_wait(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
     """Ctrl-C in the main thread raises KeyboardInterrupt in `wait`, and the package's threads
     end."""
@@ -276,6 +284,7 @@ def test_interrupt_ends_a_wait(enter: Enter, monkeypatch: pytest.MonkeyPatch) ->
     assert until_gone() == []
 
 
+@pytest.mark.slow
 def test_process_ends_while_an_attempt_is_stuck(enter: Enter) -> None:
     """A thread in the middle of an attempt does not delay the exit of the interpreter."""
     full = enter(Full())
@@ -290,6 +299,7 @@ def test_process_ends_while_an_attempt_is_stuck(enter: Enter) -> None:
     assert time.monotonic() - float(done.stdout.split()[1]) < LIMIT
 
 
+@pytest.mark.slow
 def test_wait_does_not_reap_children_of_the_caller(monkeypatch: pytest.MonkeyPatch) -> None:
     """`wait` leaves the caller's child processes alone, even if the caller is process 1."""
     monkeypatch.setattr(os, "getpid", lambda: 1)
@@ -303,6 +313,7 @@ def test_wait_does_not_reap_children_of_the_caller(monkeypatch: pytest.MonkeyPat
     assert child.wait(LIMIT) == 7
 
 
+@pytest.mark.slow
 def test_defect_in_a_probe_is_a_verdict(
     monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
@@ -328,6 +339,7 @@ def test_defect_in_a_probe_is_a_verdict(
     assert until_gone() == []
 
 
+@pytest.mark.slow
 def test_wait_async_does_not_block_the_event_loop(enter: Enter) -> None:
     """While `wait_async` waits, another task of the same event loop can run."""
     late = enter(Server(hang, opened=False))
@@ -350,6 +362,7 @@ def test_wait_async_does_not_block_the_event_loop(enter: Enter) -> None:
     assert until_gone() == []
 
 
+@pytest.mark.slow
 def test_wait_async_raises_the_same_errors_as_wait(enter: Enter) -> None:
     """`wait_async` raises OperatorError for a mistake, and WaitTimeout after the time limit."""
     closed = enter(Server(hang, opened=False))
@@ -364,6 +377,7 @@ def test_wait_async_raises_the_same_errors_as_wait(enter: Enter) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.slow
 def test_cancelled_task_ends_at_once() -> None:
     """A cancelled task does not wait for an attempt that is stuck.
 
@@ -386,6 +400,7 @@ def test_cancelled_task_ends_at_once() -> None:
     assert until_gone() == []
 
 
+@pytest.mark.slow
 def test_public_names_exist_for_type_checkers_too() -> None:
     """The package defines each name in `__all__`. Type checkers can find these names too."""
     for name in service_precheck.__all__:
@@ -404,6 +419,7 @@ def test_public_names_exist_for_type_checkers_too() -> None:
         service_precheck.nonsense  # type: ignore[attr-defined]  # noqa: B018
 
 
+@pytest.mark.slow
 def test_no_thread_is_left_when_the_interpreter_ends(enter: Enter) -> None:
     """When the interpreter exits, the package's threads end before OpenSSL frees its memory,
     because they may still be using TLS."""
@@ -432,6 +448,7 @@ def test_a_target_of_another_type_is_not_shown() -> None:
     assert str(caught.value) == "a target must be a str, not SplitResult; convert it to a str"
 
 
+@pytest.mark.slow
 def test_errors_and_results_can_be_pickled_and_copied() -> None:
     """A pool of processes sends them to its parent. The pickle contains no secret."""
     target = "redis://:hunter22@127.0.0.1:1"
@@ -474,6 +491,7 @@ def test_a_url_of_sqlalchemy() -> None:
         check(SimpleNamespace(render_as_string=str))  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_a_state_is_true_only_if_it_is_ready() -> None:
     """`all(outcome.states)` notices a target that is not ready.
 
@@ -484,6 +502,7 @@ def test_a_state_is_true_only_if_it_is_ready() -> None:
     assert all(state.verdict for state in states)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("preload", ["", "import service_precheck.library"], ids=["late", "early"])
 def test_wait_lets_other_greenlets_run(preload: str, tmp_path: Path) -> None:
     """With gevent, `wait` does not block the greenlet that makes its target ready."""
@@ -499,6 +518,7 @@ def test_wait_lets_other_greenlets_run(preload: str, tmp_path: Path) -> None:
     assert (done.returncode, done.stderr) == (0, "")
 
 
+@pytest.mark.slow
 def test_notes_are_in_the_log(caplog: pytest.LogCaptureFixture) -> None:
     """The application learns about a parameter that the gate ignores."""
     with pytest.raises(WaitTimeout):

@@ -12,6 +12,8 @@ from service_precheck import wait, wait_async
 from tests.library.test_library import run_python
 from tests.protocols.test_exec import alive, python, shell, wait_until
 
+pytestmark = pytest.mark.slow
+
 REAPER = """
 import ctypes, os, sys, threading
 from service_precheck import check

@@ -61,6 +61,7 @@ def explains() -> None:
     raise blocked(Cause.STARTING, "the model is loading", "wait a minute")
 
 
+@pytest.mark.slow
 def test_what_a_check_returns_and_raises() -> None:
     """A check is good unless it raises anything or returns False.
 
@@ -130,6 +131,7 @@ def watched_in(loop: asyncio.AbstractEventLoop, *functions: Callable[[], object]
     return asyncio.run_coroutine_threadsafe(begin(), loop).result(30)
 
 
+@pytest.mark.slow
 def test_asynchronous_checks(
     loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -159,6 +161,7 @@ def test_asynchronous_checks(
         assert loop.is_running()
 
 
+@pytest.mark.slow
 def test_a_check_whose_cleanup_hangs_is_called_again(
     loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -181,6 +184,7 @@ def test_a_check_whose_cleanup_hangs_is_called_again(
         running.wait_for(Condition.UP)
 
 
+@pytest.mark.slow
 def test_a_hanging_asynchronous_check_has_the_same_cause_as_a_plain_one(
     loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -234,6 +238,7 @@ def test_line_in_the_check(loop: asyncio.AbstractEventLoop) -> None:
             assert f"in monitor/test_checks.py, line {line + offset}" in repr(check.state.verdict)
 
 
+@pytest.mark.slow
 def test_event_loop_of_the_application() -> None:
     """If the monitor starts in an event loop, asynchronous checks run in it."""
     health, used = Monitor("file:///etc/passwd", every=0.1), []
@@ -252,6 +257,7 @@ def test_event_loop_of_the_application() -> None:
     assert asyncio.run(application()) == used[0]
 
 
+@pytest.mark.slow
 def test_blocked_event_loop(
     loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -270,6 +276,7 @@ def test_blocked_event_loop(
         running.wait_for(Condition.UP)
 
 
+@pytest.mark.slow
 def test_without_an_event_loop() -> None:
     """An asynchronous check never gets a loop of its own.
 
@@ -301,6 +308,7 @@ def test_start_before_the_event_loop(loop: asyncio.AbstractEventLoop) -> None:
     assert set(used) == {loop}
 
 
+@pytest.mark.slow
 def test_child_process_without_an_event_loop() -> None:
     """The children in a pool of processes have no event loop.
 
@@ -341,6 +349,7 @@ asyncio.run(main())
     assert printed == b"{'pass'}\n"
 
 
+@pytest.mark.slow
 def test_a_late_result_does_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a call has timed out, neither its success nor its failure counts.
 
@@ -377,6 +386,7 @@ def test_a_name_in_place_of_the_function() -> None:
         health.check("queue")  # type: ignore[call-overload]
 
 
+@pytest.mark.slow
 def test_a_stuck_check_takes_one_thread(monkeypatch: pytest.MonkeyPatch) -> None:
     """A check that never returns is not called again, except after a new start, as in a child."""
     monkeypatch.setattr(checks, "CHECK_TIMEOUT_SECONDS", 0.05)

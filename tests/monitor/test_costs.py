@@ -8,11 +8,15 @@ import time
 import urllib.request
 from contextlib import ExitStack
 
+import pytest
+
 from tests.bed.ports import free_port
 from tests.bed.process import TOOLBOX, Gate
 from tests.bed.sockets import Server, hang
 from tests.monitor.running import until
 from tests.process.test_wakeups import sleeps
+
+pytestmark = pytest.mark.slow
 
 KIB_PER_MIB = 1024
 

@@ -117,6 +117,7 @@ def test_other_limits(app: Application) -> None:
     assert app.run(20) == ["degraded", "up"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("share", "changes"), [(0.02, []), (0.15, ["degraded"])])
 def test_no_flapping(app: Application, share: float, changes: list[str]) -> None:
     """A rate just below the limit crosses it again and again, but causes only one change."""
@@ -195,6 +196,7 @@ def test_hanging_calls(app: Application, count: int, end: int, changes: list[str
     assert app.message.startswith("2 calls hang") == bool(changes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("takes", "every"), [(8, 0.5), (7, 3.5), (90, 20)])
 def test_slow_successes(app: Application, takes: float, every: float) -> None:
     """Overlapping slow calls raise no alarm after the first success. A real hang still does."""
@@ -237,6 +239,7 @@ def test_workers_hang_one_after_the_other(app: Application) -> None:
     assert app.run(70) == ["degraded", "up"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", [0.02, 0.1])
 def test_reads_do_not_hide_rejected_writes(app: Application, share: float) -> None:
     """A read-only server is degraded for the whole outage, although most calls succeed."""
@@ -336,6 +339,7 @@ def test_pauses_that_protect_servers(app: Application, verdict: Verdict, pauses:
     assert found[: len(pauses)] == pytest.approx(pauses)
 
 
+@pytest.mark.slow
 def test_timeline(app: Application) -> None:
     """Each sample contains the calls since the last one. The number of samples is bounded."""
     app.traffic(1, 6, lambda _: OK)

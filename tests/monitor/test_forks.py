@@ -4,8 +4,12 @@ from __future__ import annotations
 
 import sys
 
+import pytest
+
 from tests.bed.ports import free_port
 from tests.bed.process import SOURCE, run
+
+pytestmark = pytest.mark.slow
 
 # The parent is ready, forks, and waits. The rest of each program runs in the child.
 PARENT = """

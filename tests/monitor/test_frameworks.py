@@ -20,6 +20,8 @@ from service_precheck import Monitor
 from tests.bed.ports import free_port
 from tests.bed.process import SOURCE
 
+pytestmark = pytest.mark.slow
+
 DJANGO = Path(__file__).parents[2] / "examples" / "python" / "django"
 
 

@@ -5,9 +5,13 @@ from __future__ import annotations
 import sys
 from urllib.request import urlopen
 
+import pytest
+
 from tests.bed.ports import free_port
 from tests.bed.process import SOURCE, Gate
 from tests.bed.sockets import Server
+
+pytestmark = pytest.mark.slow
 
 # The check uses a connection that the application has used before. Only a greenlet can do that.
 PROGRAM = """

@@ -30,6 +30,7 @@ pytestmark = pytest.mark.usefixtures("no_expiry")
 TARGET = "file:///etc/hostname#name=db"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mistake", "message"),
     [
@@ -91,6 +92,7 @@ def test_wrong_types() -> None:
     assert running == set()
 
 
+@pytest.mark.slow
 def test_log(caplog: pytest.LogCaptureFixture, tmp_path: Path) -> None:
     """The application's log says what is down, and when it is up again."""
     path = tmp_path / "ready"
@@ -107,6 +109,7 @@ def test_log(caplog: pytest.LogCaptureFixture, tmp_path: Path) -> None:
     }
 
 
+@pytest.mark.slow
 def test_missing_secret(caplog: pytest.LogCaptureFixture, tmp_path: Path, enter: Enter) -> None:
     """If the monitor cannot probe, the log and the pages show why. The replica stays in service."""
     server = enter(Occupant(answer(b"\r\n\r\n", b"HTTP/1.1 204 No Content\r\n\r\n")))
@@ -132,6 +135,7 @@ def test_missing_secret(caplog: pytest.LogCaptureFixture, tmp_path: Path, enter:
     assert "[local]" in caplog.messages[0]
 
 
+@pytest.mark.slow
 def test_a_disabled_logger(caplog: pytest.LogCaptureFixture, tmp_path: Path) -> None:
     """`dictConfig` disables our logger if an early outage has created it.
 
@@ -240,6 +244,7 @@ def test_a_listener_must_be_a_plain_function() -> None:
         Monitor(TARGET).listen("notify")  # type: ignore[type-var]
 
 
+@pytest.mark.slow
 def test_wait_logs_what_is_down(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     """Otherwise, an application that waits at its start would hang without a word."""
     with (
@@ -262,6 +267,7 @@ def test_in_and_iteration() -> None:
     assert running == set()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("app", [":{port}", "unix:{folder}/s", "unix:s", "unix://{folder}/s"])
 def test_addresses_of_the_application(
     app: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -289,6 +295,7 @@ def test_addresses_of_the_application(
         assert set(checks()) == {"app", "own-app"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["serve", "wrap"])
 def test_wait_in_a_restarted_worker(how: str, tmp_path: Path) -> None:
     """The replica stays in service during an outage, so a new worker must not block."""
@@ -335,6 +342,7 @@ def test_new_worker_before_the_leader_posts(
             assert health.wait(30)
 
 
+@pytest.mark.slow
 def test_every_worker_knows_the_port_of_the_application(caplog: pytest.LogCaptureFixture) -> None:
     """Reads and metrics agree with the pages.
 
@@ -368,6 +376,7 @@ def test_every_worker_knows_the_port_of_the_application(caplog: pytest.LogCaptur
     assert (caplog.text.count("down: "), caplog.text.count("up: ")) == (1, 1)
 
 
+@pytest.mark.slow
 def test_port_that_never_opens(
     caplog: pytest.LogCaptureFixture, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -388,6 +397,7 @@ def test_port_that_never_opens(
         assert (health.status(), list(health)) == ("fail", ["db", "app"])
 
 
+@pytest.mark.slow
 def test_restart_before_the_port_opens(caplog: pytest.LogCaptureFixture) -> None:
     """The results of an earlier process do not make the replica ready, and the new start is not a
     loss."""
@@ -430,6 +440,7 @@ def test_serve_twice() -> None:
             health.check(print)
 
 
+@pytest.mark.slow
 def test_an_older_worker_still_serves_the_port(caplog: pytest.LogCaptureFixture) -> None:
     """After a reload with other targets, a worker waits for the port.
 

@@ -107,6 +107,7 @@ def get(path: str, headers: str = KUBELET, health: Health = HEALTH) -> tuple[int
     return head.status_code, dict(head.headers)[b"content-type"].decode(), content.decode()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("health", "status", "word"),
     [
@@ -128,6 +129,7 @@ def test_readiness(health: Health, status: int, word: str) -> None:
     assert {get(path, health=health)[0] for path in PATHS if path != "/readyz"} == {200}
 
 
+@pytest.mark.slow
 @given(
     st.binary(min_size=1, max_size=200)
     | st.text().map(lambda text: f"GET {text} HTTP/1.0\r\n\r\n".encode())
@@ -300,6 +302,7 @@ def test_series_are_stable() -> None:
         assert series(Health((replace(db, condition=condition, state=state),))).keys() == up.keys()
 
 
+@pytest.mark.slow
 def test_prometheus_client() -> None:
     """An application's own registry contains the same metrics as /metrics."""
     with (
@@ -350,6 +353,7 @@ def monitoring(*words: str, inside: Sequence[Wrapper] = ()) -> Iterator[int]:
         yield port
 
 
+@pytest.mark.slow
 def test_secrets_are_masked() -> None:
     """If a server repeats the password, the pages do not."""
     with Server(say(b"-ERR wrong password: hunter2\r\n")) as cache:
@@ -360,6 +364,7 @@ def test_secrets_are_masked() -> None:
             assert not any(b"hunter2" in fetch(port, path)[1] for path in PATHS)
 
 
+@pytest.mark.slow
 def test_hammered() -> None:
     """300 requests for pages cause no extra probe."""
     with Server(hang) as db, monitoring(db.address, "--every", "1000h") as port:
@@ -421,6 +426,7 @@ server.serve_forever()
 """
 
 
+@pytest.mark.slow
 def test_foreign_host() -> None:
     """A probe by IP address gets 200, with any Host header, even though Django refuses such a
     host."""

@@ -31,6 +31,8 @@ from tests.monitor.running import until
 from tests.monitor.test_pages import VALIDATOR
 from tests.monitor.test_wrap import call
 
+pytestmark = pytest.mark.slow
+
 TARGET = "file:///etc#name=db"
 
 

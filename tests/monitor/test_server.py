@@ -137,6 +137,7 @@ def test_content_of_a_request_does_not_destroy_the_reply() -> None:
     assert (status, content) == (405, b"only GET and HEAD are possible\n")
 
 
+@pytest.mark.slow
 def test_tls_on_the_plain_port() -> None:
     """A client that tries TLS fails at once, and not after a timeout."""
     with serving() as port, connect(port) as client:
@@ -145,6 +146,7 @@ def test_tls_on_the_plain_port() -> None:
             ssl.create_default_context().wrap_socket(client, server_hostname="localhost")
 
 
+@pytest.mark.slow
 def test_half_open_requests_hold_up_nobody() -> None:
     """Hundreds of clients send half a request.
 
@@ -163,6 +165,7 @@ def test_half_open_requests_hold_up_nobody() -> None:
         assert received(slow[-1]) == (200, b"pass\n")
 
 
+@pytest.mark.slow
 def test_client_that_never_reads(monkeypatch: pytest.MonkeyPatch) -> None:
     """A client requests a large page and never reads it.
 
@@ -185,6 +188,7 @@ def test_client_that_never_reads(monkeypatch: pytest.MonkeyPatch) -> None:
             received(client)
 
 
+@pytest.mark.slow
 def test_many_clients_that_never_read() -> None:
     """A hundred clients request a large page and never read it.
 
@@ -209,6 +213,7 @@ def test_many_clients_that_never_read() -> None:
         assert 0 < len(made) < 20
 
 
+@pytest.mark.slow
 def test_client_that_resets_the_connection() -> None:
     """Clients that reset their connections, before or after their request, do no harm."""
     with serving() as port:
@@ -247,6 +252,7 @@ server.run()
 """
 
 
+@pytest.mark.slow
 def test_full_table_of_descriptors() -> None:
     """Without a free descriptor, the server still answers a few clients at a time.
 
@@ -335,6 +341,7 @@ def test_close_frees_the_port() -> None:
             assert client.recv(1) == b""
 
 
+@pytest.mark.slow
 def test_clients_leave_descriptors_for_the_application(monkeypatch: pytest.MonkeyPatch) -> None:
     """With a limit of 256 descriptors, the server keeps only the newest 32 connections."""
     monkeypatch.setattr("os.sysconf", lambda _: 256)

@@ -17,7 +17,7 @@ from service_precheck.system import threads
 from tests.bed.pages import ScriptedHTTP
 from tests.monitor.running import Running, until
 
-pytestmark = pytest.mark.usefixtures("no_expiry")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_expiry")]
 
 CONNECT_UNIX = "service_precheck.net.sockets.start_connecting_unix"
 

@@ -80,6 +80,7 @@ def test_restart(join: Join, monkeypatch: pytest.MonkeyPatch, in_pod: bool) -> N
     assert join().read().was_ready is in_pod
 
 
+@pytest.mark.slow
 def test_a_replica_that_left_needs_a_success(monkeypatch: pytest.MonkeyPatch) -> None:
     """After a check has failed, a new worker without a result does not bring the replica back."""
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "10.96.0.1")
@@ -190,6 +191,7 @@ def test_shortage(join: Join, code: int) -> None:
     assert other.read() == before
 
 
+@pytest.mark.slow
 def test_removed_folder(shm: Path, tmp_path: Path) -> None:
     """The workers meet in a new folder, and stay ready. The last one removes it."""
     flag = tmp_path / "flag"

@@ -104,6 +104,7 @@ def test_async(health: Monitor) -> None:
     assert recorded(health) == ["ok", "ZeroDivisionError", "TimeoutError"]
 
 
+@pytest.mark.slow
 def test_a_slow_success(health: Monitor) -> None:
     """It counts as failed only until it returns."""
 
@@ -158,6 +159,7 @@ def test_errors_of_sqlite() -> None:
     assert found == [Result.IGNORED, Result.FAILED, Result.FAILED, Result.REJECTED]
 
 
+@pytest.mark.slow
 def test_calls_do_not_excuse_a_failed_check(enter: Enter) -> None:
     """They may come from another worker, whose own check succeeds."""
     health = enter(closing(Monitor(TARGET, every=0.1)))
@@ -172,6 +174,7 @@ def test_calls_do_not_excuse_a_failed_check(enter: Enter) -> None:
     assert [change.condition for change in call().changes] == ["down"]
 
 
+@pytest.mark.slow
 def test_calls_never_wait_for_the_monitor(health: Monitor) -> None:
     """Threads record all their calls while the monitor is stuck."""
     health.start()
@@ -183,6 +186,7 @@ def test_calls_never_wait_for_the_monitor(health: Monitor) -> None:
     until(lambda: health.health().dependencies[0].calls.totals.failed == 8000)
 
 
+@pytest.mark.slow
 def test_memory_is_bounded(health: Monitor) -> None:
     """This is also true for calls that never end, and if nobody collects the calls."""
 
@@ -199,6 +203,7 @@ def test_memory_is_bounded(health: Monitor) -> None:
         assert memory_after_calls() < first + 100_000
 
 
+@pytest.mark.slow
 def test_workers_count_together(enter: Enter, caplog: pytest.LogCaptureFixture) -> None:
     """No worker has enough failures alone. They survive the end of their worker and the leader."""
     first, second, third = (enter(closing(Monitor(TARGET))) for _ in range(3))
@@ -221,6 +226,7 @@ def test_workers_count_together(enter: Enter, caplog: pytest.LogCaptureFixture) 
     assert "hunter2" not in shown + caplog.text
 
 
+@pytest.mark.slow
 def test_the_timeline_survives_its_worker(
     enter: Enter, monkeypatch: pytest.MonkeyPatch, shm: Path
 ) -> None:
@@ -261,6 +267,7 @@ print("calls:", calls.totals.calls, flush=True)
 """
 
 
+@pytest.mark.slow
 def test_a_child_does_not_repeat_the_calls_of_its_parent(tmp_path: Path) -> None:
     """Each process counts only the calls since its own start."""
     command, env = [sys.executable, "-c", FORKS], {"PYTHONPATH": str(SOURCE)}
@@ -280,6 +287,7 @@ def test_calls_to_a_check(enter: Enter) -> None:
     assert workers[1].severity() == "minor"
 
 
+@pytest.mark.slow
 def test_listeners(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
     """One listener hangs, and one fails. The third gets all events in order."""
     errors: list[object] = []
@@ -307,6 +315,7 @@ def test_listeners(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
     assert events[0].runbook == "https://wiki/a?page=1#db"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "severity", "status"),
     [

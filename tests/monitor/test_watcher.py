@@ -145,6 +145,7 @@ def test_until_everything_was_ready_the_pace_is_that_of_the_gate(sim: Simulation
     assert later == pytest.approx([born + 10, born + 20, born + 30], abs=0.01)
 
 
+@pytest.mark.slow
 def test_one_post_in_each_interval(sim: Simulation) -> None:
     """While nothing changes, the watcher posts the results of all probes together."""
     for name in "abcde":
@@ -193,6 +194,7 @@ def test_new_cause_during_an_outage(sim: Simulation) -> None:
     assert dependency.since == dependency.changes[-2].at
 
 
+@pytest.mark.slow
 def test_blip(sim: Simulation) -> None:
     """If one probe in ten fails, the dependency is never down, and nobody is told."""
     sim.script("a", fails_at(9, of=10))
@@ -233,6 +235,7 @@ def test_next_watcher_cannot_probe(sim: Simulation, then: Cause, changes: list[b
     assert [usable for _, usable in watched.changes] == changes
 
 
+@pytest.mark.slow
 def test_application_with_a_full_queue() -> None:
     """In an outage, nobody accepts new connections to the application's port.
 
@@ -250,6 +253,7 @@ def test_application_with_a_full_queue() -> None:
             assert "too busy" in str(running.dependencies[0].state.verdict)
 
 
+@pytest.mark.slow
 def test_a_busy_unix_socket(tmp_path: Path) -> None:
     """A full queue on a Unix socket also proves that the application runs."""
     with socket.socket(socket.AF_UNIX) as listener:
@@ -490,6 +494,7 @@ def test_memory_does_not_grow(sim: Simulation) -> None:
     assert counts[1] < counts[0] + 200
 
 
+@pytest.mark.slow
 def test_replicas_do_not_probe_at_the_same_time(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thirty replicas see at the same moment that a dependency is back.
 
@@ -524,6 +529,7 @@ def test_probes_that_wait_for_a_thread(sim: Simulation) -> None:
     assert watched.changes == []
 
 
+@pytest.mark.slow
 def test_attempt_that_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     """If an attempt hangs, for example in a file system, the dependency is down.
 
@@ -552,6 +558,7 @@ def test_attempt_that_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
         running.wait_for(Condition.UP, Condition.UP)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "condition"),
     [("tcp://127.0.0.1:1", Condition.UNKNOWN), ("file:///etc/hostname", Condition.DOWN)],
@@ -588,6 +595,7 @@ def test_file_system_that_hangs(
         running.wait_for(Condition.UP)
 
 
+@pytest.mark.slow
 def test_no_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     """If the system allows no more threads, the watcher makes the attempts itself.
 

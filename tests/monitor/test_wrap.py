@@ -70,6 +70,7 @@ def call(app: Callable[..., Any], path: str, method: str = "GET", prefix: str = 
         return started[0], b"".join(reply)
 
 
+@pytest.mark.slow
 def test_asgi(health: Monitor) -> None:
     """The wrapped application answers the two pages itself, and passes on everything else."""
     app = AsgiApplication()
@@ -125,6 +126,7 @@ def test_an_unknown_application_stays_unchanged(health: Monitor) -> None:
     assert call(app, "/livez") == ("200 OK", b"/livez")
 
 
+@pytest.mark.slow
 def test_functions(health: Monitor) -> None:
     """An application can be a function, or a method such as Flask's `wsgi_app`."""
     asgi, wsgi = AsgiApplication(), WsgiApplication()

@@ -72,6 +72,7 @@ def cause(raw: bytes, method: str = "GET") -> str | None:
     return raised.value.verdict.cause
 
 
+@pytest.mark.slow
 @given(
     method=st.sampled_from(("GET", "HEAD", "POST")),
     status=st.integers(200, 599),
@@ -119,6 +120,7 @@ def test_responses_of_a_server(
     ]
 
 
+@pytest.mark.slow
 @given(
     raw=st.one_of(
         st.binary(max_size=300),

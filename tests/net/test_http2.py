@@ -109,6 +109,7 @@ def test_flow_control() -> None:
     assert any(isinstance(event, WindowUpdated) for event in scripted.sessions[0].events)
 
 
+@pytest.mark.slow
 def test_long_headers() -> None:
     """If headers are too long for one frame, we can send and receive them in several."""
     value = "v" * 20_000
@@ -145,6 +146,7 @@ def test_interim_responses() -> None:
     assert (got.status, got.fields["x"]) == (200, "y")
 
 
+@pytest.mark.slow
 def test_request_after_a_canceled_one() -> None:
     """We ignore a late response to a request that we canceled. We still decode its headers, because
     later headers may refer to them."""
@@ -287,6 +289,7 @@ def test_closed_before_the_preface(said: bytes) -> None:
     assert refused(say(said, reset())).cause == "closed-early"
 
 
+@pytest.mark.slow
 def test_silence() -> None:
     """If the server is silent, the cause is `no-reply`, whether or not the server has sent its
     first frame."""
@@ -342,6 +345,7 @@ def test_protocol_violations(frames: list[bytes], words: str) -> None:
     assert words in verdict.seen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "flood",
     [
@@ -388,6 +392,7 @@ FRAMES = st.builds(
 )
 
 
+@pytest.mark.slow
 @given(st.lists(FRAMES, max_size=12), st.binary(max_size=8), st.booleans())
 def test_any_frames(frames: list[bytes], rest: bytes, greets: bool) -> None:
     """Whatever frames and bytes arrive, we return a response or a verdict with a cause."""

@@ -19,6 +19,7 @@ JSON = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(value=JSON, indent=st.sampled_from((None, 2)))
 def test_valid_json(value: object, indent: int | None) -> None:
     """We parse every value as the standard library does, with and without white space around it."""

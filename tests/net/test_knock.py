@@ -21,6 +21,8 @@ from tests.bed.sockets import Server, close, hang
 from tests.bed.world import PORT, Etc, resolv_conf
 from tests.monitor.running import until
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def long_pauses(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -89,12 +89,14 @@ def test_reads_never_lose_data(enter: Enter, connect: Connect) -> None:
     assert client.ended
 
 
+@pytest.mark.slow
 def test_finds_a_mark_that_arrives_in_pieces(enter: Enter, connect: Connect) -> None:
     """`read_until` finds its mark even if the network splits the mark between two packets."""
     client = connect(enter(Server(trickle(b"line\r\n\r\nx", every=0.001))))
     assert client.read_until(b"\r\n\r\n") == b"line\r\n\r\n"
 
 
+@pytest.mark.slow
 def test_writes_more_than_fits_into_the_send_buffer(enter: Enter, connect: Connect) -> None:
     """We can send 4 MiB to a server that reads slowly."""
     got = bytearray()
@@ -111,6 +113,7 @@ def test_writes_more_than_fits_into_the_send_buffer(enter: Enter, connect: Conne
     assert len(got) == 4 << 20
 
 
+@pytest.mark.slow
 def test_writing_ends_at_the_deadline(enter: Enter, connect: Connect) -> None:
     """If the server never reads the request, writing ends at the deadline."""
 
@@ -125,6 +128,7 @@ def test_writing_ends_at_the_deadline(enter: Enter, connect: Connect) -> None:
     )
 
 
+@pytest.mark.slow
 def test_fault_3_a_server_that_hangs(enter: Enter, connect: Connect) -> None:
     """If the server accepts the connection but sends nothing, the cause is `no-reply` for each kind
     of read."""
@@ -141,6 +145,7 @@ def test_fault_3_a_server_that_hangs(enter: Enter, connect: Connect) -> None:
         assert seen.seen == f"{client.peer} accepted the connection, then sent nothing for 0.2 s"
 
 
+@pytest.mark.slow
 def test_fault_4_a_byte_now_and_then_does_not_extend_the_deadline(
     enter: Enter, connect: Connect
 ) -> None:
@@ -179,6 +184,7 @@ def test_fault_5_an_endless_greeting_is_bounded(enter: Enter, connect: Connect) 
     assert len(client._buffer) <= MAX_BUFFERED_BYTES + CHUNK_BYTES
 
 
+@pytest.mark.slow
 def test_reading_endless_data_stops_at_the_deadline(enter: Enter, connect: Connect) -> None:
     """If the server never stops sending, reading ends at the deadline."""
     client = connect(enter(Server(flood())), timeout=0.3)
@@ -230,6 +236,7 @@ def test_a_connection_that_ends_early_is_explained(enter: Enter, connect: Connec
     assert verdict(lambda: client.read_until(b"\n")).cause == "closed-early"
 
 
+@pytest.mark.slow
 def test_reads_a_refusal_that_arrived_while_writing(enter: Enter, connect: Connect) -> None:
     """A server may refuse and close the connection while we still send our request.
 
@@ -247,6 +254,7 @@ def test_reads_a_refusal_that_arrived_while_writing(enter: Enter, connect: Conne
     assert client.read_until(b"\n") == b"too busy\n"
 
 
+@pytest.mark.slow
 def test_writing_to_a_closed_connection_is_closed_early(enter: Enter, connect: Connect) -> None:
     """If the server closed the connection before our request, the cause is `closed-early`."""
     server = enter(Server(close))
@@ -258,6 +266,7 @@ def test_writing_to_a_closed_connection_is_closed_early(enter: Enter, connect: C
     assert verdict(lambda: client.write(b"request")).cause == "closed-early"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("behaviour", "how"), [(close, "closed"), (reset(), "reset"), (reset(after=0.02), "reset")]
 )
@@ -271,6 +280,7 @@ def test_settle_reports_a_connection_that_closes_at_once(
     assert seen.seen == f"{server.address} accepted the connection, then {how} it"
 
 
+@pytest.mark.slow
 def test_settle_keeps_a_greeting_and_accepts_silence(enter: Enter, connect: Connect) -> None:
     """`settle` keeps early data for the next read. It accepts a server that sends nothing."""
     client = connect(enter(Server(say(b"hello"))))
@@ -303,6 +313,7 @@ def test_a_silent_address_does_not_delay_the_next(enter: Enter) -> None:
     assert 0.25 <= world.inside(reach) < 15
 
 
+@pytest.mark.slow
 def test_the_message_names_every_address_that_failed(enter: Enter) -> None:
     """If all addresses fail, the message has a reason for each one. A refused connection takes
     precedence as the cause, because that address did reply."""
@@ -314,6 +325,7 @@ def test_the_message_names_every_address_that_failed(enter: Enter) -> None:
     assert f"127.0.0.1:{full.port} did not answer within 0.5 s" in seen.seen
 
 
+@pytest.mark.slow
 def test_with_several_hosts_messages_name_the_host(enter: Enter) -> None:
     """If the target has several hosts, each address in a message follows the name of its host."""
     full = enter(Full())
@@ -388,6 +400,7 @@ def test_fault_10_no_file_descriptor_left_is_local(enter: Enter) -> None:
         assert client.peer == server.address
 
 
+@pytest.mark.slow
 def test_every_descriptor_is_closed(enter: Enter) -> None:
     """No descriptor stays open after a connection, whether it succeeds, is refused or times out."""
     good, bad = enter(Server(close)), enter(Server(opened=False))
@@ -447,6 +460,7 @@ def test_tls_works_like_tcp(enter: Enter, connect: Connect, authority: Authority
     assert bytes(server.connections[0].received) == b"x" * 70_000 + b"!"
 
 
+@pytest.mark.slow
 def test_closing_ends_the_tls_session_properly(
     enter: Enter, connect: Connect, authority: Authority
 ) -> None:
@@ -470,6 +484,7 @@ def test_closing_ends_the_tls_session_properly(
     assert ends == [b""]
 
 
+@pytest.mark.slow
 def test_reading_certificates_for_too_long_is_local(
     enter: Enter, connect: Connect, authority: Authority, tmp_path: Path
 ) -> None:
@@ -504,6 +519,7 @@ def test_data_before_the_tls_handshake_is_refused(enter: Enter, connect: Connect
     )
 
 
+@pytest.mark.slow
 def test_the_server_learns_why_the_handshake_failed(
     enter: Enter, connect: Connect, authority: Authority
 ) -> None:
@@ -519,6 +535,7 @@ def test_the_server_learns_why_the_handshake_failed(
     ]
 
 
+@pytest.mark.slow
 def test_tls_connections_do_not_leak_memory(authority: Authority) -> None:
     """Each attempt must free its TLS context and keys, because a gate may retry for days."""
 
@@ -535,6 +552,7 @@ def test_tls_connections_do_not_leak_memory(authority: Authority) -> None:
     assert attempts(400) - before < 4 << 20
 
 
+@pytest.mark.slow
 def test_sending_never_raises_sigpipe() -> None:
     """Some programs restore the default action of SIGPIPE. A peer that has gone must not end
     them."""

@@ -23,6 +23,7 @@ from tests.bed.sockets import Server, echo
 from tests.bed.tls import TLS, Authority
 
 
+@pytest.mark.slow
 def test_forty_handshakes_at_once(enter: Enter, authority: Authority) -> None:
     """Forty handshakes share one context.
 

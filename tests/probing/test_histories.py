@@ -198,6 +198,7 @@ def test_alembic(current: str, opens_with: list[str], tmp_path: Path) -> None:
 _VALUES = st.none() | st.sampled_from(["t", "1", "0", "BASELINE", "²", "9" * 5000]) | st.text("._a")
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(*[_VALUES] * 5)))
 def test_nonsense_in_a_table(rows: list[Row]) -> None:
     """No value makes a history crash, or include a migration that it does not name."""

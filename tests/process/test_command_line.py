@@ -68,6 +68,7 @@ def test_wrong_options_reveal_no_secret(line: str) -> None:
     assert "hunter2" not in error_for("db:1", *shlex.split(line))
 
 
+@pytest.mark.slow
 def test_an_open_gate_exits_with_0() -> None:
     """When the gate opens, standard error says what the gate has proven.
 
@@ -79,6 +80,7 @@ def test_an_open_gate_exits_with_0() -> None:
     assert done.stdout == ""
 
 
+@pytest.mark.slow
 def test_a_note_about_a_command_without_dashes(tmp_path: Path) -> None:
     """If a name after a target does not resolve and is a program, one note suggests `--`."""
     for name in ("run.invalid", "test.invalid"):
@@ -96,6 +98,7 @@ def test_a_note_about_a_command_without_dashes(tmp_path: Path) -> None:
     assert "put --" not in log(READY, "run.invalid", "--", "true")
 
 
+@pytest.mark.slow
 def test_a_time_limit_exits_with_124(closed: str) -> None:
     """When the time limit passes, the exit status is 124.
 
@@ -107,6 +110,7 @@ def test_a_time_limit_exits_with_124(closed: str) -> None:
     assert "[refused]" in done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limit", ["--timeout=1s", "#timeout=1s"])
 def test_a_time_limit_during_the_first_attempt(limit: str) -> None:
     """The output says how far the first attempt got before the time limit."""
@@ -123,6 +127,7 @@ def test_a_time_limit_during_the_first_attempt(limit: str) -> None:
     assert "[no-reply]" in done.stderr
 
 
+@pytest.mark.slow
 def test_all_mistakes_are_reported_together() -> None:
     """The output lists all mistakes, and shows where each of them is.
 
@@ -152,6 +157,7 @@ def test_all_mistakes_are_reported_together() -> None:
     assert done.stdout == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments", [("--",), ("--timeout",), ("--timeout=0", READY), ("-x", READY)]
 )
@@ -208,6 +214,7 @@ def test_short_timeout(line: str) -> None:
     assert understand([READY, *shlex.split(line)], {}).options["timeout"] == 30
 
 
+@pytest.mark.slow
 def test_foreign_options_of_a_verb() -> None:
     """The advice names only what this verb accepts."""
     assert "#attempt-timeout=" in run("check", "-t", "5", READY, command=TOOLBOX).stderr
@@ -216,6 +223,7 @@ def test_foreign_options_of_a_verb() -> None:
     assert "URL" not in advice
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "why"),
     [
@@ -242,6 +250,7 @@ def test_a_missing_variable_is_a_mistake(
         assert run("explain", target, env=env, command=TOOLBOX).status == 0
 
 
+@pytest.mark.slow
 def test_no_targets_at_all(tmp_path: Path) -> None:
     """Without any targets, the exit status is 2. The output lists all places where the gate has
     looked for targets."""
@@ -255,6 +264,7 @@ def test_no_targets_at_all(tmp_path: Path) -> None:
         assert source in done.stderr
 
 
+@pytest.mark.slow
 def test_allow_empty() -> None:
     """With `--allow-empty`, the gate opens without targets. This is useful for templates that may
     render an empty list."""
@@ -262,6 +272,7 @@ def test_allow_empty() -> None:
     assert run(env={"PRECHECK_ALLOW_EMPTY": "true"}).status == 0
 
 
+@pytest.mark.slow
 def test_thousands_of_mistakes() -> None:
     """If there are thousands of mistakes, the gate shows only the first hundred, and still ends
     quickly."""
@@ -294,6 +305,7 @@ def with_probe(body: str, *arguments: str) -> Finished:
     return run(*arguments, command=[sys.executable, "-I", "-c", script])
 
 
+@pytest.mark.slow
 def test_a_failed_dependency_exits_with_1(closed: str) -> None:
     """A dependency that can never become ready ends the gate at once, except with
     `--keep-waiting`."""
@@ -305,6 +317,7 @@ def test_a_failed_dependency_exits_with_1(closed: str) -> None:
     assert with_probe(body, "--keep-waiting", "--timeout=300ms", "odd://x").status == 124
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("output", ["plain", "json"])
 def test_a_defect_in_a_probe(closed: str, output: str) -> None:
     """An unexpected exception in a probe is a verdict on one target.
@@ -321,6 +334,7 @@ def test_a_defect_in_a_probe(closed: str, output: str) -> None:
     assert f"{closed} refused the connection" in report
 
 
+@pytest.mark.slow
 def test_a_defect_in_the_gate_exits_with_70() -> None:
     """If the gate itself crashes, the exit status is 70 and the output contains the traceback."""
     broken = (
@@ -332,6 +346,7 @@ def test_a_defect_in_the_gate_exits_with_70() -> None:
     assert "ZeroDivisionError" in done.stderr
 
 
+@pytest.mark.slow
 def test_a_scheme_without_its_driver() -> None:
     """If a scheme needs a Python module that is missing, the verdict names the module, and the gate
     retries."""
@@ -344,6 +359,7 @@ def test_a_scheme_without_its_driver() -> None:
     assert "[local]" in done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("page", ['{"status": "U', '{"status" "UP"}', '{"status": "\\x"}'])
 def test_invalid_json_is_not_a_crash(enter: Enter, page: str) -> None:
     """If a server returns invalid JSON, the dependency is not ready. The gate does not crash."""
@@ -354,6 +370,7 @@ def test_invalid_json_is_not_a_crash(enter: Enter, page: str) -> None:
     assert "but the page is not JSON" in done.stderr
 
 
+@pytest.mark.slow
 def test_a_command_that_cannot_start() -> None:
     """As in a shell, the status is 127 if the program does not exist, and 126 if it cannot run."""
     done = run(READY, "--", "no-such-program-here")
@@ -363,24 +380,28 @@ def test_a_command_that_cannot_start() -> None:
     assert run(READY, "--", "/etc").status == 126
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", [0, 255])
 def test_the_exit_status_is_the_commands(status: int) -> None:
     """The gate replaces itself with the command, so the exit status is that of the command."""
     assert run(READY, "--", "sh", "-c", f"exit {status}").status == status
 
 
+@pytest.mark.slow
 def test_the_commands_arguments() -> None:
     """Everything after the first `--` belongs to the command, even another `--`."""
     done = run(READY, "--", "echo", "--timeout", "--", "-v")
     assert (done.status, done.stdout) == (0, "--timeout -- -v\n")
 
 
+@pytest.mark.slow
 def test_the_command_runs_only_if_the_gate_opens(closed: str) -> None:
     """The command does not run if the gate gives up."""
     done = run(closed, "--timeout", "200ms", "--", "echo", "never")
     assert (done.status, done.stdout) == (124, "")
 
 
+@pytest.mark.slow
 def test_help_and_version() -> None:
     """`--help` and `--version` write to standard output and exit with 0, even if other arguments
     are wrong."""
@@ -393,6 +414,7 @@ def test_help_and_version() -> None:
     assert run("--version").stdout == f"service-precheck {VERSION}\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [
@@ -411,6 +433,7 @@ def test_help_and_version_with_targets(line: str) -> None:
     assert "use it alone, or put -- before the command" in done.stderr
 
 
+@pytest.mark.slow
 def test_help_for_the_command() -> None:
     """After `--`, the option `--help` belongs to the command."""
     assert run(READY, "--", "printf", "%s\n", "--help").stdout == "--help\n"
@@ -441,6 +464,7 @@ def test_every_option_and_its_variable(option: Option) -> None:
     assert understand([READY, f"--{option.name}={text}"], {}).options == options
 
 
+@pytest.mark.slow
 def test_options_override_variables(closed: str) -> None:
     """An option takes precedence over its environment variable. An empty variable has no effect."""
     done = run(
@@ -460,6 +484,7 @@ def test_options_override_variables(closed: str) -> None:
     assert "attempt" not in done.stderr
 
 
+@pytest.mark.slow
 def test_a_mistake_in_a_variable() -> None:
     """A message about a wrong value names the variable that contains it."""
     done = run(READY, env={"PRECHECK_TIMEOUT": "soon", "PRECHECK_QUIET": "perhaps"})
@@ -474,6 +499,7 @@ def test_durations(text: str) -> None:
     assert understand([READY, "--timeout", text], {}).options["timeout"] == 0.3
 
 
+@pytest.mark.slow
 def test_targets_from_all_sources(tmp_path: Path) -> None:
     """The gate combines the targets from arguments, files, standard input and the variable
     PRECHECK_TARGETS. It ignores comments."""
@@ -502,6 +528,7 @@ def test_targets_from_all_sources(tmp_path: Path) -> None:
     assert "all 6" in done.stderr
 
 
+@pytest.mark.slow
 def test_mistakes_have_a_line_number(tmp_path: Path) -> None:
     """A message about a target from a file, from standard input or from the variable
     PRECHECK_TARGETS contains the number of its line."""
@@ -513,6 +540,7 @@ def test_mistakes_have_a_line_number(tmp_path: Path) -> None:
     assert "PRECHECK_TARGETS:2: " in done.stderr
 
 
+@pytest.mark.slow
 def test_unreadable_sources(tmp_path: Path) -> None:
     """If a file of targets is a folder, a binary file or too large, the gate reports an error."""
     binary = tmp_path / "binary"
@@ -526,6 +554,7 @@ def test_unreadable_sources(tmp_path: Path) -> None:
         assert text in done.stderr
 
 
+@pytest.mark.slow
 def test_ten_megabytes_of_targets() -> None:
     """If the list of targets is ten megabytes long, the gate reports a clear error and uses little
     memory."""
@@ -565,6 +594,7 @@ def test_strange_targets(text: str) -> None:
     assert len(message) < 20_000
 
 
+@pytest.mark.slow
 def test_an_argument_that_is_not_utf_8() -> None:
     """An argument that is not valid UTF-8 leads to an error message, not to a crash."""
     done = run(
@@ -573,12 +603,14 @@ def test_an_argument_that_is_not_utf_8() -> None:
     assert done.status == 2
 
 
+@pytest.mark.slow
 def test_quiet(closed: str) -> None:
     """With `-q`, the gate writes nothing unless it fails."""
     assert run("-q", READY).stderr == ""
     assert "[refused]" in run("-q", closed, "--timeout=2s").stderr
 
 
+@pytest.mark.slow
 def test_verbose(closed: str) -> None:
     """With `-v`, the output shows every attempt with its number."""
     with Gate("-v", "--interval=25ms", closed) as gate:
@@ -588,18 +620,21 @@ def test_verbose(closed: str) -> None:
     assert "(attempt 1)" in attempts[0]
 
 
+@pytest.mark.slow
 def test_command_line_decides_between_verbose_and_quiet() -> None:
     """`-v` and `-q` each override the variable for the other option."""
     assert "(attempt 1)" in run("-v", READY, env={"PRECHECK_QUIET": "true"}).stderr
     assert run("-q", READY, env={"PRECHECK_VERBOSE": "true"}).stderr == ""
 
 
+@pytest.mark.slow
 def test_unknown_variables_are_ignored() -> None:
     """The gate ignores environment variables that it does not know, even if they are not valid
     UTF-8."""
     assert run(READY, env={"PRECHECK_NONSENSE": "1", "ODD": os.fsdecode(b"\xff")}).status == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "meant"),
     [("TARGET", "TARGETS"), ("FORM", "FROM"), ("PORT", "")],
@@ -611,6 +646,7 @@ def test_a_misspelled_variable_gets_a_note(name: str, meant: str) -> None:
     assert (done.status, done.stderr) == (0, meant and f"service-precheck: note: {note}\n")
 
 
+@pytest.mark.slow
 def test_a_script_without_its_first_line(tmp_path: Path) -> None:
     """A shell would run such a script, so the message shows what is missing."""
     script = tmp_path / "start"
@@ -621,6 +657,7 @@ def test_a_script_without_its_first_line(tmp_path: Path) -> None:
     assert done.stderr.endswith("a script must begin with a line like #!/bin/sh\n")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["./start", "start"])
 @pytest.mark.parametrize("first", [b"#!/bin/sh\r\n", b"#!/no/such/shell\n"])
 def test_a_script_without_its_interpreter(tmp_path: Path, command: str, first: bytes) -> None:
@@ -634,12 +671,14 @@ def test_a_script_without_its_interpreter(tmp_path: Path, command: str, first: b
     assert "CRLF" in done.stderr
 
 
+@pytest.mark.slow
 def test_a_carriage_return_ends_a_comment() -> None:
     """Otherwise, the comment would hide the next target, and the gate would open without it."""
     done = run("--timeout=300ms", env={"PRECHECK_TARGETS": f"{READY} # first\r127.0.0.1:1\r"})
     assert done.status == 124
 
 
+@pytest.mark.slow
 def test_empty_command() -> None:
     """An empty command can never run, so the gate reports a mistake before it waits."""
     done = run(READY, "--", "", "serve")

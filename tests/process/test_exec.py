@@ -19,6 +19,8 @@ from tests.bed.process import GATE, PIP, TOOLBOX, Gate, run
 from tests.bed.sockets import Server, hang
 from tests.bed.tls import TLS, Authority
 
+pytestmark = pytest.mark.slow
+
 # Start the gate directly, as in the image, without a wrapper program.
 START = [sys.executable, "-IS", "-c", GATE[-1]]
 FIELDS = (

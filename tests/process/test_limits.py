@@ -28,6 +28,8 @@ from tests.bed.tls import TLS, Authority
 from tests.bed.world import Etc, World, resolv_conf
 from tests.monitor.running import until
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def closed() -> Iterator[str]:

@@ -6,6 +6,8 @@ import pytest
 
 from tests.bed.process import run
 
+pytestmark = pytest.mark.slow
+
 START = """
 import contextlib, signal, threading, time
 from service_precheck.system.threads import Mailbox

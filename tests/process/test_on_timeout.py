@@ -11,6 +11,8 @@ import service_precheck
 from tests.bed.process import TOOLBOX, run
 from tests.report.test_jsonlines import events
 
+pytestmark = pytest.mark.slow
+
 ABSENT = "file:///no/such/file#name=cache#timeout=200ms#on-timeout=start"
 UNSET = "env(NO_SUCH_URL)#timeout=1h#on-timeout=start"
 

@@ -31,6 +31,8 @@ from tests.bed.suspending import count_hanging_gates, suspend_a_monitor
 from tests.bed.tls import Authority
 from tests.bed.world import Etc, World, resolv_conf
 
+pytestmark = pytest.mark.slow
+
 MOMENTS = 3
 # On a busy machine, the gate may take this many seconds to end.
 SOON = 5.0

@@ -22,6 +22,8 @@ from tests.bed.process import GATE, Gate, run
 from tests.bed.sockets import Server, hang
 from tests.engine.simulated import DOWN, UP, Simulation
 
+pytestmark = pytest.mark.slow
+
 OUTPUTS = (["--output=plain", "-v"], ["--output=json", "-v"], ["--output=live"])
 
 

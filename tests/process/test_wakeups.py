@@ -20,6 +20,8 @@ from tests.bed.sockets import Server, hang
 from tests.process.test_signals import SOON
 from tests.report import states
 
+pytestmark = pytest.mark.slow
+
 
 def sleeps(gate: Gate) -> dict[int, int]:
     """Return how often each thread of the gate has slept so far."""

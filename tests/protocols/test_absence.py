@@ -233,6 +233,7 @@ def test_name_that_only_the_cluster_denies(world: World, enter: Enter) -> None:
     assert run(target, "--timeout", "5s", inside=[world, etc]).status == ExitStatus.OPEN
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("script", "gone"),
     [("exit 1", True), ("exit 3", True), ("no-such-program", False), ("kill -9 $$", False)],

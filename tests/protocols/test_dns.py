@@ -239,6 +239,7 @@ def test_the_verdict_contains_the_real_name_of_an_alias(names: ScriptedDNS) -> N
     assert probe("db.shop", names).seen == "resolves to 192.0.2.7 via db.prod.example"
 
 
+@pytest.mark.slow
 def test_a_silent_dns_server_is_reported(names: ScriptedDNS) -> None:
     """If a DNS server does not reply, the attempt ends at its time limit, and the verdict names the
     server."""

@@ -69,6 +69,7 @@ def own_children() -> list[str]:
     ]
 
 
+@pytest.mark.slow
 def test_exit_status_0_is_ready(ask: Ask) -> None:
     """A command that exits with status 0 is ready.
 
@@ -80,6 +81,7 @@ def test_exit_status_0_is_ready(ask: Ask) -> None:
     assert verdict.seen == "/bin/sh exited with status 0: accepting connections"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", [1, 255])
 def test_another_exit_status_is_not_ready(status: int, ask: Ask) -> None:
     """If a command fails, the verdict contains its exit status and the last line of its output.
@@ -93,6 +95,7 @@ def test_another_exit_status_is_not_ready(status: int, ask: Ask) -> None:
     assert len(verdict.seen) < 600
 
 
+@pytest.mark.slow
 def test_a_crash_is_reported_with_its_signal(ask: Ask) -> None:
     """If a command crashes, the verdict names the signal.
 
@@ -103,6 +106,7 @@ def test_a_crash_is_reported_with_its_signal(ask: Ask) -> None:
     assert verdict.seen == "/bin/sh was killed by signal 11 (Segmentation fault)"
 
 
+@pytest.mark.slow
 def test_arguments_are_passed_on_unchanged(ask: Ask) -> None:
     """The gate passes a command's arguments on unchanged.
 
@@ -115,6 +119,7 @@ def test_arguments_are_passed_on_unchanged(ask: Ask) -> None:
     assert verdict.seen.endswith(f": {words}")
 
 
+@pytest.mark.slow
 def test_the_command_inherits_environment_and_working_directory(
     ask: Ask, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
@@ -125,6 +130,7 @@ def test_the_command_inherits_environment_and_working_directory(
     assert ask(shell('echo "$SOMETHING in $PWD"')).seen.endswith(f": to know in {tmp_path}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "value"),
     [
@@ -150,6 +156,7 @@ def test_secrets_in_the_environment_are_masked(
     assert "canary" not in seen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "url",
     [
@@ -178,6 +185,7 @@ def test_the_password_of_a_connection_string_is_masked_alone(
     assert seen.endswith(": *** is wrong for app in shop /bin:/opt/python@3/bin")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "value",
     [
@@ -196,6 +204,7 @@ def test_unusual_secrets_are_not_shown(
     assert seen.removesuffix(": ***") == "/bin/sh exited with status 0"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "value", "shown"),
     [
@@ -218,6 +227,7 @@ def test_a_secret_variable_in_an_argument_is_masked(
     assert str(grammar.parse(target)) == command("/bin/echo", shown)
 
 
+@pytest.mark.slow
 def test_the_environment_is_unchanged(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
     """A command gets no further variables, such as the LC_CTYPE that Python sets for itself."""
     for name in tuple(os.environ):
@@ -226,6 +236,7 @@ def test_the_environment_is_unchanged(ask: Ask, monkeypatch: pytest.MonkeyPatch)
     assert ask(command("/usr/bin/env", "-0")).seen.endswith(r"status 0: ONLY=ü\x00")
 
 
+@pytest.mark.slow
 def test_standard_input_is_empty(ask: Ask) -> None:
     """The standard input of a command is empty.
 
@@ -234,6 +245,7 @@ def test_standard_input_is_empty(ask: Ask) -> None:
     assert ask("exec:///bin/cat").seen == "/bin/cat exited with status 0"
 
 
+@pytest.mark.slow
 def test_the_command_inherits_no_descriptors(ask: Ask) -> None:
     """The command does not get the gate's open files, even if they are inheritable."""
     with open(os.devnull) as file:
@@ -242,11 +254,13 @@ def test_the_command_inherits_no_descriptors(ask: Ask) -> None:
         assert ask(shell("cd /proc/self/fd; echo *")).seen.endswith(": 0 1 2 3")
 
 
+@pytest.mark.slow
 def test_the_command_does_not_ignore_sigpipe(ask: Ask) -> None:
     """Python ignores SIGPIPE, but the pipelines of a script rely on it."""
     assert "killed by signal 13" in ask(shell("kill -PIPE $$")).seen
 
 
+@pytest.mark.slow
 def test_a_command_that_hangs_is_killed_at_the_deadline(ask: Ask, tmp_path: Path) -> None:
     """At the deadline, the gate kills the command and its whole process group, even if they ignore
     signals.
@@ -265,6 +279,7 @@ def test_a_command_that_hangs_is_killed_at_the_deadline(ask: Ask, tmp_path: Path
     assert not cleanup.registry.commands
 
 
+@pytest.mark.slow
 def test_a_stopped_command_is_killed_too(ask: Ask, tmp_path: Path) -> None:
     """At the deadline, the gate kills the command even if SIGSTOP has stopped it."""
     verdict = ask(shell(f"echo $$ > {tmp_path}/pid; kill -STOP $$"), timeout=3)
@@ -272,6 +287,7 @@ def test_a_stopped_command_is_killed_too(ask: Ask, tmp_path: Path) -> None:
     assert not alive(int((tmp_path / "pid").read_text()))
 
 
+@pytest.mark.slow
 def test_background_processes_of_a_command_are_killed(ask: Ask, tmp_path: Path) -> None:
     """When a command ends, the gate kills its background processes.
 
@@ -284,6 +300,7 @@ def test_background_processes_of_a_command_are_killed(ask: Ask, tmp_path: Path) 
     wait_until(lambda: not alive(int((tmp_path / "pid").read_text())))
 
 
+@pytest.mark.slow
 def test_a_command_may_close_its_output(ask: Ask) -> None:
     """If a command closes its output, the gate still waits for its exit status.
 
@@ -295,6 +312,7 @@ def test_a_command_may_close_its_output(ask: Ask) -> None:
     assert time.process_time() - before < 0.5
 
 
+@pytest.mark.slow
 def test_endless_output_is_harmless(ask: Ask) -> None:
     """Endless output of a command costs the gate little memory and CPU time."""
     peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
@@ -307,6 +325,7 @@ def test_endless_output_is_harmless(ask: Ask) -> None:
     assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - peak < 8 << 10
 
 
+@pytest.mark.slow
 def test_long_output_does_not_block_the_command(ask: Ask) -> None:
     """A command can write more output than a pipe can hold.
 
@@ -316,6 +335,7 @@ def test_long_output_does_not_block_the_command(ask: Ask) -> None:
     assert verdict.seen == "/bin/sh exited with status 0: the end"
 
 
+@pytest.mark.slow
 def test_a_program_that_cannot_start_is_local(
     ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -343,6 +363,7 @@ def test_a_program_that_cannot_start_is_local(
     assert "Argument list too long" in ask("exec:///bin/true").seen
 
 
+@pytest.mark.slow
 def test_no_file_descriptor_left_is_local(ask: Ask) -> None:
     """If no file descriptor is left, the command does not start, and the gate leaves no descriptor
     open."""
@@ -366,6 +387,7 @@ def test_no_file_descriptor_left_is_local(ask: Ask) -> None:
     assert descriptors() <= before
 
 
+@pytest.mark.slow
 def test_running_commands_are_killed_when_the_gate_exits(
     ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -390,6 +412,7 @@ def test_running_commands_are_killed_when_the_gate_exits(
     assert not (tmp_path / "late").exists()
 
 
+@pytest.mark.slow
 def test_an_unknown_exit_status_is_local(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
     """If an application ignores SIGCHLD, the kernel discards exit statuses.
 
@@ -410,6 +433,7 @@ def test_an_unknown_exit_status_is_local(ask: Ask, monkeypatch: pytest.MonkeyPat
     assert "SIGCHLD" in verdict.hint
 
 
+@pytest.mark.slow
 def test_reaping_orphans_leaves_commands_alone(ask: Ask) -> None:
     """As PID 1, the gate reaps orphaned processes.
 
@@ -428,6 +452,7 @@ def test_reaping_orphans_leaves_commands_alone(ask: Ask) -> None:
         os.waitpid(child, 0)
 
 
+@pytest.mark.slow
 def test_commands_leave_nothing_behind(ask: Ask) -> None:
     """However a command ends, it leaves no open descriptor and no zombie.
 
@@ -458,6 +483,7 @@ def test_invalid_options_are_errors(text: str, error: str) -> None:
     assert reports(caught.value, error)
 
 
+@pytest.mark.slow
 def test_a_supervisor_that_hangs_is_killed(
     ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -473,6 +499,7 @@ def test_a_supervisor_that_hangs_is_killed(
     assert own_children() == before
 
 
+@pytest.mark.slow
 def test_the_command_inherits_no_blocked_signals(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
     """An application's signal mask does not reach the command, where it would break `timeout`."""
     monkeypatch.setattr(signals, "owns_children", False)

@@ -54,6 +54,7 @@ def pod(names: ScriptedDNS) -> Shared:
     return Shared(Resolver(Set(*SEARCH, servers=(names.address,))))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "scheme", sorted(schemes.BUILT_IN.keys() - {"unix", "file", "exec", "kube"})
 )

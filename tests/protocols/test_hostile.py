@@ -31,7 +31,7 @@ from tests.bed.recording import all_recordings, at, play, replay, shown, steady_
 from tests.bed.sockets import Behaviour, Connection, Server, close, flood, hang, reset, say
 from tests.bed.tls import TLS, Authority
 
-pytestmark = pytest.mark.usefixtures("one_root")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("one_root")]
 
 RECORDINGS = {recording.name: recording for recording in all_recordings()}
 # For these schemes, an open port is enough to be ready. `test_tcp.py` tests what can go wrong after
@@ -487,7 +487,6 @@ def test_the_server_sends_one_byte_at_a_time(name: str, ask: Ask, authority: Aut
 
 
 @recorded
-@pytest.mark.slow
 def test_the_connection_closes_after_any_byte(name: str, ask: Ask, authority: Authority) -> None:
     """The connection may close after any byte.
 
@@ -515,7 +514,6 @@ def test_the_connection_closes_after_any_byte(name: str, ask: Ask, authority: Au
 
 
 @recorded
-@pytest.mark.slow
 def test_the_server_sends_a_huge_length(name: str, ask: Ask, authority: Authority) -> None:
     """A server may send a huge length anywhere in its replies.
 
@@ -561,7 +559,6 @@ def test_the_server_reports_the_opposite(name: str, ask: Ask, authority: Authori
 
 
 @recorded
-@pytest.mark.slow
 def test_the_server_sends_random_changes(name: str, ask: Ask, authority: Authority) -> None:
     """Whatever a server changes in its replies, the probe returns a verdict and never crashes.
 

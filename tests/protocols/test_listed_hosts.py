@@ -32,6 +32,7 @@ def sentinel(host: str, port: int) -> Behaviour:
     return answer(b"MASTER\r\n$4\r\nmain\r\n", reply.encode(), quorum)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("output", ["plain", "json"])
 def test_the_log_names_a_host_before_it_gets_the_login(
     enter: Enter, gate: Callable[..., Gate], output: str

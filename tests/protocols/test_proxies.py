@@ -63,6 +63,7 @@ def test_choice_of_variable(tls: bool, host: str) -> None:
     assert proxy.host == host
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("value", ["socks5://me:c4nary@p:1", "https://p", "me:c4nary", "[", "a b"])
 def test_bad_variable(value: str) -> None:
     """A bad value gives status 2. The message names the variable, and does not show its value."""

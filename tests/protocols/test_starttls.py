@@ -57,6 +57,7 @@ def test_failures(ask: Ask, behaviour: Behaviour, cause: str, words: str, quits:
     assert server.connections[0].received.endswith(b"QUIT\r\n") == quits
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "advice"),
     [

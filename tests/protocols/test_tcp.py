@@ -51,6 +51,7 @@ def probe_inside(text: str, world: World, timeout: float = 5.0) -> Verdict:
     return world.inside(lambda: probe(text, Shared(), timeout))
 
 
+@pytest.mark.slow
 def test_a_port_that_accepts_is_ready(ask: Ask) -> None:
     """A port that accepts connections is ready.
 
@@ -63,12 +64,14 @@ def test_a_port_that_accepts_is_ready(ask: Ask) -> None:
         assert not server.connections[0].received
 
 
+@pytest.mark.slow
 def test_an_ipv6_address_has_brackets(ask: Ask) -> None:
     """In the target and in the verdict, an IPv6 address has brackets."""
     with Server(hang, host="::1") as server:
         assert ask(f"[::1]:{server.port}").seen == f"[::1]:{server.port} accepts connections"
 
 
+@pytest.mark.slow
 def test_a_closed_port_refuses(ask: Ask) -> None:
     """The gate reports a closed port at once, without waiting for the deadline."""
     with Server(hang, opened=False) as server:
@@ -106,6 +109,7 @@ def after(seconds: float, then: Behaviour) -> Behaviour:
     return behave
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lifetime", [0.012, 0.05, 0.09])
 def test_a_connection_that_closes_soon_is_not_ready(ask: Ask, lifetime: float) -> None:
     """A port forward or a distant proxy may need up to 100 ms before it closes the connection.
@@ -137,6 +141,7 @@ def test_the_hint_does_not_repeat_a_short_settle(ask: Ask) -> None:
     assert "nc -z with exec://" in verdict.hint
 
 
+@pytest.mark.slow
 def test_settle_sets_how_long_a_connection_must_stay_open(ask: Ask) -> None:
     """`settle` replaces the usual 100 ms, and may exceed the time limit of an attempt."""
     with Server(after(1.0, close)) as server:
@@ -144,6 +149,7 @@ def test_settle_sets_how_long_a_connection_must_stay_open(ask: Ask) -> None:
         assert ask(f"{server.address}#settle=30s", timeout=0.5).cause == "closed-early"
 
 
+@pytest.mark.slow
 def test_a_target_that_closes_connections_is_watched_for_longer() -> None:
     """After a connection has closed early, the next attempt watches its own for longer.
 
@@ -160,6 +166,7 @@ def test_a_target_that_closes_connections_is_watched_for_longer() -> None:
             lifetime = attempt.lifetime
 
 
+@pytest.mark.slow
 def test_a_greeting_ends_the_check_early(ask: Ask) -> None:
     """If the server sends a greeting, the target is ready at once.
 
@@ -171,6 +178,7 @@ def test_a_greeting_ends_the_check_early(ask: Ask) -> None:
         assert time.monotonic() - begun < 20
 
 
+@pytest.mark.slow
 def test_expect_finds_text_in_a_greeting(ask: Ask) -> None:
     """`expect` finds a text in the server's greeting, even if the greeting arrives in pieces."""
     with Server(say(b"220 mail.example ESMTP\r\n")) as server:
@@ -195,6 +203,7 @@ def test_another_greeting_is_unexpected(ask: Ask) -> None:
         )
 
 
+@pytest.mark.slow
 def test_a_missing_greeting_is_no_reply(ask: Ask) -> None:
     """If a server accepts the connection but sends no greeting, the cause is `no-reply`."""
     with Server(hang) as server:
@@ -212,6 +221,7 @@ def test_a_close_instead_of_a_greeting_is_closed_early(ask: Ask) -> None:
         assert ask(f"{server.address}#expect=220").cause == "closed-early"
 
 
+@pytest.mark.slow
 def test_a_slow_greeting_does_not_extend_the_deadline(ask: Ask) -> None:
     """A server that sends one byte every 100 ms does not extend the deadline."""
     with Server(trickle(b"x" * 1000, every=0.1)) as server:
@@ -234,6 +244,7 @@ def test_an_endless_greeting_is_cut(ask: Ask) -> None:
         assert len(verdict.seen) < 250
 
 
+@pytest.mark.slow
 def test_send_and_expect_check_a_reply(ask: Ask) -> None:
     """The gate sends the text in `send`. Escapes in this text have the same meaning as in C.
 
@@ -266,6 +277,7 @@ def test_send_without_expect_checks_that_the_connection_stays_open(ask: Ask) -> 
         assert ask(f"{server.address}#send=hello#settle=20s", timeout=30).cause == "closed-early"
 
 
+@pytest.mark.slow
 def test_binary_requests_and_replies(ask: Ask) -> None:
     """`send` and `expect` can contain any byte."""
     with Server(echo) as server:
@@ -299,6 +311,7 @@ def test_an_invalid_escape_is_an_error() -> None:
     assert "s3cr3t" not in str(raised.value)
 
 
+@pytest.mark.slow
 def test_sent_text_is_never_shown(ask: Ask) -> None:
     """The gate masks the text in `send` wherever it shows the target.
 
@@ -312,6 +325,7 @@ def test_sent_text_is_never_shown(ask: Ask) -> None:
         assert "c4n4ry" not in verdict.seen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [
@@ -334,6 +348,7 @@ def test_a_secret_in_quotes_or_tags_is_masked(text: str, ask: Ask) -> None:
     assert "bad nickname ***, verbose is false" in verdict.seen
 
 
+@pytest.mark.slow
 def test_a_full_connection_queue_is_a_timeout(ask: Ask) -> None:
     """If a server's queue of connections is full, the attempt times out.
 
@@ -614,6 +629,7 @@ def test_lost_packets(world: World) -> None:
     assert sum(verdict.ready for verdict in verdicts) >= 4
 
 
+@pytest.mark.slow
 def test_no_file_descriptor_left_is_local(ask: Ask) -> None:
     """If no file descriptor is left, the cause is `local`.
 
@@ -644,6 +660,7 @@ def test_no_file_descriptor_left_is_local(ask: Ask) -> None:
         assert ask(server.address).ready
 
 
+@pytest.mark.slow
 def test_every_descriptor_is_closed(ask: Ask) -> None:
     """A hundred attempts with all kinds of outcomes leave no descriptor open."""
     with (

@@ -8,9 +8,11 @@ import ssl
 import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
+from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
@@ -177,6 +179,7 @@ def test_fault_14_the_server_requires_a_client_certificate(
     assert verdict.seen == f"{server.address} refused the client certificate: unknown ca"
 
 
+@pytest.mark.slow
 def test_a_late_refusal_of_the_client(authority: Authority, ask: Ask) -> None:
     """If a server asked for a client certificate, the probe also waits for a slow refusal."""
     issued = authority.issue()
@@ -328,6 +331,16 @@ def test_min_days_requires_a_remaining_validity(
     assert verdict.hint == "the certificates of its issuers count, too"
 
 
+def test_min_days_applies_to_issuers(enter: Enter, authority: Authority, ask: Ask) -> None:
+    """A certificate is useless once its issuer has expired, even if it is still valid itself."""
+    issuer = x509.load_pem_x509_certificate(authority.file.read_bytes())
+    days = (issuer.not_valid_after_utc - datetime.now(UTC)).days
+    server = enter(Server(echo, tls=TLS(authority.issue(days=days + 100))))
+    target = f"tls://localhost:{server.port}#ca={authority.file}"
+    assert ask(f"{target}#min-days={days - 1}").ready
+    assert ask(f"{target}#min-days={days + 1}").cause == "tls-expired"
+
+
 def test_insecure_accepts_any_certificate(enter: Enter, authority: Authority, ask: Ask) -> None:
     """`insecure` accepts any certificate, and the verdict reports that.
 
@@ -362,6 +375,7 @@ def test_the_server_must_support_a_protocol_in_alpn(
     assert ask(f"tls://localhost:{silent.port}#ca={authority.file}#alpn=h2").cause == "protocol"
 
 
+@pytest.mark.slow
 def test_servers_that_fail_before_or_during_the_handshake(enter: Enter, ask: Ask) -> None:
     """If a server fails before or during the TLS handshake, the cause describes the failure.
 

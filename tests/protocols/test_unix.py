@@ -17,6 +17,7 @@ from tests.bed.sockets import Connection, Server, close, hang, reset, say
 from tests.bed.webservers import Nginx
 
 
+@pytest.mark.slow
 def test_a_listening_socket_is_ready(enter: Enter, folder: Path, ask: Ask) -> None:
     """A socket that accepts connections is ready, whether the server sends a greeting or
     nothing."""
@@ -34,6 +35,7 @@ def test_nginx(enter: Enter, ask: Ask) -> None:
     assert ask(f"unix://{enter(Nginx('location / { return 200; }')).socket}").ready
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("behaviour", [close, reset(after=0.02)])
 def test_a_connection_that_closes_is_not_ready(
     behaviour: Callable[[Connection], None], enter: Enter, folder: Path, ask: Ask

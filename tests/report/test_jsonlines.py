@@ -48,6 +48,7 @@ def test_schema_is_valid_and_lists_all_causes() -> None:
     assert SCHEMA["$defs"]["brief"]["properties"]["cause"]["enum"] == [None, *Cause]
 
 
+@pytest.mark.slow
 def test_schema_refuses_wrong_events() -> None:
     """The schema refuses an event that lacks a field, or has a wrong type or an unknown cause."""
     with Server(hang) as server:
@@ -58,6 +59,7 @@ def test_schema_refuses_wrong_events() -> None:
     assert not VALIDATOR.is_valid({key: change[key] for key in change if key != "seen"})
 
 
+@pytest.mark.slow
 def test_run_that_opens() -> None:
     """A gate that opens writes an event when it starts, one for each dependency that becomes ready,
     and one when it ends. Standard error stays empty."""
@@ -74,6 +76,7 @@ def test_run_that_opens() -> None:
     assert (last["ready_count"], last["blocking"]) == (2, [])
 
 
+@pytest.mark.slow
 def test_run_that_gives_up() -> None:
     """With -v, the gate writes an event for each attempt.
 
@@ -94,6 +97,7 @@ def test_run_that_gives_up() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_optional_dependencies_have_their_own_list() -> None:
     """An optional dependency that is not ready does not block.
 
@@ -109,6 +113,7 @@ def test_optional_dependencies_have_their_own_list() -> None:
     assert last["seen"].endswith(f"{server.address} is ready; cache is optional and not ready")
 
 
+@pytest.mark.slow
 def test_signal_ends_with_an_event(gate: Callable[..., Gate]) -> None:
     """After a signal, the last event contains the gate's exit status."""
     with Server(hang, opened=False) as server:
@@ -122,6 +127,7 @@ def test_signal_ends_with_an_event(gate: Callable[..., Gate]) -> None:
     assert last["blocking"][0]["cause"] == "refused"
 
 
+@pytest.mark.slow
 def test_quiet_writes_only_the_end_of_a_failure() -> None:
     """With -q, a gate that opens writes nothing. A gate that fails writes one event."""
     with Server(hang) as server:
@@ -144,6 +150,7 @@ def written(use: Callable[[JsonLines], None]) -> bytes:
         os.close(writing)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("character", ["x", '"', "\U0001f600", "\x1b", "\u202e"])
 def test_line_is_never_longer_than_a_pipe_takes_at_once(character: str) -> None:
     """A line of the JSON output has at most 4 KiB, even for a thousand members with very long names

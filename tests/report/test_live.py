@@ -21,6 +21,8 @@ from tests.bed.process import GATE, SOURCE, Gate
 from tests.bed.sockets import Server, echo, hang
 from tests.report.screen import Screen
 
+pytestmark = pytest.mark.slow
+
 START = Callable[..., Gate]
 END_OF_FRAME = f"{WRAP}\r"
 

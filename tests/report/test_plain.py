@@ -43,6 +43,7 @@ def written(use: Callable[[Plain], None], gate: states.Gate, *, quiet: bool = Fa
         return texts(pipe.read())
 
 
+@pytest.mark.slow
 def test_single_target_that_is_ready_takes_one_line() -> None:
     """If the only target is ready, the output is a single line, which says what the gate has
     proven."""
@@ -52,6 +53,7 @@ def test_single_target_that_is_ready_takes_one_line() -> None:
     assert (done.status, done.stdout) == (0, "")
 
 
+@pytest.mark.slow
 def test_several_targets_end_with_a_summary() -> None:
     """With several targets, the last line says that the gate is open, and how many dependencies are
     ready."""
@@ -111,6 +113,7 @@ def test_reminder_and_explanation_leave_out_optional_dependencies() -> None:
     assert reasons(found) == ["  db: refused [refused]"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [["--timeout", "300ms"], ["-q", "--timeout", "300ms"], []])
 @pytest.mark.parametrize("hint", [False, True])
 def test_single_target_that_fails_takes_three_lines(options: list[str], hint: bool) -> None:
@@ -131,6 +134,7 @@ def test_single_target_that_fails_takes_three_lines(options: list[str], hint: bo
     assert lines[-1].lstrip().startswith("hint: ") if hint else lines[-1] == f"{ADVICE} refused"
 
 
+@pytest.mark.slow
 def test_failure_explains_itself() -> None:
     """The last lines name the dependency that is not ready, the reason, the exit status, and the
     command that explains the cause."""
@@ -144,6 +148,7 @@ def test_failure_explains_itself() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_changes_have_a_line_and_attempts_have_none() -> None:
     """Many refused attempts in a row produce only one line.
 
@@ -160,6 +165,7 @@ def test_changes_have_a_line_and_attempts_have_none() -> None:
     assert len(attempts) > 5
 
 
+@pytest.mark.slow
 def test_quiet_writes_nothing_until_it_fails() -> None:
     """With -q, the gate writes nothing if it opens, and the full explanation if it fails."""
     with Server(hang) as server:
@@ -170,6 +176,7 @@ def test_quiet_writes_nothing_until_it_fails() -> None:
     assert "waiting: " not in failed.stderr
 
 
+@pytest.mark.slow
 def test_signal_leaves_a_line_with_what_blocked(gate: Callable[..., Gate]) -> None:
     """After SIGTERM, the last line names the signal and the dependency that was not ready."""
     with Server(hang, opened=False) as server:
@@ -389,6 +396,7 @@ def test_time_runs_out_during_the_last_check() -> None:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("more", [[], ["-v"]])
 def test_time_limit_of_a_target_is_named(more: list[str]) -> None:
     """If a target fails because of its own time limit, the line with the last reason also mentions

@@ -39,6 +39,7 @@ def frame(
     return table.frame(rows, None)
 
 
+@pytest.mark.slow
 @settings(max_examples=40, deadline=None)
 @given(st.lists(nodes, max_size=40), st.integers(20, 200), st.integers(4, 50))
 def test_frame_fits_any_screen(states: list[State], columns: int, rows: int) -> None:

@@ -76,6 +76,7 @@ def test_long_text_is_cut_between_lines() -> None:
         os.close(reading)
 
 
+@pytest.mark.slow
 def test_line_after_a_cut_one_starts_on_a_new_line(tmp_path: Path) -> None:
     """A full disk may cut a line in the middle. The next text then starts on a new line."""
     script = (
@@ -116,6 +117,7 @@ def test_full_disk_and_closed_reader_are_ignored(text: str) -> None:
         os.close(writing)
 
 
+@pytest.mark.slow
 def test_descriptor_that_was_closed_gets_no_text() -> None:
     """If standard error is closed, a socket may get its descriptor number.
 

@@ -134,6 +134,7 @@ def test_files(content: str, expected: str) -> None:
     assert shown(found_in(MOUNT, settings("ConfigMap", data={"conf": content}))) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "piece", ["a", "a.", "a:", "a://", "${a:", "<!--", " ", "a=", "@", "A", "1"]
 )
@@ -256,6 +257,7 @@ def test_model_has_no_secret() -> None:
     assert not [text for text in map(repr, known) if "hush" in text or "4242" in text]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", ["lint", "graph", "suggest"])
 def test_output_has_no_secret(verb: str) -> None:
     """No verb prints a user, a password or a path from a Secret."""

@@ -11,7 +11,7 @@ import yaml
 from service_precheck.stack.graph import drawing, show
 from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.graph.namespace import with_likely_namespace
-from tests.bed.process import TOOLBOX, run
+from tests.bed.process import TOOLBOX, call, run
 from tests.stack.builders import (
     Json,
     applied,
@@ -136,6 +136,7 @@ def test_diagrams() -> None:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("output", ["text", "json", "mermaid", "dot"])
 def test_no_secrets(output: str, tmp_path: Path) -> None:
     """Each format shows only hosts and ports. The manifests come from standard input."""
@@ -153,7 +154,7 @@ def test_no_secrets(output: str, tmp_path: Path) -> None:
 )
 def test_mistakes(words: tuple[str, ...], message: str) -> None:
     """Wrong usage has status 2."""
-    done = run("graph", *words, command=TOOLBOX)
+    done = call("graph", *words)
     assert (done.status, done.stdout) == (2, "")
     assert message in done.stderr
 

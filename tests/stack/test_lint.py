@@ -20,7 +20,7 @@ from service_precheck.stack.inputs.repository import read_stacks
 from service_precheck.stack.lint.findings import Finding
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.start.startup import Startup
-from tests.bed.process import TOOLBOX, Finished, run
+from tests.bed.process import TOOLBOX, Finished, call, run
 from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 STACKS = Path(__file__).parent / "stacks"
@@ -28,7 +28,9 @@ EXAMPLES = Path(__file__).parents[2] / "examples" / "kubernetes"
 
 
 def lint(*words: str, stdin: IO[str] | None = None) -> Finished:
-    return run("lint", *words, command=TOOLBOX, stdin=stdin)
+    if stdin:
+        return run("lint", *words, command=TOOLBOX, stdin=stdin)
+    return call("lint", *words)
 
 
 def about_the_start(*manifests: Json) -> list[Finding]:
@@ -200,6 +202,7 @@ def test_kube_needs_a_token() -> None:
     assert advice() == []
 
 
+@pytest.mark.slow
 def test_output(tmp_path: Path) -> None:
     """The exit status is 1 only if there are errors.
 
@@ -424,6 +427,7 @@ def test_objects_and_names(manifests: list[Json], expected: str) -> None:
     assert texts == [expected] * bool(expected)
 
 
+@pytest.mark.slow
 def test_no_objects(tmp_path: Path) -> None:
     """If `helm template` fails in a pipe, the input is empty. The build must not pass."""
     (tmp_path / "values.yaml").write_text("replicas: 1")
@@ -562,6 +566,14 @@ def test_an_extra_in_the_image_of_the_gate(target: str, suffix: str, *, is_missi
     assert [finding.rule for finding in findings(graph)] == ["program"] * is_missing
 
 
+@pytest.mark.parametrize(
+    "target", ["nats://b:80#creds-file=/a", "postgresql://b:80#channel-binding"]
+)
+def test_the_default_image_has_the_extra_cli(target: str) -> None:
+    """A login that needs `cryptography` works in both images."""
+    assert list(findings(graph_of(workload("a", target), workload("b"), B))) == []
+
+
 @pytest.mark.parametrize("words", [("-o", "json", "-n", "shop"), ("-ojson", "-n=shop")])
 def test_the_short_options_of_kubectl(tmp_path: Path, words: tuple[str, ...]) -> None:
     """They mean the same as in `why`."""
@@ -581,7 +593,7 @@ def test_the_advice_for_a_role(tmp_path: Path) -> None:
     ]
     (tmp_path / "a.yaml").write_text(yaml.safe_dump_all(manifests))
     first, _ = found_in(tmp_path)
-    done = run(*shlex.split(first.remedy.partition("precheck ")[2]), command=TOOLBOX)
+    done = call(*shlex.split(first.remedy.partition("precheck ")[2]))
     (tmp_path / "role.yaml").write_text(done.stdout)
     assert found_in(tmp_path) == []
 
@@ -619,6 +631,7 @@ def test_ignored_rules(ignored: str, rules: list[str]) -> None:
     assert [finding.rule for finding in found] == ["missing", *rules]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("replicas", [1000, 10**9])
 def test_a_huge_statefulset(replicas: int) -> None:
     """The number of replicas cannot keep `lint` busy."""

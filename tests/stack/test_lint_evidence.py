@@ -212,6 +212,7 @@ def test_the_source_of_the_targets(
             assert_verdict("", client, resource("x.io/v1 ExternalSecret", name))
 
 
+@pytest.mark.slow
 def test_the_cost_of_mistakes_is_linear() -> None:
     """Each client has a wrong name, a wrong selector and no role. The cost is a count of calls."""
 
@@ -304,6 +305,7 @@ def test_a_dead_end(targets: tuple[str, ...], port: int, expected: str) -> None:
     assert_verdict(expected, workload("web", *targets), server, entry)
 
 
+@pytest.mark.slow
 def test_the_cost_of_a_shared_service_is_linear() -> None:
     """The clients, the backends and the policies all grow. The cost is a count of calls."""
 

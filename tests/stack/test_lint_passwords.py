@@ -50,6 +50,7 @@ def test_warning(program: list[str], target: str, post_build: Json, exposed: lis
     assert not any("hunter2" in finding.problem + finding.remedy for finding in found)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "target",
     ["${" + "a" * 120_000, "$(A)" * 25_000, "env(A)" * 2000, f"redis://:{'env(PASS)' * 5000}@a"],

@@ -234,6 +234,7 @@ def test_password_file(tmp_path: Path, mode: Object) -> None:
     assert ("volumeMounts" in gate) == (not mode)
 
 
+@pytest.mark.slow
 def test_overlapping_cycles(tmp_path: Path) -> None:
     """Neighbors that call each other wait only for their store, and the cost is linear."""
 

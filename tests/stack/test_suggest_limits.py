@@ -217,6 +217,7 @@ def test_hidden_address(tmp_path: Path, env: Object, target: str, scheme: str) -
     assert lint.run([str(tmp_path)], {}) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "value",
     [
@@ -241,6 +242,7 @@ def test_any_hidden_value_opens_the_gate(value: str | None) -> None:
     assert "started without" in run_gate(targets, values)
 
 
+@pytest.mark.slow
 def test_hidden_host_becomes_ready(tmp_path: Path) -> None:
     """With the decrypted values, the real gate reaches the server."""
     shop = pod("shop", {})
@@ -365,6 +367,7 @@ def test_url_with_a_further_host(tmp_path: Path, rest: str) -> None:
     assert "env(DB_URL)#password" not in suggested(tmp_path, [*SERVERS, secret, shop])
 
 
+@pytest.mark.slow
 def test_variables_of_flux(tmp_path: Path) -> None:
     """The only `$` in a gate belongs to a variable of the application's own host."""
     group = "kustomize.toolkit.fluxcd.io"

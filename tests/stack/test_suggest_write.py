@@ -425,6 +425,7 @@ def test_summary_comes_last(capsys: Capture) -> None:
     assert screen.rindex(DB) < screen.index("--charts") < screen.index("got a gate")
 
 
+@pytest.mark.slow
 def test_summary_of_a_large_repository(capsys: Capture) -> None:
     """The summary stays short. It has the totals and a remedy, and JSON has the details."""
     write(PLAIN | {"app/releases.yaml": [release(f"r{number}") for number in range(150)]})

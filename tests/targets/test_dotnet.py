@@ -171,6 +171,7 @@ def test_a_missing_variable_is_excused(text: str) -> None:
     assert target.unusable
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("string", [*DATABASES, REDIS])
 @given(password=PASSWORDS)
 def test_a_password_in_its_own_variable(string: str, password: str) -> None:
@@ -181,6 +182,7 @@ def test_a_password_in_its_own_variable(string: str, password: str) -> None:
         assert (target.host, target.user, target.password) == ("db", "a@b", password)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("string", DATABASES)
 @given(password=PASSWORDS, mark=st.sampled_from("'\""))
 def test_a_password_in_quotes(string: str, password: str, mark: str) -> None:
@@ -192,6 +194,7 @@ def test_a_password_in_quotes(string: str, password: str, mark: str) -> None:
     assert next(leaves(inside)).password == f"a;{password}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("string", [*DATABASES, REDIS])
 @given(password=PASSWORDS)
 def test_no_password_shows(string: str, password: str) -> None:

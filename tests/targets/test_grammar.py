@@ -197,6 +197,7 @@ relaxed = settings(
 )
 
 
+@pytest.mark.slow
 @relaxed
 @given(NODES)
 def test_reading_is_the_inverse_of_writing(node: Node) -> None:
@@ -204,6 +205,7 @@ def test_reading_is_the_inverse_of_writing(node: Node) -> None:
     assert parse(node.spelled()) == node
 
 
+@pytest.mark.slow
 @relaxed
 @given(NODES)
 def test_the_output_is_printable(node: Node) -> None:
@@ -233,6 +235,7 @@ STARTS = (
 )
 
 
+@pytest.mark.slow
 @settings(relaxed, max_examples=500)
 @given(st.sampled_from(STARTS), ALPHABET)
 @example("", "any(" * 100)
@@ -565,6 +568,7 @@ def test_no_secret_is_shown(place: str) -> None:
             assert CANARY not in shown, text
 
 
+@pytest.mark.slow
 @settings(relaxed, max_examples=400)
 @given(st.sampled_from(PLACES), MUTATIONS, st.sampled_from([CANARY, CHOPPED]))
 @example("http://{}@host/", [(0.0, "/"), (0.625, "?"), (0.625, ":")], CANARY)

@@ -89,6 +89,8 @@ def test_durations_are_written_short(seconds: float, text: str) -> None:
         ("0", 0),
         ("10", 10),
         ("4Ki", 4096),
+        ("1Mi", 1_048_576),
+        ("1GiB", 1_073_741_824),
         ("4KiB", 4096),
         ("10M", 10_000_000),
         ("1g", 10**9),
@@ -127,6 +129,7 @@ def test_values_that_are_refused(kind: ValueKind, text: str, said: str) -> None:
         kind.read(text)
 
 
+@pytest.mark.slow
 @given(st.sampled_from(["SIZE", "NUMBER", "COUNT", "PORT", "FLAG", "DURATION", "TEXT"]), st.text())
 def test_no_value_crashes(name: str, text: str) -> None:
     """Any text is a value that can be written and read again, or raises the exception `Wrong`."""

@@ -124,6 +124,7 @@ def test_passwords_in_the_urls_of_drivers(text: str) -> None:
 SYNTAX = (*" '\"\\;%=&?@#$(),:/+éa", "%23", "%2C", "%$%41", "//", "password=", "@tcp(", "$A", "::1")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [

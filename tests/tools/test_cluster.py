@@ -12,6 +12,8 @@ from tools.cluster import __main__ as run
 if TYPE_CHECKING:
     from pathlib import Path
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(("program", "found"), [("sh", False), ("unshare", True)])
 def test_the_shell_that_starts_the_cluster_is_not_the_cluster(

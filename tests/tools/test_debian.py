@@ -9,6 +9,8 @@ import pytest
 
 from tools.servers import debian
 
+pytestmark = pytest.mark.slow
+
 
 def test_two_installations_at_the_same_time(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path

@@ -56,6 +56,7 @@ def get(port: int, path: str) -> tuple[int, str]:
     return 0, ""
 
 
+@pytest.mark.smoke
 def test_gate(tmp_path: Path, enter: Enter, postgresql: Config, mysql: Config) -> None:
     """The command logs in to each backend, waits for the migrations, and shows no password."""
     redis = enter(Redis("--requirepass", PASSWORD))

@@ -71,6 +71,7 @@ def hundred(*conditions: Condition) -> Health:
     )
 
 
+@pytest.mark.smoke
 def test_page_follows_a_real_dependency(browser: Chrome) -> None:
     """Without a click, the page shows that a dependency goes down and comes back, and that the
     monitor has ended."""

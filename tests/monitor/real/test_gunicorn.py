@@ -121,6 +121,7 @@ class Gunicorn(Replica):
         self.wait_until(lambda: not {*before} & {*self.workers()})
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("options", [(), ("--preload",)])
 def test_recycled(tmp_path: Path, options: tuple[str, ...]) -> None:
     """If all workers are replaced during an outage, every page request still gets status 200."""

@@ -98,6 +98,7 @@ def test_the_search_list_reveals_a_cluster(search: tuple[str, ...], zone: str) -
     assert Config((), search).zone == zone
 
 
+@pytest.mark.slow
 @given(st.text(), st.none() | st.text(), st.text(), st.text())
 def test_no_text_raises_an_error(
     text: str, domain: str | None, options: str, hostname: str

@@ -29,6 +29,7 @@ def poll(clock: Clock, zone: Zone, duration: float, draw: float = 0.0) -> Wait:
     return wait(clock, make_resolver(zone), NAME, duration, rtypes=(message.A,), draw=draw)
 
 
+@pytest.mark.slow
 @per_example
 @given(STYLES, st.integers(5, 59), PHASES, st.floats(0, 1), st.floats(3, 200), st.floats(0, 0.999))
 def test_no_query_is_sent_while_a_denial_is_cached(
@@ -72,6 +73,7 @@ def test_no_query_is_sent_while_a_denial_is_cached(
     assert min(b - a for a, b in itertools.pairwise(times)) >= 0.1 - 1e-9
 
 
+@pytest.mark.slow
 @per_example
 @given(STYLES, st.integers(90, 3600), PHASES, st.floats(0, 300))
 def test_no_denial_is_trusted_for_more_than_a_minute(
@@ -98,6 +100,7 @@ def test_no_denial_is_trusted_for_more_than_a_minute(
     assert len([query for query in zone.queries if query.at < 1000 + ttl - 2]) <= 4 + flushed / 60
 
 
+@pytest.mark.slow
 @per_example
 @given(
     STYLES,
@@ -172,6 +175,7 @@ def test_denials_with_a_short_or_unknown_lifetime_are_ignored(
     assert clock.now - 1001 < 0.06
 
 
+@pytest.mark.slow
 @per_example
 @given(STYLES, st.integers(3, 60), PHASES, st.floats(0, 4), st.floats(0, 0.999))
 def test_a_denial_that_ends_during_the_first_queries(

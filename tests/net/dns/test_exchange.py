@@ -105,6 +105,7 @@ def test_a_denial_is_an_answer(names: ScriptedDNS, second: ScriptedDNS) -> None:
     assert second.count() == 0
 
 
+@pytest.mark.slow
 def test_a_silent_server_does_not_delay_the_next(names: ScriptedDNS, second: ScriptedDNS) -> None:
     """If a DNS server is silent, the next one soon gets the query. (glibc would wait for five
     seconds.) For later queries, the resolver tries the silent server last."""
@@ -132,6 +133,7 @@ def test_a_closed_port_does_not_delay_the_next_server(second: ScriptedDNS) -> No
     assert addresses(ask(("127.0.0.1", free_port()), second.address)) == ("192.0.2.1",)
 
 
+@pytest.mark.slow
 def test_silence_ends_at_the_deadline(names: ScriptedDNS) -> None:
     """A silent DNS server gets the query twice. After the deadline, the verdict names the
     server."""
@@ -144,6 +146,7 @@ def test_silence_ends_at_the_deadline(names: ScriptedDNS) -> None:
     assert names.count() == 2
 
 
+@pytest.mark.slow
 def test_a_lost_packet_is_sent_again(names: ScriptedDNS) -> None:
     """If the first query or its answer is lost, the second query succeeds."""
     names.script(NAME, Reply(silent=True), Reply(records=[("A", "192.0.2.1")]))
@@ -151,6 +154,7 @@ def test_a_lost_packet_is_sent_again(names: ScriptedDNS) -> None:
     assert names.count() == 2
 
 
+@pytest.mark.slow
 def test_a_late_answer_counts(names: ScriptedDNS) -> None:
     """The resolver accepts a late answer to its first query, even if it has already sent the second
     one."""
@@ -158,6 +162,7 @@ def test_a_late_answer_counts(names: ScriptedDNS) -> None:
     assert addresses(ask(names.address)) == ("192.0.2.1",)
 
 
+@pytest.mark.slow
 def test_a_server_needs_enough_time_to_count_as_silent(
     names: ScriptedDNS, second: ScriptedDNS
 ) -> None:
@@ -207,6 +212,7 @@ def test_forged_answers_are_ignored(names: ScriptedDNS, forgery: dict[str, objec
     assert names.count() == 1
 
 
+@pytest.mark.slow
 def test_forged_answers_alone_are_silence(names: ScriptedDNS) -> None:
     """If only forged answers arrive, the resolver reports the same cause as for a silent server."""
     names.script(NAME, Reply(records=[("A", "203.0.113.66")], id_off=1))
@@ -237,6 +243,7 @@ def _still_truncated(wire: bytes, query: Query) -> bytes:
     return wire[:2] + bytes((wire[2] | 2,)) + wire[3:]
 
 
+@pytest.mark.slow
 def test_silence_over_tcp_ends_at_the_deadline(names: ScriptedDNS) -> None:
     """If the server truncates its answer and then stays silent over TCP, the verdict comes at the
     deadline."""
@@ -322,6 +329,7 @@ def test_tcp_only(names: ScriptedDNS) -> None:
     ]
 
 
+@pytest.mark.slow
 def test_tcp_only_with_a_silent_server(names: ScriptedDNS, enter: Enter) -> None:
     """With `use-vc` in resolv.conf, the resolver leaves a silent server early enough to try the
     next one."""

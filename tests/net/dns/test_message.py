@@ -115,6 +115,7 @@ def as_oracle(data: dns.rdata.Rdata) -> str:
     return ""
 
 
+@pytest.mark.slow
 @given(IDENTS, HOSTS, TYPES, st.booleans(), st.booleans())
 def test_dnspython_reads_our_queries(
     ident: int, host: str, rtype: tuple[str, int], edns: bool, final_dot: bool
@@ -140,12 +141,14 @@ def test_dnspython_reads_our_queries(
     assert not query.authority
 
 
+@pytest.mark.slow
 @given(HOSTS)
 def test_names_are_encoded_like_dnspythons(host: str) -> None:
     """We encode every host name to the same bytes as dnspython."""
     assert encode_name(host) == dns.name.from_text(host).to_wire()
 
 
+@pytest.mark.slow
 @given(responses())
 def test_we_read_dnspythons_responses(response: dns.message.Message) -> None:
     """We read every record that dnspython writes, with its name, type, TTL and value, in the same
@@ -185,6 +188,7 @@ def test_we_read_dnspythons_responses(response: dns.message.Message) -> None:
                 assert record.minimum == data.minimum
 
 
+@pytest.mark.slow
 @given(wire_names())
 def test_every_possible_name_is_decoded(name: dns.name.Name) -> None:
     """We decode every name correctly, whatever bytes its labels contain."""
@@ -327,6 +331,7 @@ def test_an_error_response_may_omit_the_question() -> None:
     assert decode(wire, 7, "x.example", message.A).rcode == message.REFUSED
 
 
+@pytest.mark.slow
 @settings(max_examples=25)
 @given(responses(), IDENTS, HOSTS, TYPES)
 def test_the_answer_to_another_query_is_refused(
@@ -345,6 +350,7 @@ def test_the_answer_to_another_query_is_refused(
                 decode(wire, *query)
 
 
+@pytest.mark.slow
 @given(HOSTS.filter(lambda host: host.upper() != host))
 def test_case_does_not_matter(host: str) -> None:
     """We accept an answer even if the server repeats the question in upper case."""
@@ -377,6 +383,7 @@ def test_random_records_raise_only_bad_message(
     assert len(answer.authority) <= counts[1]
 
 
+@pytest.mark.slow
 @given(responses(), st.data())
 def test_changed_responses_raise_only_bad_message(
     response: dns.message.Message, data: st.DataObject

@@ -119,6 +119,7 @@ def test_a_server_that_fails(names: ScriptedDNS) -> None:
     assert str(names.port) in seen.seen
 
 
+@pytest.mark.slow
 def test_a_silent_server(names: ScriptedDNS, monkeypatch: pytest.MonkeyPatch) -> None:
     """If a DNS server is silent, the verdict contains its address.
 
@@ -135,6 +136,7 @@ def test_a_silent_server(names: ScriptedDNS, monkeypatch: pytest.MonkeyPatch) ->
     assert names.count() == 1
 
 
+@pytest.mark.slow
 def test_four_problems_have_four_causes(names: ScriptedDNS) -> None:
     """Four different problems have four different causes, although glibc reports them all as one
     error."""
@@ -158,6 +160,7 @@ def test_after_an_error_the_next_candidate_is_tried(names: ScriptedDNS) -> None:
     assert verdict(pod(names), "db.shop").cause == "resolver-failure"
 
 
+@pytest.mark.slow
 def test_one_of_two_servers_is_silent(names: ScriptedDNS, enter: Enter) -> None:
     """If one of two DNS servers is silent, the resolver soon finds the name through the other
     one."""
@@ -330,6 +333,7 @@ def test_threads_share_a_look_up(
     assert servers.queries == 1
 
 
+@pytest.mark.slow
 def test_threads_share_the_end_of_a_cached_denial(monkeypatch: pytest.MonkeyPatch) -> None:
     """If two threads wait until a cached denial expires, only one of them then sends a query."""
     servers = Slow(simulated.denial(30))
@@ -484,6 +488,7 @@ def test_a_wildcard_stays_the_cause_between_sweeps(names: ScriptedDNS) -> None:
     assert [verdict(resolver, "db.shop").cause for _ in range(3)] == ["wildcard"] * 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reply", [Reply("SERVFAIL"), Reply(silent=True)])
 def test_a_failed_wildcard_check_proves_nothing(names: ScriptedDNS, reply: Reply) -> None:
     """To find out whether a domain has a wildcard, the resolver looks up a random name in it.
@@ -550,6 +555,7 @@ def test_a_closed_port(names: ScriptedDNS) -> None:
     assert f"127.0.0.1:{port} does not listen for DNS queries" in seen.seen
 
 
+@pytest.mark.slow
 def test_the_pace_of_queries_on_a_real_clock(names: ScriptedDNS) -> None:
     """If a name does not exist, the resolver waits longer before its second and third queries, to
     see whether the denial's lifetime counts down. Any two queries are at least 25 ms apart."""
@@ -590,6 +596,7 @@ def test_a_failure_in_the_cluster_does_not_lead_outside(names: ScriptedDNS) -> N
     assert verdict(pod(names, search=(*POD, "corp.example")), "db").cause == "resolver-failure"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reply", [Reply("SERVFAIL"), Reply(silent=True), Reply("NXDOMAIN")])
 def test_a_short_name_may_exist_in_the_nodes_domain(names: ScriptedDNS, reply: Reply) -> None:
     """`db.corp.example` would make `db` ready.

@@ -41,6 +41,7 @@ def verdict(resolver: Resolver, name: str, *rtypes: str, within: float = 20.0) -
     return raised.value.verdict
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("kind", SERVERS)
 def test_all_types_of_records(enter: Enter, kind: type[Authoritative]) -> None:
     """The resolver reads records of all types correctly from each DNS server."""

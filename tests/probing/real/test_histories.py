@@ -28,6 +28,7 @@ def needing(database: ShopDatabase, number: int, migration: str) -> Release:
     return Release(database, f"SELECT id FROM orders_{number}", [target])
 
 
+@pytest.mark.smoke
 def test_flyway_baseline_command(database: ShopDatabase, tmp_path: Path) -> None:
     """A baseline covers the versions up to its own, although they have no rows."""
     project = FlywayProject(tmp_path, database)

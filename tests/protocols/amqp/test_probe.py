@@ -68,6 +68,7 @@ def test_amqp_1(ask: Ask) -> None:
     assert "speaks AMQP 1.0.0" in verdict.seen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("reply", "cause", "words"),
     [
@@ -152,6 +153,7 @@ def test_broker_without_alarms(ask: Ask) -> None:
     assert with_alarms.cause == "unsupported"
 
 
+@pytest.mark.slow
 def test_one_channel(ask: Ask) -> None:
     """All checks use the same channel.
 
@@ -180,6 +182,7 @@ def test_exclusive_queue(ask: Ask) -> None:
     assert verdict.seen.endswith("queue q exists but is exclusive to another connection")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("replies", "option", "words"),
     [
@@ -211,6 +214,7 @@ def test_unanswered_request(replies: tuple[bytes, ...], option: str, words: str,
     assert ("the queue's node may be down" in verdict.hint) == ("queue q" in words)
 
 
+@pytest.mark.slow
 def test_silent_port(ask: Ask) -> None:
     """RabbitMQ's management port ignores the AMQP header, so the hint for a silent server names the
     usual port."""
@@ -341,6 +345,7 @@ def test_any_close(raw: bytes) -> None:
     assert {obstacle.verdict.cause for obstacle in obstacles} <= set(Cause)
 
 
+@pytest.mark.slow
 @given(fields=st.dictionaries(st.text(max_size=20), st.text(max_size=100), max_size=8))
 def test_tables_round_trip(fields: dict[str, str]) -> None:
     """If an AMQP table is encoded and decoded again, it does not change."""

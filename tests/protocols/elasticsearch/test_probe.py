@@ -432,6 +432,7 @@ def test_writable(options: str, expected: list[str]) -> None:
     assert [check_writes(leaf, state, name, ["a"], PEER) for name in names] == expected
 
 
+@pytest.mark.slow
 @given(value=st.dictionaries(WORDS, JSON, max_size=5), leaf=st.sampled_from(TARGETS))
 def test_any_reply(value: dict[str, object], leaf: Target) -> None:
     """Whatever JSON object the server sends, the probe returns a verdict and never crashes."""

@@ -128,6 +128,7 @@ def test_missing_permission(options: str, right: str, ask: Ask) -> None:
     assert ("#member needs" in verdict.hint) == (options == "#member")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("then", "cause", "words"),
     [
@@ -165,6 +166,7 @@ def test_cause_of_several_hosts(ask: Ask) -> None:
     assert all(place in verdict.seen for place in places)
 
 
+@pytest.mark.slow
 def test_silent_host(ask: Ask) -> None:
     """A host that does not reply uses only its share of the time, so the probe still checks the
     next host."""
@@ -174,6 +176,7 @@ def test_silent_host(ask: Ask) -> None:
     assert verdict.seen == f"{serving.address} serves linearizable reads (etcd 3.5.0)"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", ["", "#insecure"], ids=["plain", "tls"])
 def test_hint_for_a_silent_member(options: str, ask: Ask) -> None:
     """If a member does not reply, the hint explains that it may be waiting for a majority of its

@@ -255,6 +255,7 @@ FIELDS = st.lists(
 )
 
 
+@pytest.mark.slow
 @given(FIELDS)
 def test_messages(fields: list[tuple[int, int | str]]) -> None:
     """Decoding a message returns the fields that were encoded.

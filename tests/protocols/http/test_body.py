@@ -69,6 +69,7 @@ def test_secrets(pages: ScriptedHTTP, ask: Ask, tmp_path: Path, body: str) -> No
         assert "c4nary-v4lue" not in str(grammar.parse(target))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "advice"),
     [
@@ -94,6 +95,7 @@ def test_strings_in_json(pages: ScriptedHTTP, ask: Ask, value: str) -> None:
     assert "(bad phrase: ***)" in ask(f"{pages.url}/#method=POST#body={body}").seen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("body", ['{"id": 1, "c4nary": "{"}', '[{"q":"{a(b:1){c4nary}}"}]'])
 def test_json_in_a_group(body: str) -> None:
     """If a group cuts the body, the error gives advice that works."""

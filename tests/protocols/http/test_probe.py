@@ -314,6 +314,7 @@ def test_first_line_of_an_error_page(pages: ScriptedHTTP, ask: Ask) -> None:
     assert ask(f"{pages.url}/").hint == "check the path"
 
 
+@pytest.mark.slow
 def test_a_hanging_page_does_not_hide_its_status(pages: ScriptedHTTP, ask: Ask) -> None:
     """If a server sends the headers of a page but not the rest, the verdict reports the status long
     before the deadline."""
@@ -323,6 +324,7 @@ def test_a_hanging_page_does_not_hide_its_status(pages: ScriptedHTTP, ask: Ask) 
     assert "(half)" in verdict.seen
 
 
+@pytest.mark.slow
 def test_503_is_not_ready(enter: Enter, ask: Ask) -> None:
     """If an application's health page returns 503, the target is `not-ready` until the page returns
     200."""
@@ -628,6 +630,7 @@ def test_contains(pages: ScriptedHTTP, ask: Ask) -> None:
     assert ask(f"{pages.url}/#contains=x").seen.endswith("does not contain 'x'; it is empty")
 
 
+@pytest.mark.slow
 def test_contains_does_not_wait_for_the_end(pages: ScriptedHTTP, ask: Ask) -> None:
     """An endless page is ready as soon as it contains the text in `contains`."""
     pages.on("/", [head(200), b"data: up\n", HOLD])
@@ -755,6 +758,7 @@ def test_fault_23_proxies_of_the_environment_are_ignored(
     assert not proxy.connections
 
 
+@pytest.mark.slow
 def test_refusal_by_one_of_two_addresses_is_inconclusive(
     enter: Enter, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -957,6 +961,7 @@ def test_real_nginx(enter: Enter, authority: Authority, ask: Ask) -> None:
 # -- connections
 
 
+@pytest.mark.slow
 def test_servers_that_do_not_respond(enter: Enter, ask: Ask) -> None:
     """Each kind of failure has its own cause. If a reply is not HTTP, the verdict quotes it."""
     behaviours: tuple[tuple[Behaviour, str], ...] = (
@@ -981,6 +986,7 @@ def test_servers_that_do_not_respond(enter: Enter, ask: Ask) -> None:
     assert ask(f"http://{enter(Full()).address}/", timeout=0.3).cause == "connect-timeout"
 
 
+@pytest.mark.slow
 def test_a_slow_page_ends_at_the_deadline(pages: ScriptedHTTP, ask: Ask) -> None:
     """A slow page does not extend the attempt beyond its deadline.
 
@@ -1001,6 +1007,7 @@ def test_an_incomplete_page_is_closed_early(pages: ScriptedHTTP, ask: Ask) -> No
     assert ask(f"{pages.url}/#contains=hello").ready
 
 
+@pytest.mark.slow
 def test_a_small_page_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
     """The probe reads a small page to its end.
 

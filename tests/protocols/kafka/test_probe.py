@@ -140,7 +140,7 @@ def test_old_brokers(ask: Ask) -> None:
         (versions({18: (0, 3)}), "protocol", "does not support Metadata"),
         (versions({}, 35), "unsupported", "error 35 (UNSUPPORTED_VERSION)"),
         (versions({}, 99), "protocol", "returned error 99 for ApiVersions"),
-        (b"", "protocol", "does not speak Kafka; it sent"),
+        pytest.param(b"", "protocol", "does not speak Kafka; it sent", marks=pytest.mark.slow),
         (b"\0\0\0\0\0\x09", "protocol", "longer than the message"),
         (b"\0\0\0\0\0\x01\0\x03", "protocol", "ends too early"),
     ],
@@ -360,6 +360,7 @@ def test_shared_address(options: str, is_ready: bool, ask: Ask) -> None:
         assert "advertised.listeners" in verdict.hint
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("listed", "options", "tried"),
     [(40_000, "", MAX_FAILED_BROKERS), (40_000, "#brokers=12", 12), (5, "", 5)],
@@ -375,6 +376,7 @@ def test_many_stopped_brokers(listed: int, options: str, tried: int, ask: Ask) -
         assert len(dead.connections) == tried
 
 
+@pytest.mark.slow
 def test_deadline_with_many_brokers(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
     """After the deadline, the probe connects to no other broker."""
     tried: list[int] = []
@@ -497,6 +499,7 @@ def test_refused_login_at_an_advertised_broker(options: str, cause: str | None, 
         assert not verdict.hint
 
 
+@pytest.mark.slow
 def test_hints_for_tls_at_an_advertised_broker(authority: Authority, ask: Ask) -> None:
     """The hint fits the cause.
 

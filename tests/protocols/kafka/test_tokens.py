@@ -108,6 +108,7 @@ def test_refusal(broker: Broker, pages: ScriptedHTTP, tmp_path: Path) -> None:
     assert attempt().cause == "protocol"
 
 
+@pytest.mark.slow
 def test_monitor(broker: Broker, pages: ScriptedHTTP) -> None:
     """The monitor renews a token, and then keeps the new one."""
     pages.on("*", issued("first", 0), issued("second"))
@@ -153,12 +154,14 @@ def test_endpoint_failures(pages: ScriptedHTTP, ask: Ask, reply: bytes, cause: s
     assert SECRET not in verdict.seen
 
 
+@pytest.mark.slow
 def test_silent_endpoint(ask: Ask) -> None:
     """The attempt's deadline covers the request for a token."""
     with Server(hang) as server:
         assert ask(target("127.0.0.1:1", f"http://{server.address}"), 0.5).cause == "no-reply"
 
 
+@pytest.mark.slow
 def test_not(broker: Broker, pages: ScriptedHTTP) -> None:
     """A closed broker is gone, but a broker with a closed token endpoint is not."""
     pages.on("*", issued("first"))
@@ -167,6 +170,7 @@ def test_not(broker: Broker, pages: ScriptedHTTP) -> None:
         assert run("check", f"not({target(address, url)})", command=PRECHECK).status == status
 
 
+@pytest.mark.slow
 def test_imports(broker: Broker) -> None:
     """A target without a token endpoint loads no HTTP client."""
     assert "h11" not in loaded(f"kafka://{broker.address}")

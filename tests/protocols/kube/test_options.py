@@ -245,6 +245,7 @@ def test_values_of_secrets_are_hidden(
     assert "aHVud" not in f"{verdict.seen} {verdict.hint}"
 
 
+@pytest.mark.slow
 @settings(max_examples=300, deadline=None)
 @given(ANY_OBJECT)
 def test_any_object_gets_a_verdict(resource: Object) -> None:

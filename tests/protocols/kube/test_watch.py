@@ -119,6 +119,7 @@ def test_throttled_request_waits_for_the_given_time(api: ApiServer, config: Path
     assert "ago: there is no configmap a in shop yet" in error.value.verdict.seen
 
 
+@pytest.mark.slow
 def test_other_targets_continue_without_the_api_server(tmp_path: Path) -> None:
     """While the API server is down, the gate shows the last known state of the object, and checks
     the other targets.
@@ -145,6 +146,7 @@ def test_other_targets_continue_without_the_api_server(tmp_path: Path) -> None:
     assert done.status == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["job/x", "job#selector=app=x"])
 def test_complete_job_counts_after_its_deletion(api: ApiServer, config: Path, name: str) -> None:
     """Kubernetes deletes a complete job after its time to live.
@@ -166,6 +168,7 @@ def test_complete_job_counts_after_its_deletion(api: ApiServer, config: Path, na
             assert gate.wait(20).status == 0
 
 
+@pytest.mark.slow
 def test_monitor_does_not_check_a_complete_job_again(
     api: ApiServer, config: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -207,6 +210,7 @@ def test_cancelled_watch_ends(
         next(verdicts)
 
 
+@pytest.mark.slow
 def test_library_call_leaves_no_watch(api: ApiServer, config: Path) -> None:
     """When the library's function `wait` returns, it ends its watch and the watch's thread."""
     api.lists = [listed("10")]
@@ -227,6 +231,7 @@ def _job(name: str, *conditions: str) -> Object:
     return named(name, status={"conditions": [condition(item) for item in conditions]})
 
 
+@pytest.mark.slow
 def test_deleted_complete_job_counts_for_min(api: ApiServer, config: Path) -> None:
     """A complete job counts for `min` after its deletion, also when the gate has to list the jobs
     again."""
@@ -313,6 +318,7 @@ def test_new_job_may_have_another_name(api: ApiServer, config: Path) -> None:
     assert next(verdicts).ready
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("keep_waiting", [False, True])
 def test_complete_job_counts_without_a_watch(
     api: ApiServer, config: Path, monkeypatch: pytest.MonkeyPatch, keep_waiting: bool

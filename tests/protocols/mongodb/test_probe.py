@@ -49,12 +49,14 @@ RECEIVED = st.recursive(
 # -- BSON
 
 
+@pytest.mark.slow
 @given(st.dictionaries(NAMES, SENT, max_size=5))
 def test_encodes_like_the_driver(document: dict[str, object]) -> None:
     """The encoder produces the same bytes as the driver."""
     assert bson.encode(document) == oracle.encode(document)
 
 
+@pytest.mark.slow
 @given(st.dictionaries(NAMES, RECEIVED, max_size=5))
 def test_decodes_what_the_driver_encodes(document: dict[str, object]) -> None:
     """The decoder returns the document that the driver encoded."""
@@ -83,6 +85,7 @@ def test_any_bytes(raw: bytes) -> None:
         bson.decode(raw)
 
 
+@pytest.mark.slow
 @given(st.dictionaries(NAMES, RECEIVED, max_size=5), st.data())
 def test_any_mutation(document: dict[str, object], data: st.DataObject) -> None:
     """If the decoder gets a damaged document, it returns a value or raises ValueError."""
@@ -119,6 +122,7 @@ def message(
 GOOD = oracle.encode({"isWritablePrimary": True, "ok": 1.0})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("reply", "cause"),
     [
@@ -140,6 +144,7 @@ def test_invalid_replies(reply: bytes, cause: str, ask: Ask) -> None:
         assert ask(f"mongodb://{server.address}", timeout=0.3).cause == cause
 
 
+@pytest.mark.slow
 def test_another_protocol(ask: Ask) -> None:
     """If the target is another service, the verdict quotes the service's reply.
 
@@ -183,6 +188,7 @@ FIELDS = st.sampled_from(
 )
 
 
+@pytest.mark.slow
 @given(st.dictionaries(FIELDS, RECEIVED))
 def test_any_hello(reply: dict[str, object]) -> None:
     """Whatever a reply to `hello` contains, the probe can describe the member, and can explain an
@@ -288,6 +294,7 @@ def test_tls_at_a_port_without(scheme: str, end: Behaviour, ask: Ask) -> None:
     assert verdict.hint == f"if this port does not speak TLS, {WITHOUT_TLS}"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("one_root")
 @pytest.mark.parametrize(
     ("scheme", "hint"),

@@ -67,6 +67,7 @@ def test_a_replica_set_from_dns(names: ScriptedDNS) -> None:
         }
 
 
+@pytest.mark.slow
 def test_tls_is_the_default(names: ScriptedDNS) -> None:
     """Drivers use TLS with these connection strings, so a server without TLS is not ready."""
     with Member() as server:

@@ -75,6 +75,7 @@ def test_read_only_server(ask: Ask, enter: Enter) -> None:
     assert ask(f"mongodb://{server.address}#role=primary").cause == "read-only"
 
 
+@pytest.mark.slow
 def test_standalone_among_several_hosts(ask: Ask, enter: Enter) -> None:
     """With a login, the probe ignores a standalone server among several hosts, as the driver
     does."""
@@ -83,6 +84,7 @@ def test_standalone_among_several_hosts(ask: Ask, enter: Enter) -> None:
     assert not writes(client(f"mongodb://{hosts}/"))
 
 
+@pytest.mark.slow
 def test_server_without_hello(ask: Ask, enter: Enter) -> None:
     """If a server is too old for the command `hello`, the probe sends `isMaster`."""
     server = enter(Member())
@@ -103,6 +105,7 @@ def test_fewest_connections(three: Three, ask: Ask) -> None:
     assert three.c.commands == ["hello", "ping"]
 
 
+@pytest.mark.slow
 def test_elected_but_not_writable(ask: Ask, enter: Enter) -> None:
     """A new primary first reports that it is a secondary and that it is the set's primary.
 
@@ -115,6 +118,7 @@ def test_elected_but_not_writable(ask: Ask, enter: Enter) -> None:
     assert not writes(client(f"mongodb://{server.address}/?replicaSet=rs0"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["refused", "name"])
 def test_primary_out_of_reach(three: Three, ask: Ask, how: str) -> None:
     """If the probe cannot connect to the primary, the verdict names it.
@@ -144,6 +148,7 @@ def test_dead_primary_in_the_target(three: Three, ask: Ask) -> None:
     assert not verdict.hint
 
 
+@pytest.mark.slow
 def test_another_set(three: Three, ask: Ask, enter: Enter) -> None:
     """If one host in a target belongs to another replica set, the target is not ready.
 
@@ -169,6 +174,7 @@ def test_another_set_behind_a_listed_primary(three: Three, ask: Ask, enter: Ente
     assert ask(f"mongodb://{hosts}/?replicaSet=rs0#role=primary").cause == "missing-object"
 
 
+@pytest.mark.slow
 def test_names_ignore_case(three: Three, ask: Ask) -> None:
     """The probe ignores upper and lower case when it looks for a host in the replica set's
     configuration."""
@@ -180,6 +186,7 @@ def test_names_ignore_case(three: Three, ask: Ask) -> None:
     assert writes(client(f"mongodb://localhost:{port}/?replicaSet=rs0"))
 
 
+@pytest.mark.slow
 def test_a_silent_member_leaves_time_for_others(three: Three, ask: Ask) -> None:
     """If a member does not reply, it uses only its share of the attempt, so the probe still checks
     the other members."""
@@ -238,6 +245,7 @@ def guarded(enter: Enter) -> Member:
     return server
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("reply", "cause"),
     [
@@ -279,6 +287,7 @@ def test_logins_without_scram(guarded: Member, ask: Ask, offered: list[str]) -> 
     assert guarded.commands == ["hello"]
 
 
+@pytest.mark.slow
 def test_login_with_plain(authority: Authority, ask: Ask, enter: Enter) -> None:
     """With `authMechanism=PLAIN`, the probe sends the password over TLS, as the driver does.
 

@@ -10,19 +10,15 @@ from tests.bed.sockets import Server, answer
 
 @pytest.mark.parametrize(
     ("code", "cause"),
-    list(
-        enumerate(
-            (
-                None,
-                "unsupported",
-                "forbidden",
-                "not-ready",
-                "auth-refused",
-                "auth-refused",
-                "protocol",
-            )
-        )
-    ),
+    [
+        (0, None),
+        (1, "unsupported"),
+        (2, "forbidden"),
+        (3, "not-ready"),
+        (4, "auth-refused"),
+        (5, "auth-refused"),
+        pytest.param(6, "protocol", marks=pytest.mark.slow),
+    ],
 )
 def test_return_codes(code: int, cause: str | None, ask: Ask) -> None:
     """Each return code has a cause, and a reserved one keeps the gate closed."""

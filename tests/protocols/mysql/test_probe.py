@@ -105,6 +105,7 @@ def test_rsa(message: bytes) -> None:
     assert KEY.decrypt(mysql_rsa.encrypt(message, b"\x01" + PEM), OAEP) == message
 
 
+@pytest.mark.slow
 def test_rsa_with_a_longer_key() -> None:
     """A longer RSA key can encrypt a longer message.
 
@@ -522,6 +523,7 @@ def test_select_one(ask: Ask, reply: bytes, cause: str | None) -> None:
 # Errors.
 
 
+@pytest.mark.slow
 @given(st.integers(0, 65_535), st.text(max_size=5), st.text(max_size=400), st.booleans())
 def test_any_error(code: int, state: str, message: str, of_query: bool) -> None:
     """Every error leads to a valid cause, and the verdict contains the server's code.
@@ -582,6 +584,7 @@ def test_an_unknown_refusal_of_a_login() -> None:
 # client's address.
 
 
+@pytest.mark.slow
 def test_attempts_wait_for_the_greeting_on_one_connection(gate: Callable[..., Gate]) -> None:
     """If a server accepts a connection but does not send its greeting, the next attempt waits on
     the same connection."""
@@ -600,6 +603,7 @@ def test_attempts_wait_for_the_greeting_on_one_connection(gate: Callable[..., Ga
         assert len(server.connections) == 1
 
 
+@pytest.mark.slow
 def test_a_server_may_close_the_kept_connection(gate: Callable[..., Gate]) -> None:
     """If an attempt gets no greeting, the probe keeps the connection for the next attempt.
 
@@ -619,6 +623,7 @@ def test_a_server_may_close_the_kept_connection(gate: Callable[..., Gate]) -> No
         assert len(server.connections) == 2
 
 
+@pytest.mark.slow
 def test_delayed_logins_do_not_pile_up(gate: Callable[..., Gate]) -> None:
     """A login that connection control delays takes one of the server's connections.
 
@@ -640,6 +645,7 @@ def test_delayed_logins_do_not_pile_up(gate: Callable[..., Gate]) -> None:
         assert waiting.wait().status == 0
 
 
+@pytest.mark.slow
 def test_a_delayed_name_is_replaced(ask: Ask) -> None:
     """Connection control delays the logins of a name for ever, so a probe without a user changes
     its name.
@@ -663,6 +669,7 @@ def test_a_delayed_name_is_replaced(ask: Ask) -> None:
     assert all(name.startswith(refused[0]) and len(name) <= 32 for name in refused)
 
 
+@pytest.mark.slow
 def test_unfinished_logins_are_retried_with_growing_delays(ask: Ask) -> None:
     """The server counts each unfinished login, so the gate retries with growing delays."""
     with Server(say(greeting())) as server:

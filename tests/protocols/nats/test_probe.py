@@ -66,7 +66,7 @@ def test_mistakes(text: str, advice: str) -> None:
         (stream("", {"current": True}, {"current": True}), "no-leader"),
         (message({"error": {"err_code": 10118, "description": "offline"}}), "no-leader"),
         (message({"error": {"err_code": 1, "description": "t0ken"}}), "not-ready"),
-        (b"", "no-leader"),
+        pytest.param(b"", "no-leader", marks=pytest.mark.slow),
         (b'INFO {"ldm":true}\r\n' + stream("a"), "not-ready"),
         (b"-ERR 'User Authentication Expired'\r\n", "auth-refused"),
         (b"-ERR 'bad t0ken'\r\n", "not-ready"),
@@ -81,6 +81,7 @@ def test_replies_about_a_stream(reply: bytes, cause: str | None, ask: Ask) -> No
     assert "t0ken" not in verdict.seen
 
 
+@pytest.mark.slow
 def test_endless_updates(ask: Ask) -> None:
     """The deadline holds if the server sends only updates."""
     with Server(flood(GREETING * 100)) as server:

@@ -137,6 +137,7 @@ def test_any_row(body: bytes) -> None:
         assert len(columns) == int.from_bytes(body[:2], "big")
 
 
+@pytest.mark.slow
 @given(
     st.lists(
         st.one_of(
@@ -160,6 +161,7 @@ def explain(code: str, text: str = "text", **more: str) -> Verdict:
     return errors.explain(returned, tls_off=True).verdict
 
 
+@pytest.mark.slow
 @given(st.text(alphabet="0123456789ABCDEFXYZP", min_size=5, max_size=5), st.text(), st.text())
 def test_any_error(code: str, text: str, detail: str) -> None:
     """Every error leads to a valid cause, and the verdict contains the server's code."""
@@ -229,6 +231,7 @@ def test_data_before_the_handshake(ask: Ask) -> None:
     assert "before the TLS handshake" in verdict.seen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", [3, 5])
 def test_no_password_in_clear_text_without_tls(step: int, ask: Ask) -> None:
     """Without TLS, the probe never sends the password in clear text.
@@ -284,6 +287,7 @@ def test_missing_state() -> None:
             assert found.cause == "protocol"
 
 
+@pytest.mark.slow
 @given(st.lists(st.one_of(st.none(), st.text(max_size=5)), max_size=8))
 def test_any_state(row: list[str | None]) -> None:
     """If the server's state consists of random columns, the probe returns a result or reports a
@@ -381,6 +385,7 @@ def test_saslprep_refuses(text: str) -> None:
         saslprep.prepared(text)
 
 
+@pytest.mark.slow
 @given(st.text(max_size=30))
 def test_saslprep_is_idempotent(text: str) -> None:
     """Preparing a text with SASLprep a second time does not change it."""

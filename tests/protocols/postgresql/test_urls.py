@@ -165,6 +165,7 @@ PASSWORDS = st.tuples(
 ).map("".join)
 
 
+@pytest.mark.slow
 @given(st.lists(SETTINGS, max_size=2), PASSWORDS, st.lists(SETTINGS, max_size=2))
 def test_connection_strings_agree_with_libpq(
     before: list[str], password: str, after: list[str]

@@ -153,6 +153,7 @@ replies = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(st.lists(replies, max_size=6).map(b"".join))
 def test_any_reply(reply: bytes) -> None:
     """Whatever bytes the server sends, the client raises no exceptions except NotReady and
@@ -188,6 +189,7 @@ values = st.one_of(
 )
 
 
+@pytest.mark.slow
 @given(st.dictionaries(fields, values))
 def test_any_info(info: dict[str, str]) -> None:
     """Whatever values the reply to INFO contains, the probe returns a verdict."""

@@ -10,6 +10,8 @@ import pytest
 from tests.bed.asking import Ask
 from tests.bed.process import run
 
+pytestmark = pytest.mark.slow
+
 PRECHECK = (str(Path(sys.executable).with_name("precheck")),)
 
 DIALECT = """

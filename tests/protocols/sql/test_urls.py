@@ -116,6 +116,7 @@ def test_own_probes() -> None:
     assert read("mariadb+pymysql://u@db/x").scheme.name == "mysql"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("url", "module", "package"),
     [
@@ -150,6 +151,7 @@ def test_reading_queries(query: str) -> None:
     assert read(f"mssql://db#query={query}").text("query") == query.lstrip(";")
 
 
+@pytest.mark.slow
 def test_missing_default_driver(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """CockroachDB's dialect does not install its driver, and the URL need not name it."""
     (info := tmp_path / "roach-1.dist-info").mkdir()

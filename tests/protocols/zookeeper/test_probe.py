@@ -184,6 +184,7 @@ def test_error_codes(user: str, codes: tuple[int, ...], cause: str, ask: Ask) ->
     assert verdict.retry_after == 0.5
 
 
+@pytest.mark.slow
 def test_several_hosts(enter: Enter, ask: Ask) -> None:
     """If one of several servers serves, the target is ready.
 
@@ -211,6 +212,7 @@ def test_server_names(enter: Enter, ask: Ask) -> None:
     assert verdict.seen == f"localhost ({good.address}, leader) opened a session"
 
 
+@pytest.mark.slow
 def test_connection_stays_open(ask: Ask) -> None:
     """After a reply, the probe does not wait until the server closes the connection.
 
@@ -280,6 +282,7 @@ PIECES = (
 )
 
 
+@pytest.mark.slow
 @given(st.lists(st.sampled_from(PIECES) | st.binary(max_size=8), max_size=8))
 def test_any_reply_to_srvr(pieces: list[bytes]) -> None:
     """Whatever the server replies to `srvr`, the probe returns a verdict.

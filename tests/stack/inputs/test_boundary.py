@@ -26,6 +26,7 @@ FILE_ACCESS = re.compile(
 FORBIDDEN_MODULES = re.compile(r"(shutil|subprocess|tempfile|glob)\b|.*system\.(files|command)")
 
 
+@pytest.mark.slow
 def test_only_the_boundary_touches_files() -> None:
     """No other module of these commands uses the file system, or starts a program on its own."""
     package = SOURCE / "service_precheck"
@@ -54,6 +55,7 @@ def bypasses_boundary(node: ast.AST) -> bool:
     return False
 
 
+@pytest.mark.slow
 def test_targets_read_nothing() -> None:
     """The files and variables in a gate's targets are those of its pod, not ours."""
     targets = [

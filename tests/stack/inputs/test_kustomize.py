@@ -101,6 +101,7 @@ def test_downloads_on_request(url: str, tmp_path: Path, *, is_git: bool) -> None
     assert (tmp_path / "called").exists()
 
 
+@pytest.mark.smoke
 def test_the_settings_of_flux() -> None:
     """Objects get Flux's changes, and keep their own file and line."""
     patch = "- {op: add, path: /metadata/annotations, value: {a: b}}"

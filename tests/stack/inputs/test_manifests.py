@@ -120,6 +120,7 @@ def test_variables_that_repeat_each_other() -> None:
     assert len(as_started("$(A)" * 1000, {"A": "a" * 10_000})) < 2 * MAX_VARIABLE_LENGTH
 
 
+@pytest.mark.slow
 def test_long_settings() -> None:
     """With patterns that take quadratic time, this would exceed the test's time limit."""
     url = "redis://redis:6379"

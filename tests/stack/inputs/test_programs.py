@@ -25,6 +25,7 @@ def install(path: Path, code: str) -> None:
     path.chmod(0o755)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "seconds", "message"),
     [
@@ -38,6 +39,7 @@ def test_time_and_output(code: str, seconds: float, message: str) -> None:
         programs.run([sys.executable, "-c", code], {}, replace(LIMITS, seconds=seconds))
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits memory")
 def test_memory() -> None:
     """The program cannot allocate more."""
@@ -45,6 +47,7 @@ def test_memory() -> None:
     assert "MemoryError" in done.errors
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "name"),
     [*(("lint .", name) for name in ("TERM", "INT", "HUP", "KILL")), ("why", "TERM")],
@@ -68,6 +71,7 @@ def test_signals(words: str, name: str, tmp_path: Path) -> None:
     assert name == "KILL" or not list(temporary.iterdir())
 
 
+@pytest.mark.slow
 def test_the_variables_of_kustomize(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Old versions copy them into a ConfigMap, if a line in an env file has no value."""
     monkeypatch.setenv("GITHUB_TOKEN", "secret99")
@@ -84,6 +88,7 @@ def test_a_program_in_the_repository(monkeypatch: pytest.MonkeyPatch) -> None:
     assert programs.find("kustomize") is None
 
 
+@pytest.mark.slow
 def test_a_wrong_field_in_a_failed_build(tmp_path: Path) -> None:
     """The error names the patch, although its object reaches no stack."""
     install(tmp_path / "kustomize", "raise SystemExit(1)")

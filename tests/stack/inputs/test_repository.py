@@ -188,6 +188,7 @@ def test_repeated_annotations() -> None:
     assert not read({"./": {"resources": ["a.yaml"]}, "a.yaml": content}).broken
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", [1, -1])
 def test_a_long_chain(step: int) -> None:
     """It is an error, whichever end the reader sees first."""

@@ -12,6 +12,8 @@ from service_precheck.stack.model.objects import workload_kinds
 from tests.bed.process import run
 from tests.stack.builders import Json, service, shell, with_pod, workload
 
+pytestmark = pytest.mark.slow
+
 CLONE_SET = {"apiVersion": "apps.kruise.io/v1alpha1", "kind": "CloneSet"}
 WITH_ROW = f"""
 import {workload_kinds.__name__} as table

@@ -93,6 +93,7 @@ def test_uncertain_waits(script: str) -> None:
     assert servers(script) == "db:80?"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "script",
     [

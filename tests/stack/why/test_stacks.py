@@ -36,6 +36,7 @@ def test_answer(stack: Broken) -> None:
         assert cause["advice"] in text
 
 
+@pytest.mark.slow
 @every_stack
 def test_the_next_command_only_reads(stack: Broken) -> None:
     """People paste this command, so it must not start a job or delete a pod."""
@@ -57,6 +58,7 @@ def test_the_command_that_resumes_a_job() -> None:
     assert patch in ask(Snapshot.of("68"), "shop").advice
 
 
+@pytest.mark.slow
 @every_stack
 def test_the_whole_namespace(stack: Broken) -> None:
     """The answer for a whole namespace contains the causes of each of its workloads."""
@@ -67,6 +69,7 @@ def test_the_whole_namespace(stack: Broken) -> None:
     assert causes <= whole
 
 
+@pytest.mark.slow
 @every_stack
 def test_without_logs(stack: Broken) -> None:
     """With `--no-logs`, `why` requests no log.

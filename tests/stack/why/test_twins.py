@@ -25,6 +25,7 @@ def test_victim(case: Case) -> None:
     assert case.problems(snapshot.document(case.victim)) == [], snapshot.text(case.victim)
 
 
+@pytest.mark.slow
 @every_victim
 def test_healthy_twin(case: Case) -> None:
     """Without the fault, the same object is up."""

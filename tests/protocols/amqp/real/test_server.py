@@ -66,6 +66,7 @@ def test_without_login(rabbit: RabbitMQ, ask: Ask) -> None:
     assert verdict.seen == answers
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("rest", "words"),
     [

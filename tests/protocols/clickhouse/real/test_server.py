@@ -43,6 +43,7 @@ def test_start_and_restart(ask: Ask, authority: Authority, tmp_path: Path) -> No
         assert server.query("SELECT 1", database="shop")
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("user", "password", "database", "cause"),
     [

@@ -84,6 +84,7 @@ def test_versions(standalone: Etcd) -> None:
     check_version("etcd", f"etcd {status(standalone)[2]}")
 
 
+@pytest.mark.smoke
 def test_ready(standalone: Etcd, ask: Ask) -> None:
     """A member that serves linearizable reads is ready, and the verdict shows its version."""
     verdict = ask(f"etcd://{standalone.place}")

@@ -45,6 +45,7 @@ def test_versions(scheme: str) -> None:
     check_version(scheme, f"grpcio {grpc.__version__}")
 
 
+@pytest.mark.smoke
 def test_ready(server: GrpcServer, ask: Ask) -> None:
     """A target without `service` is ready when the server as a whole is SERVING."""
     assert server.health() == "SERVING"

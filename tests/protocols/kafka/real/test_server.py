@@ -134,6 +134,7 @@ def test_version(cluster: Kafka) -> None:
     check_version("kafka", f"Kafka {found[1]}")
 
 
+@pytest.mark.smoke
 def test_ready(cluster: Kafka, ask: Ask, driver: Driver) -> None:
     """A ready verdict lists what the probe has checked: brokers, leaders of topics and in-sync
     replicas."""

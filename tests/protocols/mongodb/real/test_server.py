@@ -90,6 +90,7 @@ def test_unix_socket(plain: MongoDB, ask: Ask) -> None:
 # -- logins
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("userinfo", "rest", "mechanism"),
     [

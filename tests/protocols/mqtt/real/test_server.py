@@ -48,6 +48,7 @@ def works(broker: Mosquitto, user: str = USER, password: str = PASSWORD) -> bool
         return False
 
 
+@pytest.mark.smoke
 def test_start_and_new_account(tmp_path: Path, enter: Enter) -> None:
     """The gate opens when the client works: once the account exists, and after a restart."""
     broker = Mosquitto(tmp_path)

@@ -17,6 +17,7 @@ import pytest
 
 from service_precheck.protocols.mysql import tls as mysql_tls
 from service_precheck.protocols.mysql.client import MAX_RESULT_BYTES, Client
+from service_precheck.system import extras
 from tests.bed.asking import Ask
 from tests.bed.tls import Authority, Certificate
 from tests.protocols.mysql.mariadb import MariaDB
@@ -150,6 +151,7 @@ def test_native_password(ask: Ask, maria: MariaDB) -> None:
     assert works(maria)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("user", ["app", "sha"])
 def test_sha2_without_tls(ask: Ask, mysql: MySQL, user: str) -> None:
     """Without TLS, the login methods `caching_sha2_password` and `sha256_password` encrypt the
@@ -196,6 +198,18 @@ def test_a_cached_login(ask: Ask, mysql: MySQL, monkeypatch: pytest.MonkeyPatch)
         packets.clear()
         assert ask(f"mysql://app:{IN_URL}@{mysql.place}#tls=off").ready
         assert any(b"BEGIN PUBLIC KEY" in packet for packet in packets) == needs_key
+
+
+@pytest.mark.smoke
+def test_rsa_without_the_extra(ask: Ask, mysql: MySQL, monkeypatch: pytest.MonkeyPatch) -> None:
+    """If the server requires RSA, the verdict shows how to install it. TLS needs no extra."""
+    monkeypatch.setattr(extras, "find_spec", lambda _: None)
+    for user in ("app", "sha"):
+        target = f"mysql://{user}:{IN_URL}@{mysql.place}"
+        verdict = ask(f"{target}#tls=off")
+        assert verdict.cause == "unsupported"
+        assert verdict.hint == "run `pip install 'service-precheck[crypto]'`"
+        assert ask(target).ready
 
 
 def test_a_password_longer_than_the_key(ask: Ask, mysql: MySQL) -> None:

@@ -96,6 +96,7 @@ def test_versions(maria: MariaDB, mysql: MySQL) -> None:
     check_version("mysql", mysql.version)
 
 
+@pytest.mark.smoke
 def test_login(ask: Ask, db: MariaDB) -> None:
     """A server that accepts the login is ready. The verdict names its product."""
     verdict = ask(f"mysql://app:geheim-17@{db.place}")
@@ -111,6 +112,7 @@ def test_no_login(ask: Ask, db: MariaDB) -> None:
     assert verdict.seen == f"{db.place} handles logins ({db.version}; no login given)"
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("user", "password"), [("app", "wrong"), ("app", ""), ("nobody", "geheim-17"), ("nobody", "")]
 )

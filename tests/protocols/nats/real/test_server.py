@@ -118,6 +118,7 @@ class Key:
         )
 
 
+@pytest.mark.smoke
 def test_nkey_and_creds(start: Start, tmp_path: Path, ask: Ask) -> None:
     """The right seed logs in, alone or in a .creds file. Another seed does not."""
     operator, account, user = map(Key, "OAU")

@@ -96,6 +96,7 @@ def test_a_password_that_is_the_users_name(server: PostgreSQL, ask: Ask) -> None
     assert "***" not in verdict.seen
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("name", USERS)
 def test_logins(server: PostgreSQL, ask: Ask, name: str, tmp_path: Path) -> None:
     """Each login method leads to the expected cause.
@@ -316,6 +317,7 @@ def test_demands(demand: str, users: set[str], server: PostgreSQL, ask: Ask) -> 
         assert ask(url).ready == works(url) == (user in users), user
 
 
+@pytest.mark.smoke
 def test_channel_binding_detects_a_relay(
     server: PostgreSQL, authority: Authority, ask: Ask
 ) -> None:

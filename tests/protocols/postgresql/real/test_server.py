@@ -45,6 +45,7 @@ def test_version(server: PostgreSQL) -> None:
     check_version("postgresql", f"PostgreSQL {version.split()[0]}")
 
 
+@pytest.mark.smoke
 def test_login(server: PostgreSQL, ask: Ask) -> None:
     """A server that accepts the login is ready. The verdict names the database and the versions."""
     target = f"postgresql://app:{WORD}@{server.address}/shop"
@@ -111,6 +112,7 @@ def test_database(server: PostgreSQL, ask: Ask) -> None:
         server.sql("GRANT CONNECT ON DATABASE shop TO PUBLIC")
 
 
+@pytest.mark.smoke
 def test_table(server: PostgreSQL, ask: Ask) -> None:
     """With `table`, the table must exist, and the user must be able to read it.
 

@@ -35,6 +35,7 @@ def server() -> Iterator[PostgreSQL]:
         yield made
 
 
+@pytest.mark.smoke
 def test_recovery(gate: Callable[..., Gate]) -> None:
     """While a server recovers from a crash, the cause is `starting`.
 

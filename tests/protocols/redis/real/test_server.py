@@ -64,6 +64,7 @@ def guarded() -> Iterator[Redis]:
 # -- a running server
 
 
+@pytest.mark.smoke
 @BOTH
 def test_ready(make: type[Redis], ask: Ask) -> None:
     """A running server is ready and takes writes. The documentation lists its version."""
@@ -161,6 +162,7 @@ def test_key(plain: Redis, ask: Ask) -> None:
 # -- logins
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("login", "options", "known"),
     [
@@ -346,6 +348,7 @@ def filled(make: type[Redis], enter: Enter, keys: int = 4000) -> Redis:
     return server
 
 
+@pytest.mark.smoke
 @BOTH
 def test_loading(make: type[Redis], enter: Enter, gate: Callable[..., Gate], ask: Ask) -> None:
     """While a server loads its data, the cause is `starting`, and the verdict shows the progress.

@@ -60,6 +60,7 @@ def test_the_version_is_listed(store: Store) -> None:
     check_version("s3", store.version)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("login", "path", "cause", "words"),
     [

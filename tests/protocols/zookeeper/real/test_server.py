@@ -84,6 +84,7 @@ def alone() -> Iterator[ZooKeeper]:
         yield made
 
 
+@pytest.mark.smoke
 def test_ready(ensemble: Ensemble, ask: Ask) -> None:
     """If the target is ready, the verdict names the servers, their modes, the number of voters and
     the znode."""

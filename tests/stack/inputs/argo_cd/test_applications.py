@@ -19,6 +19,7 @@ CHILDREN = {"apps/web.yaml": application("web"), "apps/data/db.yaml": applicatio
 ROOT = application("apps", directory={"recurse": True})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "root",
     [

@@ -80,6 +80,7 @@ def rules(run: Run, *paths: str) -> list[str]:
     return sorted(f"{item['object'].partition('/')[2]} {item['rule']}" for item in findings)
 
 
+@pytest.mark.smoke
 @pytest.mark.system
 @pytest.mark.parametrize("dot_env", ["", "PW=hush"])
 def test_the_override_is_complete(run: Run, dot_env: str) -> None:

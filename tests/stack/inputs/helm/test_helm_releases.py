@@ -27,6 +27,7 @@ pytestmark = pytest.mark.system
 REQUIRES_HOST = echo('required "no host" .Values.host')
 
 
+@pytest.mark.smoke
 def test_the_order_of_values() -> None:
     """Files replace the defaults. Then come references, inline values, and target paths."""
     references = [

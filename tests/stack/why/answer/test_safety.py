@@ -15,6 +15,7 @@ def test_text_from_the_cluster_is_escaped() -> None:
     assert r"error \x1b]0;title\x07 \x23\x23vso[task.complete]" in snapshot.text("web")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "log",
     [

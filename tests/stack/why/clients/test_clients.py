@@ -101,6 +101,7 @@ def with_ready_server(log: str, seconds: int = 900) -> Snapshot:
     return snapshot
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("end", ["", "\nFATAL: startup failed"], ids=["", "and FATAL"])
 @pytest.mark.parametrize("client", REFUSALS)
 def test_refusals(client: str, end: str) -> None:
@@ -115,6 +116,7 @@ def test_refusals(client: str, end: str) -> None:
         expect(snapshot, "worker", Fault(Trouble.PORT, "service/mq", "targetPort", str(port)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("client", TIMEOUTS)
 def test_timeouts(client: str) -> None:
     """After a timeout, the answer names a policy. Without one, the crash remains the cause."""
@@ -194,6 +196,7 @@ def test_a_404_with_a_failed_connection(log: str, fault: Fault) -> None:
     assert "statuscode: 404" in expect(snapshot, "api", fault).text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "log",
     [

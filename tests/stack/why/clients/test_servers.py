@@ -58,6 +58,7 @@ def test_the_log_of_a_server(line: str, port: int, other: int, name: str) -> Non
     assert re.fullmatch(rf"kubectl logs api-\S+ -c {name}", ask(snapshot, "web").cause.command)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cause", "topic"),
     [

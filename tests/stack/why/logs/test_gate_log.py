@@ -44,6 +44,7 @@ def blocking(lines: list[GateLine]) -> dict[str, tuple[str, str]]:
     return {line.name: (line.cause, line.target) for line in lines if line.cause}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("program", [GATE, REWORDED_GATE], ids=["original", "reworded"])
 @pytest.mark.parametrize("option", ["--output=plain", "-v", "-q", "--output=json"])
 def test_formats(tmp_path: Path, option: str, program: str) -> None:
@@ -141,6 +142,7 @@ def test_other_programs() -> None:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["--output=plain", "-v", "--output=json"])
 def test_excused_target(option: str) -> None:
     """An excused target no longer blocks, but `why` does not call it ready."""

@@ -134,6 +134,7 @@ def test_known_secrets_are_masked() -> None:
     assert masked("cannot log in as app/hunter2", ["hunter2"]) == "cannot log in as app/***"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "piece", ["://", "key", "key ", "a:", '"', "password=\\", "a.", "key_", "/key:", "a.key:1 "]
 )

@@ -20,6 +20,7 @@ def test_missing_permissions(word: str) -> None:
     assert word in expect(snapshot, "web", API_FAILS_ITS_PROBE).notes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("stack", "name", "logs"), [("04", "web", 0), ("83", "web", 1)])
 def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
     """The number of requests does not grow with the number of gates that wait for the same

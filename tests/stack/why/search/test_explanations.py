@@ -42,6 +42,7 @@ def test_a_running_migration_explains_a_missing_table() -> None:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("stack", "name"),
     [

@@ -33,6 +33,7 @@ def test_a_broken_service(question: str) -> None:
     assert "hunter2" not in snapshot.text(question)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "use",
     [
