@@ -1,12 +1,12 @@
 # All tasks of the project. Each target installs what it needs the first time you run it.
 #
+#   SUITE=...    the suite for `make test` or `make bench`
+#   ARGS=...     more arguments for the command that a target runs
 #   PYTHON=...   the interpreter (default: the first Python 3.11 or later that is found)
-#   WORKERS=...  the number of test processes (default: one for each core, but at least 4,
-#                because most tests mostly wait)
+#   WORKERS=...  the number of processes for the slower suites (default: one for each core, but at
+#                least 4, because their tests mostly wait)
 #   WAIT4X=...   the full build of wait4x, for `make bench` (default: wait4x-full in
 #                ~/.cache/service-precheck)
-#   ARGS=...     more arguments for the command, in the targets for tests, benchmarks, demo, docs
-#                and lock
 
 MAKEFLAGS += --no-print-directory
 .DEFAULT_GOAL := help
@@ -26,7 +26,114 @@ WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1); \
 	if [ "$$cores" -gt 4 ]; then echo "$$cores"; else echo 4; fi)
 
 BIN := .venv/bin
+SUITE :=
+TEST_SUITES := fast slow lowest newest system services image docker cluster
+BENCH_SUITES := local cluster outages
+# Expands to SUITE, or to the first of the suites $(1) if SUITE is empty.
+suite = $(or $(filter $(or $(SUITE),$(firstword $(1))),$(1)),unknown)
+
+.PHONY: help
+help:
+	@awk -F ':.*## ' '/^##@ / { print substr($$0, 5) } \
+		/^[a-z-]+:.*## / { printf "  %-17s%s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+##@ For every change:
+
+.PHONY: test
+test: test-$(call suite,$(TEST_SUITES)) ## run the fast tests, or a slower SUITE (see CONTRIBUTING.md)
+
+.PHONY: format
+format: .venv/dev.stamp ## format the code, and apply the linter's automatic fixes
+	$(BIN)/ruff format .
+	$(BIN)/ruff check --fix .
+
+.PHONY: check
+check: .venv/dev.stamp ## check the format, the linter's rules, types and imports
+	$(BIN)/ruff format --check .
+	$(BIN)/ruff check .
+	$(BIN)/mypy $(wildcard src tests tools image bench)
+	$(BIN)/mypy --platform darwin --no-warn-unreachable --cache-dir .mypy_cache/macos src
+	$(BIN)/lint-imports
+
+.PHONY: docs
+docs: .venv/dev.stamp ## update the generated parts of the documentation
+	$(BIN)/python -m bench.docs_tables $(ARGS)
+	$(BIN)/python -m tools.page_picture
+
+.PHONY: test-all
+test-all: test-fast check $(TEST_SUITES:%=test-%) ## run all checks and suites (an hour; needs root and Debian)
+
+##@ Other tasks:
+
+.PHONY: demo
+demo: .venv/package.stamp ## watch a gate wait for services that start one by one
+	@$(BIN)/precheck demo $(ARGS)
+
+.PHONY: site
+site: .venv/docs.stamp ## build the site in build/site, and check its links
+	$(BIN)/python -m tools.site
+
+.PHONY: serve
+serve: .venv/docs.stamp ## serve the site while you edit it (ARGS="-a HOST:PORT")
+	@.venv/docs/bin/zensical serve $(ARGS)
+
+.PHONY: image
+image: dist/image.stamp ## build the container images in dist (needs Debian 12 or 13)
+
+.PHONY: bench
+bench: bench-$(call suite,$(BENCH_SUITES)) ## run the benchmarks (SUITE=local, cluster or outages)
+
+.PHONY: fuzz
+fuzz: .venv/fuzz.stamp ## look for inputs that break the code (an hour; needs x86-64)
+	$(BIN)/python -m tests.fuzz $(ARGS)
+
+# uv can write one lock file for all supported versions of Python. It has its own environment, so
+# that `make lock` works even if the lock files are broken.
+UV := uv==0.13.9
+LOCK = .venv-lock/bin/uv pip compile --quiet --python-version 3.11 --generate-hashes --system-certs \
+	--no-emit-index-url --no-emit-find-links --no-emit-package service-precheck \
+	--custom-compile-command "make lock" $(ARGS)
+LIKE_DEV := --constraints requirements/dev.txt
+
+.PHONY: lock
+lock: PYTHON ?= $(call find-python,ensurepip)
+lock: python ## pin the packages in requirements/ (ARGS=--upgrade)
+	test -x .venv-lock/bin/uv || { "$(PYTHON)" -m venv .venv-lock && \
+		.venv-lock/bin/python -m pip install --quiet $(UV); }
+	for group in dev docs fuzz; do \
+		$(LOCK) --universal --group $$group -o requirements/$$group.txt || exit; \
+	done
+	$(LOCK) --universal $(LIKE_DEV) --group test -o requirements/test.txt
+	$(LOCK) --universal $(LIKE_DEV) --group build -o requirements/build.txt
+	$(LOCK) --universal --group test --all-extras pyproject.toml -o requirements/newest.txt
+	$(LOCK) --universal --group test --all-extras pyproject.toml -o requirements/lowest.txt \
+		--resolution lowest-direct
+	$(LOCK) --python-platform linux $(LIKE_DEV) --extra cli pyproject.toml -o requirements/image.txt
+	$(LOCK) --python-platform linux $(LIKE_DEV) --group drivers --all-extras pyproject.toml \
+		-o requirements/image-full.txt
+	$(LOCK) --universal requirements/airflow.in -o requirements/airflow.txt
+	$(LOCK) --universal requirements/outages.in --extra cli pyproject.toml -o requirements/outages.txt
+
+.PHONY: names
+names: .venv/package.stamp ## set REPOSITORY and IMAGE everywhere (see RELEASING.md)
+	@$(BIN)/python -m tools.names "$(REPOSITORY)" "$(IMAGE)"
+
+.PHONY: release-dry-run
+release-dry-run: dist/image.stamp dist/package.stamp ## build all files in dist, and rehearse their release
+	@$(BIN)/python -m tools.servers image
+	$(BIN)/python -m image.release dry-run
+
+.PHONY: clean
+clean: ## remove all files that the other targets created here
+	rm -rf .venv .venv-lock .cache build dist .coverage .coverage.* .hypothesis .import_linter_cache \
+		.mypy_cache .pytest_cache .ruff_cache
+	find . -path ./.git -prune -o -type d -name __pycache__ -prune -exec rm -rf {} +
+
+# The suites. contributing/tests.md describes them.
+
 PYTEST = $(BIN)/python -m pytest
+SERVERS = @$(BIN)/python -m tools.servers
+# These options leave out the suites that have folders of their own.
 LOCAL_TESTS = -n $(WORKERS) --dist worksteal \
 	--ignore=tests/image --ignore=tests/docker --ignore=tests/cluster --ignore-glob='*/real'
 # The tests of the code that uses libraries.
@@ -35,190 +142,60 @@ LIBRARY_TESTS = $(LOCAL_TESTS) -m 'not system' tests/cli tests/report tests/stac
 	tests/protocols/test_tls.py tests/protocols/http tests/protocols/grpc tests/protocols/mysql \
 	tests/kubernetes/test_kubeconfig.py tests/monitor/test_pages.py tests/monitor/test_server.py \
 	tests/monitor/test_status_page.py tests/test_imports.py tests/aws tests/protocols/sql/test_probe.py
-# uv can write one lock file for all supported versions of Python. It has its own environment, so
-# that `make lock` works even if the lock files are broken.
-UV := uv==0.13.9
-LOCK = .venv-lock/bin/uv pip compile --quiet --python-version 3.11 --generate-hashes --system-certs \
-	--no-emit-index-url --no-emit-find-links --custom-compile-command "make lock" $(ARGS)
 
-.PHONY: help
-help: ## list these targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+.PHONY: $(TEST_SUITES:%=test-%) test-unknown $(BENCH_SUITES:%=bench-%) bench-unknown
 
-.PHONY: demo
-demo: .venv/package.stamp ## watch a gate wait for services that start one after another (15 seconds)
-	@$(BIN)/precheck demo $(ARGS)
+test-fast: .venv/test.stamp
+	$(PYTEST) --quiet $(ARGS)
 
-.PHONY: test
-test: .venv/dev.stamp ## run the main tests (ten minutes on two slow cores; needs only Python)
-	$(PYTEST) $(LOCAL_TESTS) -m 'not system and not slow' $(ARGS)
+test-slow: .venv/dev.stamp
+	$(PYTEST) $(LOCAL_TESTS) -m 'slow and not system' $(ARGS)
 
-.PHONY: slow-test
-slow-test: .venv/dev.stamp ## run the tests with thousands of attempts or damaged replies (needs only Python)
-	$(PYTEST) $(LOCAL_TESTS) -m slow $(ARGS)
+test-lowest test-newest: test-%: .venv/%/stamp
+	.venv/$*/bin/python -m pytest $(LIBRARY_TESTS) $(ARGS)
 
-.PHONY: lowest-test
-lowest-test: .venv/lowest/stamp ## test with the lowest versions of the libraries (needs Python 3.11 or 3.12)
-	.venv/lowest/bin/python -m pytest $(LIBRARY_TESTS) $(ARGS)
-
-.PHONY: newest-test
-newest-test: .venv/newest/stamp ## test with the newest libraries (downloads the newest Python with micromamba)
-	.venv/newest/bin/python -m pytest $(LIBRARY_TESTS) $(ARGS)
-
-.PHONY: system-test
-system-test: .venv/dev.stamp .venv/docs.stamp servers ## run the tests that need root or other programs (installs DNS servers, proxies and Chromium)
+test-system: .venv/dev.stamp .venv/docs.stamp
+	$(SERVERS) base
 	$(PYTEST) $(LOCAL_TESTS) -m system $(ARGS)
 
-.PHONY: macos-test
-macos-test: .venv/dev.stamp ## run the tests that a Mac can run: they need neither Linux nor other servers
-	$(PYTEST) tests/test_macos.py tests/targets tests/engine/test_gate.py tests/net/test_tls.py $(ARGS)
+test-services: .venv/dev.stamp
+	$(SERVERS) base services
+	$(PYTEST) $(wildcard tests/*/real tests/protocols/*/real) -n $(WORKERS) --dist loadfile \
+		-m services $(ARGS)
 
-.PHONY: services-test
-services-test: .venv/dev.stamp ## test the probes and the monitor with real databases, message queues and other services
-	@$(BIN)/python -m tools.servers base services
-	$(PYTEST) $(wildcard tests/*/real tests/protocols/*/real) -n $(WORKERS) --dist loadfile $(ARGS)
+test-image: dist/image.stamp dist/package.stamp
+	$(SERVERS) image
+	$(PYTEST) tests/image -n 3 --dist loadfile -m image $(ARGS)
 
-.PHONY: cluster-test
-cluster-test: .venv/dev.stamp cluster-servers image ## test the image on a real Kubernetes on this machine (needs root, Debian, Go and micromamba)
-	$(PYTEST) tests/cluster -n 3 --dist loadfile $(ARGS)
+test-docker: dist/image.stamp
+	$(SERVERS) docker
+	$(PYTEST) tests/docker -n 3 --dist loadfile -m docker $(ARGS)
 
-.PHONY: cluster-up
-cluster-up: .venv/dev.stamp cluster-servers image ## start that Kubernetes with the image, and print how to use its kubectl
-	@$(BIN)/python -m tools.cluster up
+test-cluster: dist/image.stamp
+	$(SERVERS) cluster
+	$(PYTEST) tests/cluster -n 3 --dist loadfile -m cluster $(ARGS)
 
-.PHONY: cluster-down
-cluster-down: .venv/dev.stamp ## stop that Kubernetes and remove everything it created
-	@$(BIN)/python -m tools.cluster down
+test-unknown:
+	$(error there is no suite "$(SUITE)"; use one of: $(TEST_SUITES))
 
-.PHONY: fuzz
-fuzz: .venv/fuzz.stamp ## look for inputs that break the code, for an hour (needs x86-64; see CONTRIBUTING.md)
-	$(BIN)/python -m tests.fuzz $(ARGS)
-
-.PHONY: check
-check: .venv/dev.stamp ## check the format, lint, types (also for macOS) and import rules
-	$(BIN)/ruff format --check .
-	$(BIN)/ruff check .
-	$(BIN)/mypy $(wildcard src tests tools image bench)
-	$(BIN)/mypy --platform darwin --no-warn-unreachable --cache-dir .mypy_cache/macos src
-	$(BIN)/lint-imports
-
-.PHONY: docs
-docs: .venv/dev.stamp ## update the tables and the picture of the monitor's page in the documentation from the code
-	$(BIN)/python -m bench.docs_tables $(ARGS)
-	$(BIN)/python -m tools.page_picture
-
-.PHONY: site
-site: .venv/docs.stamp ## build the documentation's site in build/site, and check its links
-	$(BIN)/python -m tools.site
-
-.PHONY: serve
-serve: .venv/docs.stamp ## serve that site on this machine, and print its address (ARGS="-a localhost:PORT")
-	@.venv/docs/bin/zensical serve $(ARGS)
-
-.PHONY: picture
-picture: .venv/dev.stamp ## create the picture in the README from a real run (needs root and Debian)
-	@$(BIN)/python -m tools.servers base services
-	$(BIN)/python -m tools.picture
-
-.PHONY: format
-format: .venv/dev.stamp ## format the code and apply the linter's automatic fixes
-	$(BIN)/ruff format .
-	$(BIN)/ruff check --fix .
-
-.PHONY: coverage
-coverage: .venv/dev.stamp .venv/docs.stamp servers ## run the main tests and report their branch coverage
-	$(BIN)/coverage erase
-	$(BIN)/coverage run -m pytest $(LOCAL_TESTS) $(ARGS)
-	$(BIN)/coverage combine --quiet
-	$(BIN)/coverage report
-
-.PHONY: bench
-bench: .venv/dev.stamp image ## compare the gate and the monitor with other programs (an hour)
-	@$(BIN)/python -m tools.servers base services docker
+bench-local: dist/image.stamp
+	$(SERVERS) base services docker
 	$(BIN)/python -m tools.fetch_wait4x
 	$(BIN)/python -m bench $(if $(WAIT4X),--wait4x "$(WAIT4X)") $(ARGS)
 
-.PHONY: bench-cluster
-bench-cluster: .venv/dev.stamp servers cluster-servers image ## compare them on a real Kubernetes (two hours)
+bench-cluster: dist/image.stamp
+	$(SERVERS) base cluster
 	$(BIN)/python -m tools.fetch_wait4x
 	$(BIN)/python -m bench.cluster $(ARGS)
 
-.PHONY: bench-outages
-bench-outages: .venv/dev.stamp .venv/outages/stamp ## measure the monitor in outages of two public applications (20 minutes)
-	@$(BIN)/python -m tools.servers base services
+bench-outages: .venv/dev.stamp .venv/outages/stamp
+	$(SERVERS) base services
 	$(BIN)/python -m bench.outages $(ARGS)
 
-.PHONY: image
-image: dist/image.stamp ## build the container images in dist (needs Debian 12 or 13)
+bench-unknown:
+	$(error there is no suite "$(SUITE)"; use one of: $(BENCH_SUITES))
 
-.PHONY: image-test
-image-test: dist/image.stamp dist/package.stamp ## test the container images (needs root and runc)
-	@$(BIN)/python -m tools.servers image
-	$(PYTEST) tests/image -n 3 --dist loadfile $(ARGS)
-
-.PHONY: docker-test
-docker-test: dist/image.stamp ## test the image with a real Docker engine and Compose (needs root, Debian and micromamba)
-	@$(BIN)/python -m tools.servers docker
-	$(PYTEST) tests/docker -n 3 --dist loadfile $(ARGS)
-
-.PHONY: package
-package: dist/package.stamp ## build the Python package in dist: a wheel and a source archive
-
-.PHONY: names
-names: .venv/package.stamp ## name the owner's REPOSITORY=OWNER/NAME and IMAGE everywhere (see RELEASING.md)
-	@$(BIN)/python -m tools.names "$(REPOSITORY)" "$(IMAGE)"
-
-.PHONY: release-dry-run
-release-dry-run: image package ## rehearse a release: everything except signing and uploading
-	@$(BIN)/python -m tools.servers image
-	$(BIN)/python -m image.release dry-run
-
-.PHONY: release-check
-release-check: image package ## check that the change log, the tag and the built files have the same version
-	$(BIN)/python -m image.release check
-
-# This builds nothing: it pushes the files that an earlier job built and tested.
-.PHONY: release-image
-release-image: .venv/dev.stamp ## push the images and sign them
-	$(BIN)/python -m image.release image
-
-.PHONY: lock
-lock: PYTHON ?= $(call find-python,ensurepip)
-lock: python ## pin the packages in requirements (ARGS=--upgrade for newer versions)
-	test -x .venv-lock/bin/uv || { "$(PYTHON)" -m venv .venv-lock && \
-		.venv-lock/bin/python -m pip install --quiet $(UV); }
-	$(LOCK) --universal --output-file requirements/dev.txt requirements/dev.in pyproject.toml
-	for name in airflow build docs fuzz; do \
-		$(LOCK) --universal --output-file requirements/$$name.txt requirements/$$name.in || exit; \
-	done
-	$(LOCK) --universal --output-file requirements/outages.txt requirements/outages.in pyproject.toml
-	$(LOCK) --python-platform linux --constraints requirements/dev.txt \
-		--output-file requirements/image.txt pyproject.toml
-	$(LOCK) --python-platform linux --constraints requirements/dev.txt --all-extras \
-		--output-file requirements/image-full.txt requirements/image-full.in pyproject.toml
-	$(LOCK) --universal --all-extras --resolution lowest-direct \
-		--output-file requirements/lowest.txt requirements/versions.in pyproject.toml
-	$(LOCK) --universal --all-extras \
-		--output-file requirements/newest.txt requirements/versions.in pyproject.toml
-
-.PHONY: clean
-clean: ## remove all files that the other targets created here
-	rm -rf .venv .venv-lock .cache build dist .coverage .coverage.* .hypothesis .import_linter_cache \
-		.mypy_cache .pytest_cache .ruff_cache
-	find . -path ./.git -prune -o -type d -name __pycache__ -prune -exec rm -rf {} +
-
-# The servers and tools that the tests use. This is quick if nothing is missing.
-.PHONY: servers
-servers: .venv/dev.stamp
-	@$(BIN)/python -m tools.servers base
-
-.PHONY: cluster-servers
-cluster-servers: .venv/dev.stamp
-	@$(BIN)/python -m tools.servers cluster
-
-.PHONY: go-servers
-go-servers: .venv/dev.stamp
-	@$(BIN)/python -m tools.servers go
+# The environments, and the files in dist.
 
 # Check that there is a Python that can create virtual environments.
 .PHONY: python
@@ -231,21 +208,22 @@ python:
 .venv/bin/python: | python
 	"$(PYTHON)" -m venv .venv
 
-.venv/dev.stamp: requirements/dev.txt pyproject.toml | .venv/bin/python
-	$(BIN)/python -m pip install --quiet --no-deps --require-hashes -r requirements/dev.txt
+# The group `dev` includes the group `test`, with the same versions, so they share an environment.
+.venv/test.stamp .venv/dev.stamp: .venv/%.stamp: requirements/%.txt pyproject.toml | .venv/bin/python
+	$(BIN)/python -m pip install --quiet --no-deps --require-hashes -r $<
 	$(BIN)/python -m pip install --quiet --no-deps --no-build-isolation --editable .
 	@touch $@
 
 # The demo needs only the package, which installs much faster than the tools.
 .venv/package.stamp: pyproject.toml | .venv/bin/python
-	@$(BIN)/python -m pip install --quiet --editable .
+	@$(BIN)/python -m pip install --quiet --editable '.[cli]'
 	@touch $@
 
 .venv/lowest/bin/python .venv/outages/bin/python: | .venv/bin/python
 	$(BIN)/python -m venv $(@:/bin/python=)
 
 .venv/newest/bin/python: | .venv/dev.stamp
-	@$(BIN)/python -m tools.servers python
+	$(SERVERS) python
 	"$$($(BIN)/python -c 'from tools.servers.paths import cache; print(cache())')/bin/python3.15" -m venv .venv/newest
 
 .venv/%/stamp: requirements/%.txt pyproject.toml | .venv/%/bin/python

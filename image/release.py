@@ -1,4 +1,4 @@
-"""Release the files in `dist`, which `make image package` builds.
+"""Release the files in `dist`, which `make release-dry-run` builds.
 
     python -m image.release check     check that all versions agree, and write dist/SHA256SUMS
     python -m image.release image     check, then push the images and sign them
@@ -86,7 +86,7 @@ def check() -> None:
     artefacts = _artefacts(version)
     missing = [path.name for path in artefacts if not path.exists()]
     if missing:
-        problems.append(f"{DIST} does not contain {', '.join(missing)}; run `make image package`")
+        problems.append(f"{DIST} does not contain {', '.join(missing)}; run `make release-dry-run`")
     else:
         problems += (problem for variant in Variant for problem in _labels(variant, version))
         problems += _metadata(version)

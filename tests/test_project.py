@@ -19,8 +19,11 @@ from pathlib import Path
 import pytest
 from packaging.version import Version
 
+from tests.bed.suites import Suite
+
 ROOT = Path(__file__).resolve().parent.parent
-PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+SETTINGS = tomllib.loads((ROOT / "pyproject.toml").read_text())
+PROJECT, GROUPS = SETTINGS["project"], SETTINGS["dependency-groups"]
 EXTRAS = PROJECT["optional-dependencies"]
 
 
@@ -50,14 +53,20 @@ def test_lock_pins_every_entry_with_hashes() -> None:
         assert pinned, f"{name}: {line[:120]}"
 
 
-def test_lock_contains_all_requirements() -> None:
-    """`dev.txt` has an entry for each requirement in `dev.in`.
+@pytest.mark.parametrize("group", ["test", "dev", "build", "docs", "fuzz"])
+def test_lock_contains_all_requirements(group: str) -> None:
+    """The lock file of a dependency group has an entry for each package in the group.
 
     If this test fails, run `make lock`.
     """
-    lines = (ROOT / "requirements/dev.in").read_text().splitlines()
-    required = {canonical(line) for line in lines if line.strip() and not line.startswith("#")}
-    assert required <= locked().keys()
+    required = {canonical(entry) for entry in GROUPS[group] if isinstance(entry, str)}
+    assert required - {PROJECT["name"]} <= locked(group).keys()
+
+
+def test_images_have_the_extra_cli() -> None:
+    """Both images and the action install these lock files, so they have all subcommands."""
+    for name in ("image", "image-full"):
+        assert set(map(canonical, EXTRAS["cli"])) <= locked(name).keys()
 
 
 def test_requirements_name_no_registry() -> None:
@@ -83,19 +92,42 @@ def make(*arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-def test_help_is_the_default_and_lists_the_promised_targets() -> None:
-    """`make` without arguments lists all targets that the documentation mentions."""
+def listed_targets() -> list[str]:
     listing = make()
     assert listing.returncode == 0, listing.stderr
-    listed = dict(line.split(maxsplit=1) for line in listing.stdout.splitlines())
-    promised = {"help", "demo", "test", "check", "bench", "image", "image-test", "lock", "clean"}
-    assert promised <= listed.keys()
+    return [line.split()[0] for line in listing.stdout.splitlines() if line.startswith(" ")]
 
 
+@pytest.mark.slow
+def test_help_starts_with_the_targets_for_contributors() -> None:
+    """`make` without arguments first lists the targets in the table of CONTRIBUTING.md."""
+    in_table = re.findall(r"^\| `make (\S+)`", (ROOT / "CONTRIBUTING.md").read_text(), re.MULTILINE)
+    assert listed_targets()[:5] == in_table
+
+
+@pytest.mark.slow
+def test_all_runs_each_suite() -> None:
+    """`make test-all` runs the checks, and the commands of each suite."""
+    everything = make("--dry-run", "test-all").stdout
+    assert "mypy" in everything
+    for suite in (*Suite, "lowest", "newest"):
+        command = make("--dry-run", "test", f"SUITE={suite}").stdout.partition("-m pytest")[2]
+        assert command
+        assert command in everything
+
+
+@pytest.mark.slow
+def test_an_unknown_suite_is_an_error() -> None:
+    """A misspelled suite does not pass without running a test."""
+    done = make("test", "SUITE=clutser")
+    assert done.returncode == 2
+    assert "use one of: fast slow" in done.stderr
+
+
+@pytest.mark.slow
 def test_listed_targets_exist() -> None:
     """Each target that `make` lists exists."""
-    targets = [line.split()[0] for line in make("help").stdout.splitlines()]
-    assert "test" in targets
+    targets = listed_targets()
     # Even a dry run executes recipes that call make again. Our Makefile has no such recipe.
     dry = make("--dry-run", f"PYTHON={sys.executable}", *targets)
     assert dry.returncode == 0, dry.stderr
@@ -112,7 +144,7 @@ def test_licence_file_matches_the_metadata() -> None:
 
 
 def test_dependencies_have_tested_lower_bounds() -> None:
-    """Each dependency has only a lower bound, and `make lowest-test` uses exactly that version."""
+    """Each dependency has only a lower bound, and the suite `lowest` uses exactly that version."""
     lowest = locked("lowest")
     for requirement in chain(PROJECT["dependencies"], *EXTRAS.values()):
         name, bound = requirement.split(" >=")
@@ -120,6 +152,7 @@ def test_dependencies_have_tested_lower_bounds() -> None:
         assert Version(pinned) == Version(bound), name
 
 
+@pytest.mark.slow
 def test_every_test_has_a_docstring() -> None:
     """Each test function starts with a docstring."""
     functions = [
@@ -163,6 +196,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return built
 
 
+@pytest.mark.slow
 def test_wheel_contains_only_the_package(built: Path) -> None:
     """The wheel contains all files of the package and its metadata, and nothing else."""
     (wheel,) = built.glob("*.whl")
@@ -179,6 +213,7 @@ def test_wheel_contains_only_the_package(built: Path) -> None:
     assert f"{metadata}/licenses/LICENSE" in names
 
 
+@pytest.mark.slow
 def test_wheel_metadata_matches_the_project(built: Path) -> None:
     """The metadata has the right name, licence, Python version, dependencies and commands."""
     (wheel,) = built.glob("*.whl")
@@ -196,12 +231,14 @@ def test_wheel_metadata_matches_the_project(built: Path) -> None:
         assert f"\n{name}=service_precheck.cli.precheck:main" in entry_points.replace(" ", "")
 
 
+@pytest.mark.slow
 def test_package_has_a_description(built: Path) -> None:
     """Both files pass twine's strict check, which fails without a description."""
     files = built.glob("service_precheck-*")
     subprocess.run([sys.executable, "-m", "twine", "check", "--strict", *files], check=True)
 
 
+@pytest.mark.slow
 def test_source_archive_is_complete(built: Path) -> None:
     """The source archive contains the package, its metadata and its licence."""
     (archive,) = built.glob("*.tar.gz")
@@ -212,11 +249,11 @@ def test_source_archive_is_complete(built: Path) -> None:
         assert f"{stem}/{name}" in names
 
 
-# Replaces make. In the target $TARGET, one of two real tests fails $FAILURES times.
+# Replaces make. In the target or suite $TARGET, one of two real tests fails $FAILURES times.
 MAKE = """#!/bin/sh
-[ "$1" = "$TARGET" ] || exit 0
+[ "$1 $2" = "test SUITE=$TARGET" ] || [ "$1" = "$TARGET" -a "$2" = "${2#SUITE=}" ] || exit 0
 [ "$FAILURES" ] || exit 2
-"$PYTHON" -m pytest -p xdist ${2#ARGS=} || { echo "make: Error $?"; exit 2; }
+"$PYTHON" -m pytest -p xdist ${3#ARGS=} || { echo "make: Error $?"; exit 2; }
 """
 SUITE = """
 import os, pathlib, pytest
@@ -230,16 +267,16 @@ def test(name):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("target", "failures", "runs", "passes"),
     [
         ("none", "", "", True),
-        ("go-servers", "", "", True),
         ("check", "", "", False),
-        ("system-test", "", "", False),
+        ("slow", "", "", False),
         ("test", "1", "steady flaky", False),
-        ("system-test", "1", "steady flaky flaky", True),
-        ("system-test", "2", "steady flaky flaky", False),
+        ("slow", "1", "steady flaky flaky", True),
+        ("slow", "2", "steady flaky flaky", False),
     ],
 )
 def test_ci_repeats_failed_tests_alone(
@@ -255,7 +292,7 @@ def test_ci_repeats_failed_tests_alone(
     env |= {"TARGET": target, "FAILURES": failures, "PYTHON": sys.executable}
     ran = subprocess.run([tmp_path / ".ci/run"], env=env, capture_output=True, text=True)
     assert (ran.returncode == 0) is passes, ran
-    assert ("make cluster-test: status 0" in ran.stdout) is passes
+    assert ("make test SUITE=cluster ARGS=-m smoke: status 0" in ran.stdout) is passes
     assert (tmp_path / "runs").read_text().split() == runs.split()
     is_named = "needed a second try: test_it.py::test[flaky]" in ran.stdout
     assert is_named is (runs.count("flaky") == 2)

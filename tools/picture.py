@@ -1,8 +1,11 @@
-"""Create `docs/pictures/live.svg`, the picture of the live table in the README: `make picture`.
+"""Create `docs/pictures/live.svg`, the picture of the live table in the README.
 
 The picture replays a real run. The gate waits for real servers that start one after another, and we
 record what it writes to a terminal. The servers run in a network namespace, where they have the
-names and ports of a real stack. This needs root, MariaDB and Redis.
+names and ports of a real stack. This needs root, MariaDB and Redis:
+
+    .venv/bin/python -m tools.servers base services
+    .venv/bin/python -m tools.picture
 
 Two runs never take exactly the same time. The file stays as it is if only measured numbers changed.
 """

@@ -1,5 +1,4 @@
-# Runs the suites of `.ci/run` side by side on GitHub's own runners. It also tries each supported
-# Python version, macOS and Windows.
+# Runs `.ci/run` for each change. It also tries each supported Python version, macOS and Windows.
 name: ci
 
 on:
@@ -15,27 +14,12 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  suite:
-    name: ${{ matrix.targets }}
+  ci:
     runs-on: ubuntu-24.04
     container:
       image: debian:12
       # The tests create namespaces, control groups and overlays, and expect PID 1 to reap orphans.
       options: --privileged --cgroupns=host --volume /tmp --init --shm-size=1g
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          # A release needs only these two.
-          - targets: check test site
-          - targets: image-test
-          - targets: slow-test lowest-test newest-test
-          - targets: system-test
-          - targets: services-test
-          # Nobody has tried these on GitHub's runners. Remove `untested` when they pass.
-          - {targets: docker-test, untested: true}
-          - {targets: cluster-test, untested: true}
-    continue-on-error: ${{ matrix.untested == true }}
     # The first run also installs the servers, and builds some of them.
     timeout-minutes: 90
     steps:
@@ -53,8 +37,8 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/service-precheck
-          key: servers-${{ matrix.targets }}-${{ hashFiles('tools/servers/**', 'tools/cluster/**') }}
-      - run: make ${{ matrix.targets }}
+          key: servers-${{ hashFiles('tools/servers/**', 'tools/cluster/**') }}
+      - run: .ci/run
 
   pythons:
     runs-on: ubuntu-latest
@@ -68,10 +52,6 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: ${{ matrix.python }}
-      # cassandra-driver has no wheel for Python 3.15, and needs this package to build.
-      - run: sudo apt-get update && sudo apt-get install --yes libev-dev
-        if: matrix.python == '3.15'
-      - run: make check
       - run: make test
 
   macos:
@@ -86,7 +66,10 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: ${{ matrix.python }}
-      - run: make macos-test
+      # These tests need neither Linux nor other servers.
+      - run: make test SUITE=slow ARGS="-m 'not system' $TESTS"
+        env:
+          TESTS: tests/test_macos.py tests/targets tests/engine/test_gate.py tests/net/test_tls.py
       # Try the commands as they are installed.
       - run: .venv/bin/service-precheck localhost -- .venv/bin/precheck demo --duration 4s
 
@@ -106,7 +89,7 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: ${{ matrix.python }}
-      - run: pipx install --python "$pythonLocation/python.exe" .
+      - run: pipx install --python "$pythonLocation/python.exe" '.[cli]'
       - run: kubectl precheck lint examples/kubernetes
       # The runner has kubectl, but no cluster.
       - run: (kubectl precheck why 2>&1 || true) | grep 'kubectl failed'

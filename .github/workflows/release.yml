@@ -27,8 +27,8 @@ jobs:
       - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make python3-venv
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make release-check
-      - run: make check test image-test
+      - run: make test check release-dry-run
+      - run: make test SUITE=image
       - uses: actions/upload-artifact@v4
         with:
           name: dist
@@ -81,7 +81,7 @@ jobs:
           NAME: ${{ vars.REGISTRY_USER || github.actor }}
           PASSWORD: ${{ secrets.REGISTRY_PASSWORD || github.token }}
       - id: push
-        run: make release-image
+        run: make .venv/dev.stamp && .venv/bin/python -m image.release image
 
   site:
     needs: image

@@ -1,7 +1,7 @@
 """`python -m bench.cluster`: compare the gate with other ways to wait, on a real Kubernetes.
 
 It starts a new cluster for each measure, and stores the samples in `bench/results/cluster.json`.
-Like `make cluster-test`, it needs root, Debian, Go and micromamba.
+Like `make test SUITE=cluster`, it needs root, Debian, Go and micromamba.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ def main() -> int:
         return 2
     if run.pid():
         print(
-            "bench.cluster: a cluster is already running; stop it with `make cluster-down`",
+            "bench.cluster: a cluster is running; stop it with `python -m tools.cluster down`",
             file=sys.stderr,
         )
         return 2

@@ -55,7 +55,7 @@ class Run:
 def main() -> int:
     """Run each example in each order with each kind of gate."""
     options = parser("bench.cluster.suggest", __doc__, STORIES).parse_args()
-    if reason := missing() or (pid() and "one is running; stop it with `make cluster-down`"):
+    if reason := missing() or (pid() and "one is running; run `python -m tools.cluster down`"):
         sys.exit(f"cannot start a cluster: {reason}")
     orders = [FLUX] if options.quick else ["seed 1", "seed 2", FLUX]
     session = Session("suggest", options)

@@ -1,1 +1,1 @@
-"""The benchmark of the monitor in two public applications, which `make bench-outages` runs."""
+"""The benchmark of the monitor in two public applications: `make bench SUITE=outages`."""

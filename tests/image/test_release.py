@@ -29,7 +29,7 @@ VERSION = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["versi
 @pytest.fixture
 def artefacts(dist: Path) -> Path:
     if not list(dist.glob("*.whl")):
-        pytest.fail(f"{dist} does not contain a wheel; build it with `make package`")
+        pytest.fail(f"{dist} does not contain a wheel; build it with `make release-dry-run`")
     return dist
 
 
@@ -128,13 +128,16 @@ def test_upload_comes_last() -> None:
     assert set(upload["needs"]) == jobs.keys()
 
 
-def test_github_runs_every_suite() -> None:
-    """Each suite of the Makefile appears in the workflow `ci`."""
-    suites = re.findall(r"^([a-z]+-test):", (ROOT / "Makefile").read_text(), re.MULTILINE)
-    jobs = str(yaml.safe_load((ROOT / ".github/workflows/ci.yml").read_text())["jobs"])
-    assert [suite for suite in suites if suite not in jobs] == []
+@pytest.mark.smoke
+def test_github_runs_both_levels() -> None:
+    """GitHub runs `.ci/run` for each change, and all suites every night."""
+    assert "run: .ci/run\n" in (ROOT / ".github/workflows/ci.yml").read_text()
+    nightly = (ROOT / ".github/workflows/nightly.yml").read_text()
+    assert "schedule:" in nightly
+    assert "run: make --keep-going test-all\n" in nightly
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("path", WORKFLOWS, ids=lambda path: path.stem)
 def test_workflows_only_use_make(path: Path) -> None:
     """A workflow builds and tests with the same make targets as a developer, and each target
@@ -143,7 +146,7 @@ def test_workflows_only_use_make(path: Path) -> None:
     workflow: dict[str, Any] = yaml.safe_load(path.read_text())
     steps = [step for job in workflow["jobs"].values() for step in job["steps"]]
     commands = [step["run"] for step in steps if "run" in step]
-    called = {target for line in commands for target in re.findall(r"\bmake ([a-z-]+)", line)}
+    called = {target for line in commands for target in re.findall(r"\bmake ([a-z][a-z-]*)", line)}
     called -= {"python"}  # `apt-get install make python3` does not run make
     assert called <= targets
     assert "self-hosted" not in path.read_text()

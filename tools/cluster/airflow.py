@@ -1,7 +1,7 @@
 """The image of Airflow, which replaces `apache/airflow`, `postgres` and `redis` in the benchmark.
 
 It adds the packages in `requirements/airflow.txt` to a Debian with Python, PostgreSQL and Redis.
-The tests do not use it, so only `make bench-cluster` builds it.
+The tests do not use it, so only `make bench SUITE=cluster` builds it.
 """
 
 from __future__ import annotations

@@ -3,15 +3,15 @@
 `python -m tools.servers base services` installs everything that is missing from these two sets. It
 is quick if nothing is missing.
 
-| set        | for                                                                          |
+| set        | contains                                                                     |
 |------------|------------------------------------------------------------------------------|
-| `base`     | `make system-test`: web and DNS servers, tools, Helm, kustomize, a browser   |
-| `python`   | `make newest-test`: the newest Python                                        |
-| `services` | `make services-test`: databases, caches, message queues and migration tools  |
-| `cluster`  | `make cluster-test`: Kubernetes, containerd, Helm, kustomize and images      |
+| `base`     | for the suite `system`: web and DNS servers, Helm, Chromium and more |
+| `python`   | for the suite `newest`: the newest Python                                    |
+| `services` | databases, caches, message queues and migration tools                        |
+| `cluster`  | Kubernetes, containerd, Helm, kustomize and images                           |
 | `go`       | the parts of these sets that take the longest to build                       |
-| `image`    | `make image-test` and `make release-dry-run`: registries and container tools |
-| `docker`   | `make docker-test`: Docker, Compose, and the files of base images            |
+| `image`    | registries and container tools, also for `make release-dry-run`              |
+| `docker`   | Docker, Compose, and the files of base images                                |
 
 As root on Debian, this installs packages from Debian. Their services do not start, not even at the
 next boot. Other programs come from conda-forge, npm or Maven's repository, are built from Go

@@ -1,0 +1,36 @@
+# Runs every check and suite. A release requires a green run on its commit.
+name: nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  all:
+    runs-on: ubuntu-24.04
+    container:
+      image: debian:12
+      # The tests create namespaces, control groups and overlays, and expect PID 1 to reap orphans.
+      options: --privileged --cgroupns=host --volume /tmp --init --shm-size=1g
+    timeout-minutes: 180
+    steps:
+      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make python3-venv
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # Debian's Go is too old to build these servers.
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+          cache: false
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/service-precheck
+          key: servers-${{ hashFiles('tools/servers/**', 'tools/cluster/**') }}
+      - run: make --keep-going test-all
