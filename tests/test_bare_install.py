@@ -4,6 +4,7 @@ These tests need the package index.
 """
 
 import re
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -147,11 +148,12 @@ def test_each_subcommand(bare: Environment) -> None:
         ("nats://127.0.0.1:1#creds-file=/run/nats.creds", CRYPTO),
         ("postgresql://app:secret@127.0.0.1:1/shop?channel_binding=require", CRYPTO),
         ("kube://service/db#kubeconfig=/etc/kubeconfig", CLI),
-        ("until nc -z db 5432; do sleep 1; done", "1 mistake in the input"),
+        ("job migrate", CLI),
+        ("'until nc -z db 5432; do sleep 1; done'", "1 mistake in the input"),
     ],
 )
 def test_errors_come_before_waiting(bare: Environment, target: str, message: str) -> None:
     """A target that cannot work gives status 2 at once, without a traceback."""
-    done = bare.run("service-precheck", target)
+    done = bare.run("service-precheck", *shlex.split(target))
     assert done.status == 2
     assert message in done.stderr

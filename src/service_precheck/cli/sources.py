@@ -60,7 +60,7 @@ def read_request(
         mistakes.append(_no_targets(program, parsed, environment))
     mistakes = mistakes or misplaced_commands(parsed)
     may_be_foreign = mistakes or starts_with_tool(parsed)
-    if may_be_foreign and (suggestion := _suggest(arguments, {} if texts else environment)):
+    if may_be_foreign and (suggestion := _suggest(arguments, parsed, {} if texts else environment)):
         raise OperatorError((suggestion,))
     if mistakes or root is None:
         raise OperatorError(
@@ -69,13 +69,17 @@ def read_request(
     return Request(parsed.options, root, parsed.command)
 
 
-def _suggest(arguments: Sequence[str], environment: Mapping[str, str]) -> Mistake | None:
-    """Return a mistake with the targets to write, if the input is meant for another tool.
-
-    Without the extra `cli`, there is no parser for other tools' commands, so this returns None.
-    """
-    if extras.missing_cli():
-        return None
+def _suggest(
+    arguments: Sequence[str], parsed: Arguments, environment: Mapping[str, str]
+) -> Mistake | None:
+    """Return a mistake with the targets to write, if the input is meant for another tool."""
+    if missing := extras.missing_cli():
+        if not starts_with_tool(parsed) or len(parsed.operands) == 1:
+            return None
+        # Otherwise, the gate would wait for ever for a host named `nslookup`.
+        tool, place = parsed.operands[0]
+        remedy = f"write dns://{tool} if it is a host; to translate the command, {missing.remedy}"
+        return Mistake("", f"{tool} looks like a command, not like a target", remedy, place)
     from service_precheck.stack.shell import suggestions  # noqa: PLC0415 it loads tree-sitter
 
     words = before_command(arguments)
