@@ -41,7 +41,7 @@ def test_targets(plain: str, option: str, extra: str) -> None:
     understand([plain + option], {})
     with pytest.raises(OperatorError) as raised:
         parse_all([(plain + option, "")], {})
-    assert str(raised.value).endswith(f"run `pip install 'service-precheck[{extra}]'`")
+    assert f"pip install 'service-precheck[{extra}]'" in str(raised.value)
 
 
 @pytest.mark.usefixtures("no_extras")
@@ -66,22 +66,36 @@ def test_subcommands(arguments: list[str], capsys: pytest.CaptureFixture[str]) -
 
 
 @pytest.mark.usefixtures("no_extras")
+def test_the_command_of_another_tool() -> None:
+    """The gate cannot translate the command, but it does not take the words for hosts either."""
+    with pytest.raises(OperatorError, match=r"dns://job.*service-precheck\[cli\]"):
+        understand(["job", "migrate"], {})
+    for arguments in (["job"], ["dns://job", "migrate"]):
+        assert len(understand(arguments, {}).root.members) == len(arguments)
+
+
 @pytest.mark.parametrize(
-    ("receipt", "command"),
+    ("file", "has_pip", "command"),
     [
-        ("pipx_metadata.json", "pipx runpip {0.name} install"),
-        ("uv-receipt.toml", "uv pip install --python {0}"),
+        ("pipx_metadata.json", True, "pipx runpip tool install 'service-precheck[cli]'"),
+        ("pyvenv.cfg", True, "tool/bin/python -m pip install 'service-precheck[cli]'"),
+        ("pyvenv.cfg", False, "uv pip install 'service-precheck[cli]' --python tool"),
+        ("unknown", False, "pip install 'service-precheck[cli]'"),
     ],
 )
-def test_private_environments(
-    receipt: str, command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+def test_the_command_fits_the_environment(
+    file: str, has_pip: bool, command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """After pipx or `uv tool`, the command installs into their environment."""
-    (tmp_path / receipt).touch()
-    monkeypatch.setattr(sys, "prefix", str(tmp_path))
+    """The command installs into the running environment, even if that is not activated."""
+    monkeypatch.chdir(tmp_path)
+    Path("tool").mkdir()
+    Path("tool", file).write_text("home = /usr/bin\nuv = 0.13.9\n")
+    monkeypatch.setattr(sys, "prefix", "tool")
+    monkeypatch.setattr(sys, "executable", "tool/bin/python")
+    monkeypatch.setattr(extras, "find_spec", lambda module: has_pip and module == "pip")
     missing = extras.missing_cli()
     assert missing
-    assert missing.remedy == f"run `{command.format(tmp_path)} 'service-precheck[cli]'`"
+    assert missing.remedy == f"run `{command}`"
 
 
 def test_the_check_covers_the_extra_cli() -> None:

@@ -87,7 +87,7 @@ def _rule(target: Target, namespace: str) -> WatchRule:
 
 def _discover(target: Target, word: str) -> kinds.Kind:
     """Return the kind that a word names, according to the API server."""
-    if missing := extras.missing("a kubeconfig file", target.scheme.requires(target)):
+    if missing := extras.missing("a custom kind", target.scheme.requires(target)):
         raise OperatorError((Mistake("", missing.problem, missing.remedy),))
     attempt = Attempt(clock.monotonic() + DISCOVERY_TIMEOUT_SECONDS, Shared())
     try:

@@ -31,8 +31,8 @@ def locate(attempt: Attempt, kubeconfig: str = "", context: str = "") -> Access:
     host = os.environ.get("KUBERNETES_SERVICE_HOST", "")
     if files:
         # The parser has checked this, unless the file has appeared since then.
-        if missing := extras.missing("a kubeconfig file", (extras.YAML,)):
-            raise blocked(Cause.LOCAL, missing.problem, missing.remedy)
+        if absent := extras.missing("this target", (extras.YAML,)):
+            raise blocked(Cause.LOCAL, absent.problem, absent.remedy)
         from .kubeconfig import read_access  # noqa: PLC0415 it loads PyYAML
 
         return read_access(files, context, attempt)

@@ -3,12 +3,12 @@
 The parser works without them, so `lint` and `why` can read every target on every machine.
 """
 
-import os
 import shlex
 import sys
 from collections.abc import Iterable
 from enum import Enum, auto
 from importlib.util import find_spec
+from pathlib import Path
 from typing import NamedTuple
 
 from service_precheck.core.project import IMAGE
@@ -27,11 +27,18 @@ class Images(Enum):
 
 
 class Requirement(NamedTuple):
-    """A package: its name for pip, its top-level module, and the images that contain it."""
+    """A package: its name for pip, its top-level module, and the images that contain it.
+
+    `purpose` explains the need, if the target's text does not show it.
+    """
 
     name: str
     module: str
     images: Images
+    purpose: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.module} ({self.purpose})" if self.purpose else self.module
 
 
 class Missing(NamedTuple):
@@ -44,7 +51,7 @@ class Missing(NamedTuple):
 AWS = Requirement("service-precheck[aws]", "botocore", Images.FULL)
 SQL = Requirement("service-precheck[sql]", "sqlalchemy", Images.FULL)
 CRYPTO = Requirement("service-precheck[crypto]", "cryptography", Images.BOTH)
-YAML = Requirement(_CLI, "yaml", Images.BOTH)
+YAML = Requirement(_CLI, "yaml", Images.BOTH, "to read the kubeconfig file")
 # The subcommands in the extra `cli` need these modules. Only the live table needs `rich`.
 _CLI_MODULES = ("argcomplete", "cryptography", "msgspec", "tree_sitter", "tree_sitter_bash", "yaml")
 
@@ -57,7 +64,7 @@ def missing(subject: str, requirements: Iterable[Requirement]) -> Missing | None
     absent = [package for package in requirements if find_spec(package.module) is None]
     if not absent:
         return None
-    modules = " and ".join(package.module for package in absent)
+    modules = " and ".join(map(str, absent))
     verb = "is" if len(absent) == 1 else "are"
     remedy = f"run `{_install_command(*(package.name for package in absent))}`"
     images = {package.images for package in absent}
@@ -85,11 +92,22 @@ def dialect_remedy() -> str:
 def _install_command(*names: str) -> str:
     """Return the shell command that adds packages to this installation.
 
-    pipx and `uv tool` keep the program in a private environment, which a plain `pip` would miss.
+    The `pip` on the user's PATH may belong to another Python, and pipx and uv have their own tools.
     """
-    installer = ["pip", "install"]
-    if os.path.exists(os.path.join(sys.prefix, "pipx_metadata.json")):
-        installer = ["pipx", "runpip", os.path.basename(sys.prefix), "install"]
-    elif os.path.exists(os.path.join(sys.prefix, "uv-receipt.toml")):
-        installer = ["uv", "pip", "install", "--python", sys.prefix]
-    return shlex.join([*installer, *names])
+    environment = Path(sys.prefix)
+    if (environment / "pipx_metadata.json").exists():
+        words = ["pipx", "runpip", environment.name, "install", *names]
+    elif find_spec("pip"):
+        words = [sys.executable, "-m", "pip", "install", *names]
+    elif _is_from_uv(environment):
+        words = ["uv", "pip", "install", *names, "--python", sys.prefix]
+    else:
+        words = ["pip", "install", *names]
+    return shlex.join(words)
+
+
+def _is_from_uv(environment: Path) -> bool:
+    try:
+        return b"\nuv = " in (environment / "pyvenv.cfg").read_bytes()
+    except OSError:
+        return False

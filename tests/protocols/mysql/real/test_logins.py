@@ -208,7 +208,7 @@ def test_rsa_without_the_extra(ask: Ask, mysql: MySQL, monkeypatch: pytest.Monke
         target = f"mysql://{user}:{IN_URL}@{mysql.place}"
         verdict = ask(f"{target}#tls=off")
         assert verdict.cause == "unsupported"
-        assert verdict.hint == "run `pip install 'service-precheck[crypto]'`"
+        assert "pip install 'service-precheck[crypto]'" in verdict.hint
         assert ask(target).ready
 
 
