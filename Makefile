@@ -61,6 +61,7 @@ docs: .venv/dev.stamp ## update the generated parts of the documentation
 	$(BIN)/python -m tools.page_picture
 
 .PHONY: test-all
+# The fast tests come first, while .venv still has only the group `test`.
 test-all: test-fast check $(TEST_SUITES:%=test-%) ## run all checks and suites (an hour; needs root and Debian)
 
 ##@ Other tasks:
@@ -204,22 +205,24 @@ python:
 	@test -n "$(PYTHON)" || { echo "no Python 3.11 or later with ensurepip found (Debian: python3-venv);" \
 		"set PYTHON=/path/to/python" >&2; exit 1; }
 
-.venv/bin/python: PYTHON ?= $(call find-python,ensurepip)
-.venv/bin/python: | python
-	"$(PYTHON)" -m venv .venv
+# `uv run` creates this environment, too, but without pip.
+.venv/bin/pip: PYTHON ?= $(call find-python,ensurepip)
+.venv/bin/pip: | python
+	test -x $(BIN)/python || "$(PYTHON)" -m venv .venv
+	test -x $@ || $(BIN)/python -m ensurepip --default-pip >/dev/null
 
 # The group `dev` includes the group `test`, with the same versions, so they share an environment.
-.venv/test.stamp .venv/dev.stamp: .venv/%.stamp: requirements/%.txt pyproject.toml | .venv/bin/python
+.venv/test.stamp .venv/dev.stamp: .venv/%.stamp: requirements/%.txt pyproject.toml | .venv/bin/pip
 	$(BIN)/python -m pip install --quiet --no-deps --require-hashes -r $<
 	$(BIN)/python -m pip install --quiet --no-deps --no-build-isolation --editable .
 	@touch $@
 
 # The demo needs only the package, which installs much faster than the tools.
-.venv/package.stamp: pyproject.toml | .venv/bin/python
+.venv/package.stamp: pyproject.toml | .venv/bin/pip
 	@$(BIN)/python -m pip install --quiet --editable '.[cli]'
 	@touch $@
 
-.venv/lowest/bin/python .venv/outages/bin/python: | .venv/bin/python
+.venv/lowest/bin/python .venv/outages/bin/python: | .venv/bin/pip
 	$(BIN)/python -m venv $(@:/bin/python=)
 
 .venv/newest/bin/python: | .venv/dev.stamp
@@ -231,7 +234,7 @@ python:
 	$(@D)/bin/python -m pip install --quiet --no-deps --no-build-isolation --editable .
 	@touch $@
 
-.venv/docs.stamp: requirements/docs.txt | .venv/bin/python
+.venv/docs.stamp: requirements/docs.txt | .venv/bin/pip
 	$(BIN)/python -m venv .venv/docs
 	.venv/docs/bin/python -m pip install --quiet --no-deps --require-hashes -r $<
 	@touch $@

@@ -1,4 +1,5 @@
 # Runs `.ci/run` for each change. It also tries each supported Python version, macOS and Windows.
+# Nobody has tried Docker and the cluster on GitHub's runners yet.
 name: ci
 
 on:
