@@ -49,7 +49,10 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    item.add_marker(suites.suite_of(item).value)
+    suite = suites.suite_of(item)
+    if suite is Suite.FAST and suites.has_no_fast_tests(item.path):
+        pytest.exit(f"no suite would run {item.nodeid}; correct its module's pytestmark", 4)
+    item.add_marker(suite.value)
 
 
 @pytest.hookimpl(wrapper=True, trylast=True)

@@ -10,6 +10,7 @@
 | `authority` | an `Authority`, shared by all tests of a process                               |
 | `one_root`  | nothing; OpenSSL trusts only the `authority`, and not the system's authorities |
 | `world`     | a `World` with the addresses 10.53.0.2 and fd00:53::2, besides 127.0.0.1       |
+| `now`       | the value of `time.time()`, which then stays the same                          |
 | `folder`    | a folder with a short name, because a Unix socket's path has at most 107 bytes |
 """
 
@@ -17,6 +18,7 @@ from __future__ import annotations
 
 import contextlib
 import tempfile
+import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
 from pathlib import Path
@@ -114,3 +116,11 @@ def folder() -> Iterator[Path]:
     """Return a folder whose path is short enough for Unix sockets."""
     with tempfile.TemporaryDirectory(prefix="bed-") as path:
         yield Path(path)
+
+
+@pytest.fixture
+def now(monkeypatch: pytest.MonkeyPatch) -> float:
+    """Stop `time.time()` at a whole second, and return its value."""
+    stopped = float(int(time.time()))
+    monkeypatch.setattr(time, "time", lambda: stopped)
+    return stopped

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import http.client
 import inspect
 import os
 import queue
@@ -24,6 +25,7 @@ import subprocess
 import sys
 import threading
 import time
+import urllib.request
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from pathlib import Path
@@ -56,7 +58,9 @@ _WAITS = (
     (subprocess.Popen, "wait"),
     (Future, "result"),
 )
-_STOPWATCHES = ("monotonic", "perf_counter", "process_time", "thread_time")
+_STOPWATCHES = ("monotonic", "perf_counter", "process_time", "thread_time", "time")
+# These modules set the timeout of a socket for their callers.
+_PASS_TIMEOUTS_ON = {socket.__file__, http.client.__file__, urllib.request.__file__}
 _real_time = time.monotonic
 
 # The rules that the running test has broken. An exception alone could get lost in a thread.
@@ -122,11 +126,14 @@ def _replacements() -> list[tuple[object, str, Callable[..., Any]]]:
 def _checked(function: Callable[..., Any], check: Callable[..., None]) -> Callable[..., Any]:
     """Wrap a function. If a test or a library calls it, `check` gets the file and the arguments.
 
-    The package's own waits follow its clock. Threads of earlier tests do not count.
+    The package itself may poll. Threads of earlier tests do not count.
     """
 
     def wrapper(*args: object, **kwargs: object) -> object:
-        caller = sys._getframe(1).f_code.co_filename
+        frame = sys._getframe(1)
+        while frame.f_code.co_filename in _PASS_TIMEOUTS_ON and frame.f_back:
+            frame = frame.f_back
+        caller = frame.f_code.co_filename
         if (caller.startswith(_TESTS) or "site-packages" in caller) and not _is_earlier_thread():
             check(os.path.basename(caller), *args, **kwargs)
         return function(*args, **kwargs)

@@ -4,6 +4,7 @@ contributing/tests.md describes the suites.
 """
 
 import enum
+import functools
 import re
 from contextvars import ContextVar
 from pathlib import Path
@@ -44,6 +45,7 @@ def suite_of(test: pytest.Item) -> Suite:
     return _suite_of_folder(test.path) or next(marked, Suite.FAST)
 
 
+@functools.cache
 def has_no_fast_tests(path: Path) -> bool:
     """Return True if a whole folder or module belongs to slower suites. This imports nothing."""
     if _suite_of_folder(path):

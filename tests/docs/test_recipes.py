@@ -102,6 +102,7 @@ def test_add_a_protocol(tmp_path: Path) -> None:
     assert "beanstalk" in (tmp_path / "docs/schemes/index.md").read_text()
 
 
+@pytest.mark.smoke
 def test_add_a_rule_of_lint(tmp_path: Path) -> None:
     """The new rule passes its test, and appears in the reference."""
     check_style(tmp_path, follow((ROOT / "contributing/lint-rules.md").read_text(), tmp_path))

@@ -15,6 +15,8 @@ from tests.bed.lateness import as_if_punctual
 from tests.bed.pages import ScriptedHTTP, page
 from tests.bed.sockets import Server, hang
 
+pytestmark = pytest.mark.slow
+
 Run = Callable[..., subprocess.CompletedProcess[str]]
 MANY = """
 import pytest
@@ -95,7 +97,7 @@ def test_each_target_has_its_own_result(run: Run, pages: ScriptedHTTP, enter: En
     closed = enter(Server(hang, opened=False)).address
     tests = f"""
 import pytest
-pytestmark = [pytest.mark.slow, pytest.mark.precheck("{pages.url}/a")]
+pytestmark = pytest.mark.precheck("{pages.url}/a")
 
 @pytest.mark.precheck("{pages.url}/b", "{closed}", timeout=2)
 def test_both(): pass

@@ -91,6 +91,7 @@ def test_what_a_check_returns_and_raises() -> None:
     assert "the model is loading" in repr(seen["explains"])
 
 
+@pytest.mark.slow
 def test_a_check_with_yield() -> None:
     """Calling such a function runs none of its code.
 
@@ -217,6 +218,7 @@ def test_a_hanging_asynchronous_check_has_the_same_cause_as_a_plain_one(
         assert "failed" in dict(raising.failures)
 
 
+@pytest.mark.slow
 def test_line_in_the_check(loop: asyncio.AbstractEventLoop) -> None:
     """The message names the line in the check, and not one in a library or a decorator."""
     line = inspect.stack(0)[0].lineno
@@ -287,6 +289,7 @@ def test_without_an_event_loop() -> None:
         assert "no event loop" in repr(running.dependencies[0].state.verdict)
 
 
+@pytest.mark.slow
 def test_start_before_the_event_loop(loop: asyncio.AbstractEventLoop) -> None:
     """`serve` and `start` need the loop. After `wait`, the checks wait for it."""
     used = []

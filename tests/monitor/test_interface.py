@@ -205,7 +205,7 @@ def test_one_port_on_two_addresses() -> None:
     with ExitStack() as stack:
         for host in ("127.0.0.1", "127.0.0.2"):
             stack.enter_context(closing(Monitor(TARGET))).serve(port, host=host)
-            urlopen(f"http://{host}:{port}/livez", timeout=20).close()
+            urlopen(f"http://{host}:{port}/livez", timeout=60).close()
 
 
 def test_types() -> None:

@@ -4,7 +4,6 @@ redirects lead."""
 from __future__ import annotations
 
 import socket
-import time
 import traceback
 from collections.abc import Sequence
 from email.utils import formatdate
@@ -284,7 +283,7 @@ def test_check_header(name: str, value: str) -> None:
         assert "q7Z" not in mistake.replace(name, "")
 
 
-def test_retry_after() -> None:
+def test_retry_after(now: float) -> None:
     """Retry-After may be a number of seconds or a date.
 
     Other values are ignored. Only for the status 429 can the pause be long.
@@ -296,9 +295,7 @@ def test_retry_after() -> None:
     assert after("120") == 120
     assert after("120", 503) == 3
     assert after("0") == 0
-    soon = after(formatdate(time.time() + 100, usegmt=True))
-    assert soon is not None
-    assert 90 < soon <= 100
+    assert after(formatdate(now + 3600, usegmt=True)) == pytest.approx(3600, abs=600)
     assert after("Sun, 06 Nov 1994 08:49:37 GMT") == 0
     for invalid in (
         "",

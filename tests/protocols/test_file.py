@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import socket
 import tempfile
-import time
 from pathlib import Path
 
 import pytest
@@ -83,14 +82,13 @@ def test_min_size_needs_a_large_enough_file(tmp_path: Path, ask: Ask) -> None:
     assert ask(f"file://{tmp_path}#min-size=1").seen == f"{tmp_path} is not a regular file"
 
 
-def test_max_age_needs_a_recent_change(tmp_path: Path, ask: Ask) -> None:
+def test_max_age_needs_a_recent_change(tmp_path: Path, ask: Ask, now: float) -> None:
     """With `max-age`, the file must have changed recently.
 
     If the time of the change is in the future, it counts as now.
     """
     heartbeat = tmp_path / "heartbeat"
     heartbeat.touch()
-    now = time.time()
     for age, ready in ((0, True), (50, True), (70, False), (-3600, True)):
         os.utime(heartbeat, (now - age, now - age))
         assert ask(f"file://{heartbeat}#max-age=1m").ready is ready

@@ -356,26 +356,25 @@ def test_502_and_504_come_from_a_proxy(enter: Enter, ask: Ask) -> None:
         assert "the service behind it" in verdict.hint
 
 
-def test_fault_24_retry_after(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_fault_24_retry_after(pages: ScriptedHTTP, ask: Ask, now: float) -> None:
     """If a reply has the status 429, the gate waits as long as its Retry-After header requires, but
     at most five minutes. After the status 503, it waits at most three seconds, because the page may
     soon be back.
 
     The header may contain seconds or a date.
     """
-    for answer, cause, least, most in (
-        (later(7), "overloaded", 7, 7),
-        (later(2, 503), "not-ready", 2, 2),
-        (later(600, 503), "not-ready", 3, 3),
-        (later(100_000), "overloaded", 300, 300),
-        (later(formatdate(time.time() + 60, usegmt=True)), "overloaded", 30, 60),
-        (later(formatdate(time.time() - 60, usegmt=True)), "overloaded", 0, 0),
+    for answer, cause, pause in (
+        (later(7), "overloaded", 7),
+        (later(2, 503), "not-ready", 2),
+        (later(600, 503), "not-ready", 3),
+        (later(100_000), "overloaded", 300),
+        (later(formatdate(now + 3600, usegmt=True)), "overloaded", 300),
+        (later(formatdate(now - 60, usegmt=True)), "overloaded", 0),
     ):
         pages.on("/", answer)
         verdict = ask(f"{pages.url}/")
         assert verdict.cause == cause
-        assert verdict.retry_after is not None
-        assert least <= verdict.retry_after <= most
+        assert verdict.retry_after == pause
     pages.on("/", later(90))
     assert ask(f"{pages.url}/").seen == (
         "GET / returned 429 Too Many Requests, expected 2xx; "
