@@ -524,3 +524,11 @@ def test_notes_are_in_the_log(caplog: pytest.LogCaptureFixture) -> None:
     with pytest.raises(WaitTimeout):
         wait("redis://127.0.0.1:1?magic=1#name=cache", timeout=0.01)
     assert caplog.messages == ["cache: the gate does not know ?magic=, and ignores it"]
+
+
+def test_both_forms_start_without_a_variable() -> None:
+    """With `#on-timeout=start`, a missing variable does not stop `wait` or `wait_async`."""
+    target = "env(NO_SUCH_URL)#timeout=1h#on-timeout=start"
+    for outcome in (wait(target), asyncio.run(wait_async(target))):
+        assert outcome.ready
+        assert len(outcome.started_without) == 1

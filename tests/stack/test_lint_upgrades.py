@@ -11,7 +11,7 @@ from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.shell.suggestions import suggest
 from service_precheck.stack.suggest.plan import plan
 from service_precheck.stack.suggest.suggestion import any_of
-from tests.stack.builders import Json, graph_of, service, shell, three, with_pod, workload
+from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 LIMIT = "#timeout=5m#on-timeout=start"
 ONE_POD = "#jsonpath=.status.readyReplicas:>0"
@@ -278,3 +278,12 @@ def test_suggest_does_not_wait_for_every_member(variables: dict[str, str]) -> No
         targets.append(any_of(check.target for check in suggestion.checks.values()))
     assert all(name in "".join(targets) for name in NAMES)
     assert found(workload("shop", *targets)) == []
+
+
+@pytest.mark.parametrize(("client", "warnings"), [("shop", 1), ("zk", 0)])
+def test_members_may_count_each_other(client: str, warnings: int) -> None:
+    """The members of a cluster may need all of their peers to form it. A client does not."""
+    target = "zk#min=3"
+    manifests = [three(target)] if client == "zk" else [three(), workload(client, target)]
+    everything = findings(graph_of(*manifests, headless("zk", early=True)))
+    assert [finding.rule for finding in everything] == [Rule.QUORUM] * warnings

@@ -222,6 +222,13 @@ def test_metadata(reply: bytes, options: str, cause: str, words: str, ask: Ask) 
     assert words in verdict.seen
 
 
+def test_broker_zero_as_the_controller(ask: Ask) -> None:
+    """Many charts number their brokers from 0. Only -1 means that there is no controller."""
+    with Broker() as broker:
+        broker.replies["Metadata"] = metadata([(0, broker.host, broker.port)], controller=0)
+        assert ask(f"kafka://{broker.address}").ready
+
+
 def test_missing_replica(ask: Ask) -> None:
     """A topic can be ready despite the error REPLICA_NOT_AVAILABLE.
 

@@ -416,3 +416,39 @@ def test_a_proxy_that_knows_only_ping(ask: Ask) -> None:
 
     with Server(behave) as server:
         assert ask(f"redis://{server.address}").ready
+
+
+# -- roles
+
+
+def lines(fields: str) -> bytes:
+    return bulk("\r\n".join(fields.split()))
+
+
+OWN_SLOTS = bulk("a1 10.0.0.9:6379@16379 myself,master - 0 0 1 connected 0-5460")
+NO_SLOTS = bulk("a1 10.0.0.9:6379@16379 myself,master - 0 0 1 connected")
+PARTLY_SERVED = lines("cluster_state:ok cluster_slots_ok:5461")
+REQUIRES_TWO = b"*2\r\n" + bulk("min-replicas-to-write") + bulk("2")
+
+
+@pytest.mark.parametrize(
+    ("fields", "further_replies", "expected"),
+    [
+        ("master_failover_state:no-failover", b"", ""),
+        ("master_failover_state:waiting-for-sync", b"", "read-only"),
+        ("shutdown_in_milliseconds:900", b"", "read-only"),
+        ("paused_actions:write", b"", "read-only"),
+        ("maxmemory:100 used_memory:100 maxmemory_policy:noeviction", b"", ""),
+        ("maxmemory:100 used_memory:101 maxmemory_policy:noeviction", b"", "alarm"),
+        ("min_slaves_good_slaves:0", b"", "read-only"),
+        ("min_slaves_good_slaves:1", REQUIRES_TWO, "read-only"),
+        ("min_slaves_good_slaves:2", REQUIRES_TWO, ""),
+        ("cluster_enabled:1", PARTLY_SERVED + OWN_SLOTS, ""),
+        ("cluster_enabled:1", PARTLY_SERVED + NO_SLOTS, "not-ready"),
+        ("cluster_enabled:1", lines("cluster_state:fail cluster_slots_ok:5461"), "too-few"),
+    ],
+)
+def test_a_primary_must_take_writes(fields: str, further_replies: bytes, expected: str) -> None:
+    """The probe concludes from INFO whether the server would accept a write."""
+    replies = Replies(lines(f"role:master {fields}") + further_replies)
+    assert cause(lambda: state.check_primary(Client(replies))) == expected

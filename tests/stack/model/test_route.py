@@ -86,6 +86,8 @@ NOT_SHOP = {"matchExpressions": [{"key": "app", "operator": "NotIn", "values": [
         ({"ports": [{"port": 5432}]}, True),
         ({"ports": [{"port": "sql"}]}, True),
         ({"ports": [{"port": 5000, "endPort": 6000}]}, True),
+        ({"ports": [{"port": 5000, "endPort": 5432}]}, True),
+        ({"ports": [{"port": 5000, "endPort": 5431}]}, False),
         ({"ports": [{"port": 80}]}, False),
         ({"ports": [{"port": 5432, "protocol": "UDP"}]}, False),
         ({"from": [{"podSelector": {"matchLabels": {"app": "shop"}}}]}, True),

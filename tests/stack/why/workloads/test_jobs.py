@@ -34,3 +34,11 @@ def test_a_sidecar_keeps_a_job_open(seconds: int, kind: str) -> None:
         found = expect(snapshot, "shop", Fault(Trouble.JOB, "job/migrate", "0", "proxy", "5 min"))
         assert "restartPolicy: Always" in found.advice
         assert editable(found.cause.objects[0]) in found.advice
+
+
+@pytest.mark.parametrize(("failed", "words"), [(1, "is retrying"), (2, "keeps failing")])
+def test_a_job_that_tries_again(failed: int, words: str) -> None:
+    """The second attempt may well succeed. After two failures, waiting is unlikely to help."""
+    snapshot = Snapshot.of("84")
+    snapshot.manifest("Job", "migrate")["status"]["failed"] = failed
+    assert words in snapshot.text("shop")
