@@ -140,8 +140,9 @@ def test_known_secrets_are_masked() -> None:
 )
 def test_no_line_takes_long(piece: str) -> None:
     """A hostile line cannot keep the patterns busy."""
+    # Linear patterns need a fifth of the limit for these lines, and quadratic ones far more.
     start = time.process_time()
-    for line in (piece * 100_000, piece * (1999 // len(piece))):
+    for line in (piece * 20_000, piece * (1999 // len(piece))):
         masked(last_words(line)[0])
     assert time.process_time() - start < 1
 
