@@ -34,16 +34,15 @@ for _, name, _ in pkgutil.walk_packages(service_precheck.__path__, "service_prec
 """
 MONITOR = """
 import sys
-from urllib.request import Request, urlopen
+from urllib.request import urlopen
 from service_precheck import Monitor, wait
 
 url, port = sys.argv[1:]
 wait(url)
 Monitor(url).serve(int(port), host="127.0.0.1")
 wait(f"http://127.0.0.1:{port}/readyz")
-for path, kind in (("healthz", "application/json"), ("healthz", "text/html"), ("metrics", "")):
-    request = Request(f"http://127.0.0.1:{port}/{path}", headers={"Accept": kind})
-    print(urlopen(request).headers.get_content_type())
+for path in ("healthz", "", "metrics"):
+    print(urlopen(f"http://127.0.0.1:{port}/{path}").headers.get_content_type())
 """
 
 
@@ -94,7 +93,8 @@ def test_modules_load(bare: Environment) -> None:
     assert done.status == 0, done.stderr
     assert set(done.stdout.split()) == {
         *("cli.completion", "cli.demo", "cli.demo_services", "cli.graph", "cli.lint"),
-        *("cli.stacks", "cli.suggest", "cli.why", "kubernetes.kubeconfig", "kubernetes.yaml"),
+        *("cli.stacks", "cli.suggest", "cli.why"),
+        *("kubernetes.kubeconfig", "kubernetes.kubeconfig_fields", "kubernetes.yaml"),
         *("report.display", "report.live", "report.table"),
         *("net.aws.chain", "protocols.mysql.rsa", "protocols.nats.nkeys", "protocols.sql.worker"),
     }
@@ -114,7 +114,8 @@ def test_library_and_monitor(bare: Environment, pages: ScriptedHTTP) -> None:
     """The library waits, and the monitor serves JSON, HTML and metrics."""
     pages.on("*", page(200))
     done = bare.run("python", "-c", MONITOR, pages.url, str(free_port()))
-    assert done.stdout.split() == ["application/json", "text/html", "text/plain"], done.stderr
+    types = ["application/health+json", "text/html", "text/plain"]
+    assert done.stdout.split() == types, done.stderr
 
 
 def test_pytest_plugin(tmp_path: Path) -> None:
