@@ -17,6 +17,14 @@ def test_a_long_text_is_cut(tmp_path: Path, character: str) -> None:
     assert file.read_text("utf-8").endswith(f"{character}...\n")
 
 
+def test_a_new_text_replaces_the_old_one(tmp_path: Path) -> None:
+    """Nothing remains of a longer text."""
+    file = tmp_path / "log"
+    file.write_text("db refused the connection")
+    TerminationLog(str(file)).write("timeout")
+    assert file.read_text() == "timeout"
+
+
 def test_a_missing_file_stays_missing(tmp_path: Path) -> None:
     """Only the kubelet creates the file."""
     TerminationLog(str(tmp_path / "log")).write("text")
