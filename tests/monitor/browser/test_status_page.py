@@ -257,16 +257,15 @@ def test_timeline(page: Page, width: int) -> None:
     db = Dependency(leaf("db"), Condition.DEGRADED, degradation="calls failed", calls=calls)
     page.update(Health((db,), was_ready=True, timelines=(Timeline("db", samples, totals),)))
 
-    def box(selector: str) -> dict[str, float]:
-        script = "return document.querySelector(arguments[0]).getBoundingClientRect()"
-        return dict(page.run(script, selector))
-
-    picture, bars, line = box("svg"), box("path.failures"), box("path.latency")
+    # The chart moves with each update of the page, so one script must measure all of its parts.
+    script = "return arguments[0].map(part => document.querySelector(part).getBoundingClientRect())"
+    parts = ["svg", "path.failures", "path.latency", "g .up", "g .degraded"]
+    picture, bars, line, up, degraded = page.run(script, parts)
     assert 0.7 * width < picture["width"] < width
     assert bars["width"] / picture["width"] == pytest.approx(1 / 3, abs=0.01)
     assert bars["height"] / line["height"] == pytest.approx(0.5 / 0.75, abs=0.05)
-    assert box("g .up")["right"] == pytest.approx(bars["left"], abs=1)
-    assert box("g .degraded")["left"] == pytest.approx(bars["left"], abs=1)
+    assert up["right"] == pytest.approx(bars["left"], abs=1)
+    assert degraded["left"] == pytest.approx(bars["left"], abs=1)
     caption = page.browser.find_element(By.TAG_NAME, "figcaption").text
     assert "calls: 40 ms, peak 40 ms" in caption
     assert "100 of 410 calls failed (24.4%)" in caption
