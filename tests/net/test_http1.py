@@ -295,7 +295,7 @@ def test_retry_after(now: float) -> None:
     assert after("120") == 120
     assert after("120", 503) == 3
     assert after("0") == 0
-    assert after(formatdate(now + 250, usegmt=True)) == pytest.approx(250, abs=45)
+    assert after(formatdate(now + 100, usegmt=True)) == 100
     assert after("Sun, 06 Nov 1994 08:49:37 GMT") == 0
     for invalid in (
         "",

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 import string
+import time
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -153,7 +154,8 @@ class Response:
             from email.utils import parsedate_to_datetime  # noqa: PLC0415 slow import
 
             try:
-                wait = (parsedate_to_datetime(text) - datetime.now(UTC)).total_seconds()
+                now = datetime.fromtimestamp(time.time(), UTC)
+                wait = (parsedate_to_datetime(text) - now).total_seconds()
             # A date without a known time zone raises TypeError.
             except (ValueError, TypeError, OverflowError, IndexError):
                 return None

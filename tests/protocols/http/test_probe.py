@@ -368,7 +368,7 @@ def test_fault_24_retry_after(pages: ScriptedHTTP, ask: Ask, now: float) -> None
         (later(2, 503), "not-ready", 2),
         (later(600, 503), "not-ready", 3),
         (later(100_000), "overloaded", 300),
-        (later(formatdate(now + 3600, usegmt=True)), "overloaded", 300),
+        (later(formatdate(now + 60, usegmt=True)), "overloaded", 60),
         (later(formatdate(now - 60, usegmt=True)), "overloaded", 0),
     ):
         pages.on("/", answer)
