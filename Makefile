@@ -177,7 +177,7 @@ test-cluster: dist/image.stamp
 	$(PYTEST) tests/cluster -n 3 --dist loadfile -m cluster $(ARGS)
 
 test-unknown:
-	$(error there is no suite "$(SUITE)"; use one of: $(TEST_SUITES))
+	$(error "$(SUITE)" is not a suite; use one of: $(TEST_SUITES))
 
 bench-local: dist/image.stamp
 	$(SERVERS) base services docker
@@ -194,7 +194,7 @@ bench-outages: .venv/dev.stamp .venv/outages/stamp
 	$(BIN)/python -m bench.outages $(ARGS)
 
 bench-unknown:
-	$(error there is no suite "$(SUITE)"; use one of: $(BENCH_SUITES))
+	$(error "$(SUITE)" is not a suite; use one of: $(BENCH_SUITES))
 
 # The environments, and the files in dist.
 

@@ -77,18 +77,18 @@ def short_collections() -> None:
 
 
 @pytest.fixture(scope="session")
-def stranger() -> Iterator[Authority]:
+def unused_authority() -> Iterator[Authority]:
     """Return a certificate authority that issues nothing."""
     with Authority() as authority:
         yield authority
 
 
 @pytest.fixture(autouse=True)
-def cheap_roots(stranger: Authority) -> Iterator[None]:
+def cheap_roots(unused_authority: Authority) -> Iterator[None]:
     """Spare the fast tests the system's root certificates, which take 0.2 s to read."""
     with pytest.MonkeyPatch.context() as patch:
         if suites.current.get() is Suite.FAST:
-            patch.setenv("SSL_CERT_FILE", str(stranger.file))
+            patch.setenv("SSL_CERT_FILE", str(unused_authority.file))
         yield
 
 

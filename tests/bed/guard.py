@@ -68,7 +68,7 @@ violations: list[str] = []
 
 
 class StoppedClock:
-    """A replacement for the module `clock` that does not advance by itself."""
+    """A replacement for the module `clock` that does not advance on its own."""
 
     def __init__(self) -> None:
         self._now = clock.monotonic()
