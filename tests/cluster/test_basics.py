@@ -6,6 +6,7 @@ import json
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -84,6 +85,26 @@ def test_pod_waits_for_a_name(namespace: Namespace) -> None:
     until(lambda: namespace.get("pod", "shop")["status"]["phase"] == "Running", namespace.problems)
     assert set(namespace.restarts().values()) == {0}
     assert "resolves to" in namespace.kubectl("logs", "shop", "-c", "precheck")
+
+
+def test_pod_waits_until_dns_has_its_own_name(namespace: Namespace) -> None:
+    """The kubelet's line for the pod in /etc/hosts does not open the gate, but `hostAliases` do."""
+    pod: Any = waiting_pod(f"shop-0.shop.{namespace.name}.svc.cluster.local", "legacy.example")
+    pod["metadata"]["labels"] = {"app": "shop"}
+    aliases = [{"ip": "192.0.2.1", "hostnames": ["legacy.example"]}]
+    pod["spec"] |= {"hostname": "shop-0", "subdomain": "shop", "hostAliases": aliases}
+    namespace.apply(pod)
+
+    def log() -> str:
+        return namespace.kubectl("logs", "shop", "-c", "precheck", check=False)
+
+    until(lambda: "publishNotReadyAddresses" in log(), namespace.problems)
+    assert "ready: legacy.example: resolves to 192.0.2.1 in /etc/hosts" in log()
+    spec = {"clusterIP": "None", "selector": {"app": "shop"}, "publishNotReadyAddresses": True}
+    namespace.apply(
+        {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "shop"}, "spec": spec}
+    )
+    until(lambda: namespace.get("pod", "shop")["status"]["phase"] == "Running", namespace.problems)
 
 
 def test_dns_denies_only_missing_namespaces(namespace: Namespace) -> None:

@@ -225,6 +225,21 @@ def test_a_wildcard_in_a_search_domain_is_not_ready(names: ScriptedDNS) -> None:
     assert probe("x.corp.example.", names).ready
 
 
+@pytest.mark.parametrize("option", ["", "#expect=10.9.0.7"])
+def test_a_pod_asks_dns_for_its_own_name(names: ScriptedDNS, tmp_path: Path, option: str) -> None:
+    """Other pods cannot see the kubelet's line in /etc/hosts, so it does not count."""
+    own = "db-0.db.shop.svc.cluster.local"
+    hosts = tmp_path / "hosts"
+    hosts.write_text(f"# Kubernetes-managed hosts file.\n10.9.0.7\t{own}\tdb-0\n")
+    for name in (own, "db-0.db"):
+        verdict = probe(f"{name}{option}", names, hosts=hosts)
+        assert verdict.cause == "name-not-found"
+        assert "publishNotReadyAddresses" in verdict.hint
+    assert probe("db-1.db", names, hosts=hosts).hint == ""
+    names.add(own, "A", "10.9.0.7")
+    assert probe(f"{own}{option}", names, hosts=hosts).seen == "resolves to 10.9.0.7"
+
+
 def test_an_address_in_etc_hosts_is_ready(names: ScriptedDNS, tmp_path: Path) -> None:
     """If an address comes from /etc/hosts, the verdict names that file."""
     hosts = tmp_path / "hosts"

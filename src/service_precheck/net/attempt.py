@@ -143,7 +143,7 @@ class Attempt:
         if is_address(host):
             return (host,)
         return self.resolver.addresses(
-            host, self.deadline, hold, self.sends_login, listed, self.since
+            host, self.deadline, hold, self.sends_login, listed, self.since, self.note
         )
 
     def describe(self, host: str, address: str, port: int) -> str:

@@ -6,15 +6,21 @@ usually answers it from its cache.
 """
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
+from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.addresses import host_port, is_address, one_spelling, read_port
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.dns import message
 from service_precheck.net.dns.exchange import Server
+from service_precheck.net.dns.replicas import confirmations
 from service_precheck.net.dns.resolver import Found
 from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import FLAG, NUMBER, TEXT, ValueKind, Wrong, choice
+
+_OWN_NAME_HINT = (
+    "this is the pod's own name; DNS has it before the pod is ready only if the headless Service "
+    "has publishNotReadyAddresses: true"
+)
 
 
 def _read_server(text: str) -> Server:
@@ -81,6 +87,29 @@ def _problem(text: str, record: str) -> str:
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the name has at least `min` values, including every value in `expect`."""
+    try:
+        verdict = _check_values(target, attempt)
+        if attempt.memory.get("had_other_values"):
+            # Another DNS replica may still have the old values in its cache.
+            for _ in confirmations(attempt.deadline):
+                _check_values(target, attempt)
+    except NotReady as error:
+        if error.verdict.cause in (Cause.TOO_FEW, Cause.MISSING_OBJECT):
+            attempt.memory["had_other_values"] = True
+        if _is_own_name(target, attempt) and not error.verdict.hint:
+            raise NotReady(error.verdict.replace(hint=_OWN_NAME_HINT)) from None
+        raise
+    attempt.memory["had_other_values"] = False
+    return verdict
+
+
+def _is_own_name(target: Target, attempt: Attempt) -> bool:
+    """Return True if the target is the pod's name in DNS, with or without its last parts."""
+    own_name, name = attempt.resolver.files.hosts().own_name, target.host.rstrip(".").lower()
+    return "." in name and f"{own_name}.".startswith(f"{name}.")
+
+
+def _check_values(target: Target, attempt: Attempt) -> Verdict:
     record = target.text("type")
     rtypes = (message.TYPES[record],) if record else (message.A, message.AAAA)
     found = _find(target, attempt, rtypes)
@@ -117,6 +146,9 @@ def _find(target: Target, attempt: Attempt, rtypes: tuple[int, ...]) -> Found:
         absolute=target.flag("absolute"),
         wildcard=bool(target.text("wildcard")),
         since=attempt.since,
+        # Other pods cannot see this pod's hosts file, so its own line there proves nothing.
+        own_pod=False,
+        warn=attempt.note,
     )
 
 

@@ -189,7 +189,8 @@ def _names(target: Target, host: str, files: Files) -> Iterator[str]:
     """Yield the names that the gate tries for a host, in order, and the DNS servers."""
     given = dict(target.given)
     server = given.get("server")
-    if not server and not given.get("type") and (listed := files.addresses(host)):
+    listed = files.addresses(host, own_pod=target.scheme.name != "dns")
+    if not server and not given.get("type") and listed:
         # Without a hosts file, only localhost has a fixed address.
         has_file = files.hosts_path != os.devnull
         source = f"according to {files.hosts_path}" if has_file else "by definition"

@@ -120,13 +120,32 @@ def test_a_hosts_file() -> None:
     hosts = parse_hosts(
         "10.0.0.1 db DB.Shop. # the database\nfd00::1 db\n10.0.0.1 db\n"
         "no-address x\n10.0.0.2\n#10.0.0.3 y\n"
-    )
+    ).all
     assert hosts["db"] == ("10.0.0.1", "fd00::1")
     assert hosts["db.shop"] == ("10.0.0.1",)
     assert "x" not in hosts
     assert "y" not in hosts
     assert hosts["localhost"] == ("127.0.0.1", "::1")
-    assert parse_hosts("127.0.0.2 localhost")["localhost"] == ("127.0.0.2",)
+    assert parse_hosts("127.0.0.2 localhost").all["localhost"] == ("127.0.0.2",)
+
+
+@pytest.mark.parametrize(
+    ("heading", "line", "is_own"),
+    [
+        ("# Kubernetes-managed hosts file.", "db-0.db.shop.svc.cluster.local db-0", True),
+        ("# Kubernetes-managed hosts file.", "db-0", True),
+        ("# Kubernetes-managed hosts file (host network).", "db-0", False),
+        ("# Entries added by HostAliases.", "db-0.db.shop.svc.cluster.local db-0", False),
+        ("", "db-0.example.org db-0", False),
+        ("", "db-0", False),
+    ],
+)
+def test_the_line_of_the_own_pod(heading: str, line: str, is_own: bool) -> None:
+    """We recognise the line that the kubelet writes for a pod, with and without a subdomain. The
+    lines of a node, of `hostAliases` and of other machines are different."""
+    hosts = parse_hosts(f"{heading}\n10.0.0.1\t{line}\n", hostname="db-0")
+    assert hosts.all["db-0"] == ("10.0.0.1",)
+    assert ("db-0" in hosts.others) != is_own
 
 
 def test_changed_files_are_read_again(tmp_path: Path) -> None:

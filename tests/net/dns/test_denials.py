@@ -172,7 +172,7 @@ def test_denials_with_a_short_or_unknown_lifetime_are_ignored(
     result = poll(clock, zone, 10)
     assert result.found is not None
     assert len(zone.queries) > 30
-    assert clock.now - 1001 < 0.06
+    assert min(query.at for query in zone.queries if query.at >= 1001) - 1001 < 0.06
 
 
 @pytest.mark.slow

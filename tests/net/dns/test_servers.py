@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -11,11 +12,13 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine import schedule
 from service_precheck.net.dns import message
+from service_precheck.net.dns.replicas import CONFIRMATIONS
 from service_precheck.net.dns.resolver import Found, Resolver
 from service_precheck.system import clock
 from tests.bed.fixtures import Enter
 from tests.bed.names import ScriptedDNS
 from tests.bed.nameservers import Authoritative, Bind, CoreDNS, Dnsmasq, Knot, NameServer, Unbound
+from tests.bed.process import Gate
 from tests.net.dns.simulated import Set
 
 pytestmark = pytest.mark.system
@@ -217,7 +220,7 @@ def test_no_query_is_sent_while_a_real_cache_has_a_denial(
     assert wait.asleep == 0
     # The resolver knows only to within two seconds when the denial ends. During these seconds, it
     # sends ten queries per second.
-    assert wait.asked <= 3 + 25
+    assert wait.asked <= 3 + 25 + CONFIRMATIONS
     # The denial ends at most TTL seconds after the wait began. The limit is higher because the
     # machine may be slow.
     assert wait.waited < TTL + 1.2 + 2
@@ -238,3 +241,25 @@ def test_an_authoritative_server_is_not_a_cache(enter: Enter, kind: type[Authori
     assert pauses[-1] is None
     server.add("db.example", "A", "192.0.2.1")
     assert find(resolver, NAME, "A").values == ("192.0.2.1",)
+
+
+def test_two_replicas_of_coredns(enter: Enter) -> None:
+    """Two CoreDNS processes share an address, and their denials end at different times. When a
+    gate opens, its application can resolve the name through either of them."""
+    names = [f"db-{number}.example" for number in range(12)]
+    stale = enter(CoreDNS(negative_ttl=2 * TTL, cache=30))
+    option = "#server={}:{}#type=A".format(*stale.address)
+    gates = [enter(Gate(name + option)) for name in names]
+    for gate in gates:
+        gate.wait_output("[name-not-found]")
+    # The kernel gives each query to one of the processes, depending on its source port.
+    fresh = enter(CoreDNS(negative_ttl=TTL, cache=30, port=stale.port))
+    for server in (stale, fresh):
+        for name in names:
+            server.add(name, "A", "192.0.2.1")
+
+    def can_resolve(gate: Gate, name: str) -> bool:
+        return gate.wait().status == 0 and all(stale.values(name) for _ in range(10))
+
+    with ThreadPoolExecutor(len(names)) as applications:
+        assert all(applications.map(can_resolve, gates, names))

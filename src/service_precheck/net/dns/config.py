@@ -8,6 +8,9 @@ from service_precheck.net.addresses import is_address, is_name
 from service_precheck.system.files import file_version
 
 DNS_PORT = 53
+# The kubelet writes these comments before its own lines, and before those of `hostAliases`.
+KUBELET_HEADING = "# Kubernetes-managed hosts file."
+HOST_ALIASES_HEADING = "# Entries added by HostAliases."
 
 
 class Config(NamedTuple):
@@ -36,6 +39,17 @@ class Config(NamedTuple):
         return next((s.removesuffix(services) for s in self.search if s.endswith(services)), "")
 
 
+class Hosts(NamedTuple):
+    """The addresses of each name in `/etc/hosts`.
+
+    `others` leaves out the kubelet's lines for this pod. `own_name` is the pod's full name, or "".
+    """
+
+    all: dict[str, tuple[str, ...]]
+    others: dict[str, tuple[str, ...]]
+    own_name: str
+
+
 class Files:
     """The parsed `/etc/resolv.conf` and `/etc/hosts`. They are read again when they change."""
 
@@ -45,7 +59,7 @@ class Files:
         self.resolv_path = resolv_path
         self.hosts_path = hosts_path
         self._resolv: tuple[object, Config] | None = None
-        self._hosts: tuple[object, dict[str, tuple[str, ...]]] | None = None
+        self._hosts: tuple[object, Hosts] | None = None
 
     def config(self) -> Config:
         """Return the resolver's current settings."""
@@ -66,12 +80,20 @@ class Files:
             self._resolv = (version, parsed)
         return self._resolv[1]
 
-    def addresses(self, name: str) -> tuple[str, ...]:
-        """Return the addresses of a name in `/etc/hosts`."""
+    def hosts(self) -> Hosts:
+        """Return the current content of `/etc/hosts`."""
         version = file_version(self.hosts_path)
         if self._hosts is None or self._hosts[0] != version:
-            self._hosts = (version, parse_hosts(_read(self.hosts_path) or ""))
-        return self._hosts[1].get(name.rstrip(".").lower(), ())
+            self._hosts = (version, parse_hosts(_read(self.hosts_path) or "", os.uname().nodename))
+        return self._hosts[1]
+
+    def addresses(self, name: str, *, own_pod: bool = True) -> tuple[str, ...]:
+        """Return the addresses of a name in `/etc/hosts`.
+
+        With `own_pod=False`, ignore the lines that the kubelet has written for this pod.
+        """
+        hosts = self.hosts()
+        return (hosts.all if own_pod else hosts.others).get(name.rstrip(".").lower(), ())
 
 
 def _read(path: str) -> str | None:
@@ -124,18 +146,40 @@ def parse_resolv_conf(
     )
 
 
-def parse_hosts(text: str) -> dict[str, tuple[str, ...]]:
-    """Parse hosts(5) and return the addresses of each name, in the order of the file.
+def parse_hosts(text: str, hostname: str = "") -> Hosts:
+    """Parse hosts(5). The addresses of a name have the order of the file.
 
-    `localhost` always has addresses, even if the file does not list it (RFC 6761 section 6.3).
+    The kubelet's line for a pod is `ADDRESS HOST.SUBDOMAIN.NAMESPACE.svc.DOMAIN HOST`. If the pod
+    has no subdomain, it is `ADDRESS HOST`, with the pod's `hostname`.
     """
+    before_aliases, _, aliases = text.partition(HOST_ALIASES_HEADING)
+    lines = _host_lines(before_aliases)
+    others, own_name = [], ""
+    for address, names in lines:
+        if len(names) == 2 and names[0].startswith(f"{names[1]}.") and ".svc." in names[0]:
+            own_name = names[0]
+        elif not (text.startswith(KUBELET_HEADING) and names == [hostname]):
+            others.append((address, names))
+    alias_lines = _host_lines(aliases)
+    return Hosts(_by_name(lines + alias_lines), _by_name(others + alias_lines), own_name)
+
+
+def _host_lines(text: str) -> list[tuple[str, list[str]]]:
+    """Return the address and the names in each valid line."""
+    lines = (line.split("#")[0].split() for line in text.splitlines())
+    return [
+        (words[0], [name.rstrip(".").lower() for name in words[1:]])
+        for words in lines
+        if len(words) > 1 and is_address(words[0])
+    ]
+
+
+def _by_name(lines: list[tuple[str, list[str]]]) -> dict[str, tuple[str, ...]]:
+    """Return the addresses of each name. `localhost` always has some (RFC 6761 section 6.3)."""
     hosts: dict[str, tuple[str, ...]] = {}
-    for line in text.splitlines():
-        words = line.split("#")[0].split()
-        if len(words) > 1 and is_address(words[0]):
-            for name in words[1:]:
-                key = name.rstrip(".").lower()
-                if words[0] not in hosts.get(key, ()):
-                    hosts[key] = (*hosts.get(key, ()), words[0])
+    for address, names in lines:
+        for name in names:
+            if address not in hosts.get(name, ()):
+                hosts[name] = (*hosts.get(name, ()), address)
     hosts.setdefault("localhost", ("127.0.0.1", "::1"))
     return hosts

@@ -24,6 +24,8 @@ EARLY_WHEN_SEEN_SECONDS = 0.5
 NEAR_EXPIRY_SECONDS = 0.1
 # The longest wait for the end of a denial, because somebody may flush the cache.
 MAX_WAIT_SECONDS = 60.0
+# The longest wait after replicas have disagreed. The one with the denial may not have a cache.
+MAX_DISAGREEMENT_SECONDS = 5.0
 
 
 class Denials:
@@ -65,6 +67,13 @@ class Denials:
             self._compare(now, ttl)
         else:
             self._begin(now, ttl)
+
+    def note_disagreement(self, now: float, ttl: int | None) -> None:
+        """Pause while one replica denies a name for `ttl` seconds, although another one has it.
+
+        Each new attempt to confirm the name would be one more chance to miss that replica.
+        """
+        self.useful = now + min(ttl or 0, MAX_DISAGREEMENT_SECONDS)
 
     def _begin(self, now: float, ttl: int) -> None:
         self._seen.clear()

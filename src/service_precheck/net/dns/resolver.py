@@ -17,6 +17,7 @@ import socket
 import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import zip_longest
@@ -34,6 +35,8 @@ from .config import DNS_PORT, Config, Files
 from .denials import NEAR_EXPIRY_SECONDS, Denials
 from .exchange import HEDGE_SECONDS, Server, Servers, shown
 from .plan import Candidate, Frequency, plan
+from .replicas import confirmations
+from .search_domains import SearchDomains
 
 # The shortest pause between two queries for one name, in seconds.
 QUERY_SPACING_SECONDS = 0.025
@@ -89,6 +92,8 @@ class _Name:
         self.doubt: tuple[str, Verdict] | None = None
         # The candidates that did not exist at their last look-up.
         self.missing: set[str] = set()
+        # The candidates that a replica may still deny, even if another one has them (`replicas`).
+        self.unconfirmed: set[str] = set()
         # The last values that did not come from a wildcard, and when to check this again.
         self.genuine: tuple[set[str], float] = (set(), 0.0)
         self.denials: dict[tuple[str, int], Denials] = {}
@@ -100,6 +105,7 @@ class Resolver:
     def __init__(self, files: Files | None = None) -> None:
         self.files = files or Files()
         self._servers = Servers()
+        self._search_domains = SearchDomains()
         self._names: dict[object, _Name] = {}
         # The names that servers have listed, the oldest first.
         self._listed: dict[object, _Name] = {}
@@ -117,6 +123,8 @@ class Resolver:
         wildcard: bool = False,
         listed: bool = False,
         since: float = math.inf,
+        own_pod: bool = True,
+        warn: Callable[[str], None] | None = None,
     ) -> Found:
         """Look up `name` and return its values from the first candidate that has any.
 
@@ -124,10 +132,12 @@ class Resolver:
         With `server`, only that server gets a query, and only for the name as written. `wildcard`
         accepts answers from a wildcard in the search list. `listed` means that a server listed the
         name, and not the operator. If another target's look-up has failed after the `monotonic()`
-        time `since`, this counts, too. Raises NotReady: `name-not-found`, `no-addresses`,
-        `wildcard`, `ambiguous-name`, `resolver-failure`, `resolver-timeout` or `local`.
+        time `since`, this counts, too. `own_pod` is as in `Files.addresses`. `warn` receives the
+        warnings of `search_domains`. Raises NotReady: `name-not-found`, `no-addresses`, `wildcard`,
+        `ambiguous-name`, `resolver-failure`, `resolver-timeout` or `local`.
         """
-        if server is None and (known := _of_types(rtypes, self.files.addresses(name))):
+        known = _of_types(rtypes, self.files.addresses(name, own_pod=own_pod))
+        if server is None and known:
             return Found(name, known, name, self.files.hosts_path)
         config = self.files.config() if server is None else Config((server,))
         key = name, rtypes, config.servers, absolute, wildcard
@@ -143,12 +153,18 @@ class Resolver:
             limit -= max(0.0, deadline - clock.monotonic()) / 2
         poll = _Poll(candidates, memory, self._servers, config, rtypes, limit, wildcard)
         try:
-            return poll.run(since)
+            found = poll.run(since)
         except NotReady:
             is_mac = sys.platform == "darwin" and server is None
             if is_mac and (known := _of_types(rtypes, _ask_macos(name, deadline))):
                 return Found(name, known, name, "the settings of macOS")
             raise
+        if warn and not (absolute or listed) and rtypes[0] in (message.A, message.AAAA):
+            for warning in self._search_domains.warnings(
+                name, found.name, found.values, config, self._servers, deadline
+            ):
+                warn(warning)
+        return found
 
     def addresses(
         self,
@@ -158,16 +174,18 @@ class Resolver:
         sends_login: Callable[[], bool] = lambda: False,
         listed: bool = False,
         since: float = math.inf,
+        warn: Callable[[str], None] | None = None,
     ) -> tuple[str, ...]:
         """Return all addresses of a name, IPv6 and IPv4 in turn (RFC 8305 section 4).
 
         If the name has IPv4 addresses, wait at most `hold` seconds for IPv6 addresses (section 3).
         If `sends_login()` is True, raise `ambiguous-name` for a public address that a stranger
-        could own. `listed`, `since` and the other errors are as in `find`.
+        could own. `listed`, `since`, `warn` and the other errors are as in `find`.
         """
         if is_address(name):
             return (name,)
-        found = self.find(name, (message.A, message.AAAA), deadline, listed=listed, since=since)
+        rtypes = (message.A, message.AAAA)
+        found = self.find(name, rtypes, deadline, listed=listed, since=since, warn=warn)
         addresses = self._with_ipv6(found, deadline, hold)
         if not (listed or found.service):
             self._recent[name] = found.at + min(RECENT_SECONDS, found.ttl), addresses
@@ -274,6 +292,7 @@ class _Poll:
                     cluster_failed = True
             else:
                 self.memory.answered = candidate.name
+                self.memory.unconfirmed.discard(candidate.name)
                 return found
         return obstacles
 
@@ -283,6 +302,7 @@ class _Poll:
         is_denied = cause in _DENIED
         if is_denied:
             memory.missing.add(name)
+            memory.unconfirmed.add(name)
         if isinstance(error, _Doubt) or (not is_denied and self._may_be_outside(candidate)):
             memory.doubt = name, error.verdict
         else:
@@ -361,8 +381,13 @@ class _Poll:
         if early > 0:
             clock.sleep(early)
         answer = self._query(candidate.name, rtype, limit)
-        now = clock.monotonic()
         values, via = answer.values(candidate.name, rtype)
+        is_new = values and candidate.name in self.memory.unconfirmed
+        if is_new and (denial := self._denial_of_a_replica(candidate.name, rtype)):
+            denials.last = (denial.rcode, denial.values(candidate.name, rtype)[1])
+            denials.note_disagreement(clock.monotonic(), denial.denial_ttl())
+            return None
+        now = clock.monotonic()
         if values:
             denials.clear()
             # With its plugin `autopath`, CoreDNS itself tries the rest of the search list. It then
@@ -385,6 +410,15 @@ class _Poll:
             raise blocked(Cause.RESOLVER_FAILURE, f"{candidate.name} exists, but {missing}")
         denials.last = (answer.rcode, via)
         denials.note(now, answer.denial_ttl())
+        return None
+
+    def _denial_of_a_replica(self, name: str, rtype: int) -> message.Answer | None:
+        """Repeat a query that has succeeded, and return the first answer without values."""
+        for deadline in confirmations(self.deadline):
+            with suppress(NotReady):
+                answer = self._query(name, rtype, deadline)
+                if not answer.values(name, rtype)[0]:
+                    return answer
         return None
 
     def _query(self, name: str, rtype: int, deadline: float) -> message.Answer:
