@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 import pytest
 from hypothesis import HealthCheck, settings
 
+from service_precheck.system import environment
 from tests.bed import guard, process, suites
 from tests.bed.signals import reset_ignored_signals
 from tests.bed.suites import Suite
@@ -35,8 +36,9 @@ settings.load_profile("project")
 
 reset_ignored_signals()
 
-# The tests themselves may run in a pod.
+# The tests themselves may run in a pod or a container.
 os.environ.pop("KUBERNETES_SERVICE_HOST", None)
+environment.CONTAINER_FILES = ()
 
 IN_CI = os.environ.get("CI") == "true"
 

@@ -60,6 +60,7 @@ class Record:
     wake: float = float("inf")
     verbose: bool = True
     changes: list[Call] = field(default_factory=list)
+    lasting: list[Call] = field(default_factory=list)
     attempts: list[Call] = field(default_factory=list)
     outcome: Outcome | None = None
 
@@ -69,6 +70,10 @@ class Record:
     def changed(self, state: State) -> None:
         """Record the change."""
         self.changes.append(Call(self.sim.now - self.sim.begun, state))
+
+    def lasted(self, state: State) -> None:
+        """Record the lasting cause."""
+        self.lasting.append(Call(self.sim.now - self.sim.begun, state))
 
     def attempted(self, state: State) -> None:
         """Record the attempt."""

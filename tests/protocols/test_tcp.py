@@ -14,7 +14,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from service_precheck.core.errors import OperatorError
+from service_precheck.core.runtime import Runtime
 from service_precheck.core.verdict import Verdict
+from service_precheck.net import connect
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.stream import SETTLE_SECONDS
@@ -681,3 +683,23 @@ def test_every_descriptor_is_closed(ask: Ask) -> None:
             for connection in list(server.connections):
                 assert connection.ended.wait(30)
         assert set(os.listdir("/proc/self/fd")) <= before
+
+
+@pytest.mark.parametrize(
+    ("runtime", "advice"),
+    [
+        (Runtime.POD, "native sidecar"),
+        (Runtime.CONTAINER, "another container"),
+        (Runtime.MACHINE, ""),
+    ],
+)
+def test_a_closed_port_of_localhost(
+    ask: Ask, monkeypatch: pytest.MonkeyPatch, runtime: Runtime, advice: str
+) -> None:
+    """In a pod or a container, the hint says what localhost means there, for every scheme."""
+    monkeypatch.setattr(connect, "detect_runtime", lambda: runtime)
+    for target in ("localhost:1", "127.0.0.1:1", "postgresql://localhost:1", "http://localhost:1"):
+        verdict = ask(target)
+        assert (verdict.cause, bool(verdict.hint)) == ("refused", bool(advice))
+        assert advice in verdict.hint
+    assert ask("127.0.0.2:1").hint == ""

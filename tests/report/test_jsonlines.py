@@ -204,3 +204,14 @@ def test_slow_reader_gets_complete_lines_and_a_gap_in_the_numbers() -> None:
     assert numbers[:-1] == list(range(1, len(numbers)))
     assert numbers[-1] == 402
     assert len(numbers) < 402
+
+
+@pytest.mark.slow
+def test_a_lasting_cause_gets_a_hint(gate: Callable[..., Gate]) -> None:
+    """While the gate waits, an event says what to do."""
+    waiting = gate("file:///nonexistent", "--output", "json")
+    waiting.wait_output('"event":"hint"')
+    waiting.signal(signal.SIGTERM)
+    (hint,) = (event for event in events(waiting.wait().stdout) if event["event"] == "hint")
+    assert (hint["name"], hint["cause"]) == ("file:///nonexistent", "missing-object")
+    assert hint["hint"].startswith("Check its name or path")

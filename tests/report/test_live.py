@@ -330,3 +330,11 @@ def test_table_ends_in_the_background(gate: START, then: str, last: str) -> None
     after = waiting.stdout.partition("MINE")[2]
     assert "\x1b" not in after
     assert f"waiting: {late.address} refused the connection" in after
+
+
+def test_hints_and_notes_appear_while_the_gate_waits(gate: START) -> None:
+    """By default, the gate never ends. So the advice appears below the table."""
+    waiting = gate("postgres://127.0.0.1:1?typo=1", terminal=(80, 24))
+    waiting.wait_output("hint for ")
+    text = " ".join(screen_of(next_frame(waiting), 80, 24).lines)
+    assert re.search(r"\[refused\] +hint for postgresql://127.0.0.1:1: .* note: ", text)

@@ -420,3 +420,20 @@ def test_many_reasons_are_cut() -> None:
     assert lines[0].startswith("  n0")
     assert lines[-1] == "  and 960 more"
     assert len(lines) == 41
+
+
+def test_a_lasting_cause_gets_one_hint() -> None:
+    """Without a hint of its own, a target gets the advice for its cause. Targets with the same
+    advice share a line, and the next reminder does not repeat it."""
+    first, second = (leaf(name, Cause.STARTING, "is starting") for name in ("a", "b"))
+    hinted = leaf("c", Cause.AUTH_REQUIRED, "requires a login", hint="add #user=NAME")
+    members = group("both", first, second)
+
+    def use(report: Plain) -> None:
+        for state in (first, second, members, hinted):
+            report.lasted(state)
+        report.tick(clock.monotonic())
+
+    lines = written(use, states.Gate(members, hinted))
+    assert lines[0].startswith("hint for a: Wait. If it takes much longer than usual")
+    assert [text for text in lines[1:] if "hint" in text] == ["hint for c: add #user=NAME"]

@@ -15,6 +15,8 @@ from .tree import Leaf, Node, Tree, upwards
 # Two causes may alternate from one attempt to the next. So a cause is not news if the dependency
 # already had it within this many seconds.
 RECENT_CAUSE_SECONDS = 30.0
+# If a cause lasts for this many seconds, the reader needs advice.
+LASTING_SECONDS = 5.0
 # A cause, and the hint of an urgent verdict. A change of either is news.
 Reason = tuple[Cause | None, str]
 
@@ -46,6 +48,21 @@ class ChangeFilter:
     def __init__(self, tree: Tree) -> None:
         self._tree = tree
         self._histories: defaultdict[Node, _NodeHistory] = defaultdict(_NodeHistory)
+        # The time at which each node's reported cause will count as lasting, the earliest first.
+        self._lasting_at: dict[Node, float] = {}
+
+    @property
+    def next_lasting(self) -> float:
+        """The `monotonic()` time at which `lasting` has something to do."""
+        return next(iter(self._lasting_at.values()), math.inf)
+
+    def lasting(self, now: float) -> Iterator[State]:
+        """Yield the state of each node that still blocks the gate a few seconds after a change."""
+        while self.next_lasting <= now:
+            node = next(iter(self._lasting_at))
+            del self._lasting_at[node]
+            if node.cause() and all(n.blocks and not n.plan.optional for n in upwards(node)):
+                yield self._tree.state(node)
 
     def news(self, changed: Node) -> Iterator[State]:
         """Yield the states of a node and of the groups around it, if they have changed.
@@ -68,6 +85,8 @@ class ChangeFilter:
             history.reason = reason
             if now - last_time < RECENT_CAUSE_SECONDS:
                 continue
+            self._lasting_at.pop(node, None)
+            self._lasting_at[node] = now + LASTING_SECONDS
             state = self._tree.state(node)
             if state.verdict is not None or state.failed or state.excused:
                 yield state

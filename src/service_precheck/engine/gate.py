@@ -131,6 +131,8 @@ class Gate:
                 self._consider(leaf)
             if self._prober.shortage and self._tree.unchecked:
                 self._explain_shortage()
+            for state in self._changes.lasting(now):
+                self._report.lasted(state)
             if self._report.wake <= now:
                 self._report.tick(now)
             sleeping_until = self._next_event(now)
@@ -153,6 +155,7 @@ class Gate:
         times = (
             now + MAX_SLEEP_SECONDS,
             self._report.wake,
+            self._changes.next_lasting,
             self._prober.next_due,
             self._deadlines.next,
             self._optional_deadline if self._optional_deadline > now else FOREVER,
@@ -218,7 +221,6 @@ class Gate:
         interval = leaf.plan.interval or self.settings.interval
         is_second_refusal = verdict.cause == Cause.AUTH_REFUSED and leaf.pacing.refusals == 1
         if is_second_refusal and interval is None:
-            # A hint would come too late: the log shows hints only with its first reminder.
             self._report.noted(leaf.plan.name, REFUSED_LOGIN_NOTE)
         failed_first = leaf.verdict is None and not verdict.ready
         if failed_first and self._advise is not None:

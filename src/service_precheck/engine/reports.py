@@ -37,6 +37,9 @@ class Report(Protocol):
     def changed(self, state: State) -> None:
         """Handle a dependency that became ready, was lost, failed, or has a new cause."""
 
+    def lasted(self, state: State) -> None:
+        """Handle a dependency whose cause has blocked the gate for a few seconds."""
+
     def attempted(self, state: State) -> None:
         """Handle a verdict. The gate calls this only if `verbose` is True."""
 

@@ -11,8 +11,10 @@ from pathlib import Path
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import SHORTAGES, NotReady, blocked
+from service_precheck.core.runtime import Runtime
 from service_precheck.core.verdict import Verdict
 from service_precheck.system import clock, polling
+from service_precheck.system.environment import detect_runtime
 
 from . import mesh, sockets
 from .addresses import is_address
@@ -23,6 +25,13 @@ from .stream import PROXY_HINT, Stream, mask_host
 NEXT_ADDRESS_SECONDS = 0.25
 # A port that is still closed usually refuses a connection within this many seconds.
 REFUSAL_SECONDS = 0.05
+_LOCALHOST_HINTS = {
+    Runtime.POD: "localhost is this pod, whose containers start after its init containers; if a "
+    "proxy should listen here, make it a native sidecar (an init container with restartPolicy: "
+    "Always) that comes before the gate; for another pod, write the name of its Service",
+    Runtime.CONTAINER: "localhost is this container itself; for a port of another container, write "
+    "that container's name and its inner port, such as db:5432",
+}
 
 
 def connect(host: str, port: int, attempt: Attempt, *, listed: bool = False) -> Stream:
@@ -115,6 +124,8 @@ def connect_any(host: str, addresses: tuple[str, ...], port: int, attempt: Attem
     if 0 < [cause for cause, _ in failures].count(Cause.REFUSED) < len(addresses):
         # A refusal by one address proves nothing about the others.
         verdict = verdict.replace(inconclusive=True)
+    if verdict.cause == Cause.REFUSED and set(addresses) <= {"127.0.0.1", "::1"}:
+        verdict = verdict.replace(hint=_LOCALHOST_HINTS.get(detect_runtime(), ""))
     raise NotReady(verdict)
 
 

@@ -39,6 +39,10 @@ class CombinedReport:
         for report in self._reports:
             report.changed(state)
 
+    def lasted(self, state: State) -> None:
+        for report in self._reports:
+            report.lasted(state)
+
     def attempted(self, state: State) -> None:
         for report in self._reports:
             if report.verbose:

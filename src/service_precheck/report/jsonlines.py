@@ -19,7 +19,7 @@ from service_precheck.system import clock, signals
 
 from . import suffix
 from .output import write
-from .words import ended_by, sentence
+from .words import ended_by, remedy, sentence
 
 VERSION = 1
 REMINDER_SECONDS = 30.0
@@ -69,6 +69,10 @@ class JsonLines:
     def changed(self, state: State) -> None:
         if not self._quiet:
             self._event("change", **_dependency(state))
+
+    def lasted(self, state: State) -> None:
+        if not self._quiet and (text := remedy(state)):
+            self._event("hint", name=state.name, cause=state.cause, hint=text)
 
     def attempted(self, state: State) -> None:
         self._event("attempt", **_dependency(state))

@@ -13,7 +13,7 @@ import time
 
 from service_precheck.core.text import seconds
 from service_precheck.engine.reports import Progress
-from service_precheck.engine.state import Outcome, State
+from service_precheck.engine.state import Outcome, State, blocking
 from service_precheck.system import clock, signals
 
 from .display import Display
@@ -21,7 +21,7 @@ from .output import restores
 from .plain import Plain
 from .table import Style, Table
 from .terminal import is_in_background
-from .words import advice, ended_by, needs_advice, sentence
+from .words import advice, ended_by, leaves, name, needs_advice, remedy, sentence
 
 # If the gate opens within this many seconds, it shows only the summary.
 FIRST_FRAME_SECONDS = 0.15
@@ -44,6 +44,9 @@ class Live:
         # The report that has replaced the table.
         self._plain: Plain | None = None
         self._ready_after: dict[tuple[str, str], float] = {}
+        # The name and target of each dependency whose cause has lasted a few seconds.
+        self._lasting: set[tuple[str, str]] = set()
+        self._notes: list[str] = []
         self._due = 0.0
         self.verbose = verbose
         self.wake = math.inf
@@ -60,9 +63,17 @@ class Live:
         if self._plain is not None:
             self._plain.changed(state)
             return
+        self._lasting.discard((state.name, state.target))
         if state.ready:
             self._ready_after[state.name, state.target] = self._gate.waited()
         self.wake = min(self.wake, self._due)
+
+    def lasted(self, state: State) -> None:
+        if self._plain is not None:
+            self._plain.lasted(state)
+        else:
+            self._lasting.add((state.name, state.target))
+            self.wake = min(self.wake, self._due)
 
     def attempted(self, state: State) -> None:
         if self._plain is not None:
@@ -71,9 +82,10 @@ class Live:
             self.wake = min(self.wake, self._due)
 
     def noted(self, name: str, text: str) -> None:
-        """Do nothing while there is a table, because it shows the server in the next verdict."""
         if self._plain is not None:
             self._plain.noted(name, text)
+        else:
+            self._notes.append(f"note: {name}: {text}")
 
     def tick(self, now: float) -> None:
         if plain := self._replacement():
@@ -82,8 +94,9 @@ class Live:
             self.wake = plain.wake
             return
         before = time.thread_time()
-        table = self._table(self._gate.states(), self._gate.waited())
-        self._display.draw(table.frame(self._display.size().lines, self._gate.settings.timeout))
+        states, height = self._gate.states(), self._display.size().lines
+        table, below = self._table(states, self._gate.waited()), self._hints(states) + self._notes
+        self._display.draw(table.frame(height, self._gate.settings.timeout, below))
         pause = max(MIN_FRAME_SECONDS, (time.thread_time() - before) / MAX_CPU_SHARE)
         self._due = clock.monotonic() + pause
         next_second = self._gate.begun + int(self._gate.waited()) + 1.0
@@ -99,11 +112,20 @@ class Live:
         if plain := self._replacement():
             plain.end(outcome)
         else:
-            self._display.finish(self._table(outcome.states, outcome.waited).summary(closing))
+            table = self._table(outcome.states, outcome.waited)
+            self._display.finish(table.summary(self._notes + closing))
         # Remove these functions only now, because they must restore the terminal if a signal
         # arrives earlier.
         signals.before_exit.remove(self._ended_by)
         restores.remove(self._display.restore)
+
+    def _hints(self, states: tuple[State, ...]) -> list[str]:
+        """Return the hints for lasting causes. If targets share a hint, name the first one."""
+        names: dict[str, str] = {}
+        for state in leaves(blocking(states)):
+            if (state.name, state.target) in self._lasting and (text := remedy(state)):
+                names.setdefault(text, name(state))
+        return [f"hint for {first}: {text}" for text, first in names.items()]
 
     def _replacement(self) -> Plain | None:
         """Return the plain report if the gate is or was in the background."""
@@ -123,7 +145,7 @@ class Live:
         # A plain report has added its own function to `signals.before_exit`, which runs next.
         if not self._replacement():
             waited = self._gate.waited()
-            closing = [f"{ended_by(number)} after {seconds(waited)}"]
+            closing = [*self._notes, f"{ended_by(number)} after {seconds(waited)}"]
             self._display.finish(self._table(self._gate.states(), waited).summary(closing))
 
     def _stopped(self, _number: int, _frame: object) -> None:

@@ -1,7 +1,7 @@
 """Plain lines for logs: one for each change, and a reminder every 30 seconds.
 
-Hints follow the first reminder. They cannot wait until the end, because a gate in a pod may wait
-forever.
+A hint appears when its cause has lasted a few seconds. It cannot wait until the end, because a gate
+in a pod may wait forever.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ from .words import (
     passed,
     reason,
     reasons,
+    remedy,
     sentence,
     word,
 )
@@ -54,6 +55,8 @@ class Plain:
         self._quiet = quiet
         # The time at which each hint was written, by the dependency, the cause and the urgent hint.
         self._hinted: dict[tuple[str, str | None, str], float] = {}
+        # The remedies that `lasted` has written. Many targets may have the same one.
+        self._remedies: set[str] = set()
         # The last reason in the log for each target, and when it was written.
         self._explained: dict[str, tuple[str, float]] = {}
         self.verbose = verbose and not quiet
@@ -75,6 +78,16 @@ class Plain:
             self._explain([f"{word(state)}: {log_line(state, brief=True)}"], [state])
         if _urgent_hint(state) or state.cause in URGENT_CAUSES or state.excused:
             self._lines(*self._hints([state]))
+
+    def lasted(self, state: State) -> None:
+        text = remedy(state)
+        if self._quiet or not text or _hint_key(state) in self._hinted:
+            return
+        if state.verdict is not None and state.verdict.hint:
+            self._hinted[_hint_key(state)] = clock.monotonic()
+        if text not in self._remedies:
+            self._remedies.add(text)
+            self._lines(f"hint for {name(state)}: {suffix.defused(text)}")
 
     def attempted(self, state: State) -> None:
         text = suffix.with_fields(f"{line(state)} (attempt {state.attempts})", name(state), state)
@@ -150,7 +163,7 @@ class Plain:
         hints = []
         for state in states:
             hint = "" if state.verdict is None else state.verdict.hint
-            about = (state.name, state.cause, _urgent_hint(state))
+            about = _hint_key(state)
             if hint and self._hinted.get(about, -1.0) < since:
                 self._hinted[about] = clock.monotonic()
                 owner = f" for {name(state)}" if len(states) > 1 else ""
@@ -167,6 +180,10 @@ class Plain:
         if blocked:
             rest = f"while waiting for {listed(blocked, MAX_NAMED)}"
         self._lines(f"{ended_by(number)} after {seconds(self._gate.waited())}, {rest}")
+
+
+def _hint_key(state: State) -> tuple[str, str | None, str]:
+    return state.name, state.cause, _urgent_hint(state)
 
 
 def _urgent_hint(state: State) -> str:

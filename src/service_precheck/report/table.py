@@ -8,7 +8,7 @@ cuts reasons to one line, and finally counts the other dependencies that do not 
 from __future__ import annotations
 
 import io
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 import rich.table
@@ -98,15 +98,19 @@ class Table:
         has_optional = any(state.optional for state in states)
         self._state_width = len("- optional " if has_optional else "• waiting ")
 
-    def frame(self, height: int, timeout: float | None) -> list[str]:
-        """Return the table while the gate waits, in at most `height` lines."""
+    def frame(self, height: int, timeout: float | None, below: Sequence[str] = ()) -> list[str]:
+        """Return the table while the gate waits, in at most `height` lines.
+
+        The sentences in `below` follow the table, as far as there is room.
+        """
         room = height - 2 if self._is_wide else height - 1
         rows, counts = self._select(room if self._is_wide else room // 2)
         if not counts and self._ready_count > 1 and sum(self._heights(rows)) > room:
             rows, counts = self._select(len(rows) - 1)
         rows = self._cut(rows, room - len(counts))
         heading = _unwrapped(self._heading(timeout))
-        return self._render([heading, *self._body(rows, final=False), *counts])[:height]
+        body = self._body(rows, final=False)
+        return self._render([heading, *body, *counts, *below[:height]])[:height]
 
     def summary(self, closing: list[str]) -> list[str]:
         """Return the lines that stay on the screen: whole reasons and hints, then `closing`."""

@@ -47,6 +47,9 @@ class TerminationLog:
         if self.wake == math.inf:
             self.wake = clock.monotonic()
 
+    def lasted(self, state: State) -> None:
+        """Do nothing, because the file always has the hints."""
+
     def attempted(self, state: State) -> None:
         """Do nothing, because the file shows only changes."""
 

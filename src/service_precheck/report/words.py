@@ -206,6 +206,18 @@ def advice(outcome: Outcome) -> str:
     return f"service-precheck exits with status {outcome.status}. What to do: {action}"
 
 
+def remedy(state: State) -> str:
+    """Return what to do about a dependency: its hint, or else the general advice for its cause.
+
+    A group has none if its members explain why it is not ready.
+    """
+    from service_precheck.core.remedies import ADVICE  # noqa: PLC0415 only long waits need it
+
+    if state.verdict is None or state.cause is None or shown_members(state):
+        return ""
+    return state.verdict.hint or ADVICE[state.cause].remedy(detect_runtime())
+
+
 def needs_advice(outcome: Outcome) -> bool:
     """Return False if only one dependency blocks and it has a hint."""
     blocked = leaves(blocking(outcome.states))

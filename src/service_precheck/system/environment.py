@@ -9,7 +9,7 @@ from pathlib import Path
 from service_precheck.core.runtime import Runtime
 
 # Docker and Podman create these files in each container.
-CONTAINER_FILES = ("/.dockerenv", "/run/.containerenv")
+CONTAINER_FILES: tuple[str, ...] = ("/.dockerenv", "/run/.containerenv")
 
 
 def detect_runtime(variables: Mapping[str, str] = os.environ) -> Runtime:
