@@ -487,3 +487,48 @@ def test_yaml_splits_at_commas() -> None:
     with pytest.raises(OperatorError, match="put the whole group in quotes") as caught:
         parse_all([("any(a", "argument 1"), ("b)#name=x", "argument 2")])
     assert len(caught.value.mistakes) == 1
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("env(V)", "exec:///bin/true"),
+        ("$(V)", "EXEC:///bin/true"),
+        ("env(V)", "jdbc:exec:///bin/true"),
+        ("env(V)", "exec+driver:///bin/true"),
+        ("env(V)/bin/true", "exec://"),
+        ("env(V):///bin/true", "exec"),
+        ("env(START)env(V)", "ec:///bin/true"),
+        ("any(db:1, env(V))", "exec:///bin/true"),
+        ("not(env(V))", "exec:///bin/true"),
+        ("env(V)", "not(db:1)"),
+        ("env(V)#timeout=1s", "any(db:1, exec:///bin/true)"),
+        ("all(env(V), db:2)", "not(db:1)"),
+    ],
+)
+def test_a_value_is_only_an_address(text: str, value: str) -> None:
+    """Whoever can change the application's address cannot make the gate run a program or open."""
+    with pytest.raises(OperatorError, match="variable V contains a (program|group)"):
+        parse_all([(text, "")], {"V": value, "START": "ex"})
+
+
+def test_a_program_in_a_value_is_unusable() -> None:
+    """With `#on-timeout=start`, such a value is unusable like any other invalid address."""
+    texts = [("env(V)#timeout=1m#on-timeout=start", "")]
+    (target,) = leaves(parse_all(texts, {"V": "exec:///bin/true"}, excuses=True))
+    assert target.unusable is not None
+    assert "contains a program" in target.unusable.wrong
+
+
+@pytest.mark.parametrize(
+    ("text", "value", "scheme"),
+    [
+        ("env(V)", "exec:5432", "tcp"),
+        ("env(V)", "exec", "dns"),
+        ("exec:///bin/env(V)", "ls", "exec"),
+    ],
+)
+def test_values_that_only_look_like_programs(text: str, value: str, scheme: str) -> None:
+    """A host may have the name exec, and a target that says `exec:` itself may use variables."""
+    (target,) = leaves(parse_all([(text, "")], {"V": value}, probed=False))
+    assert target.scheme.name == scheme

@@ -46,6 +46,9 @@ MAX_REFERENCES = 100
 _MISSPELT = re.compile(r"(?<![^/:@,=( ])(?i:env\(|\{env[:.])|^env:(?://)?[A-Z_]\w*$")
 # The start of a TCP target that ends inside an option with backslash escapes.
 _IN_BYTES = re.compile(r"(?:(?i:tcp)://|(?![^#]*://))(?>(?:[^#]*+#)+)(?:send|expect)=[^#]*")
+# The start of a group, or of a program. A driver's URL may have a prefix and a suffix, as in
+# `jdbc:postgresql:` and `postgresql+psycopg:`.
+_NOT_AN_ADDRESS = re.compile(rf"{GROUP_START.pattern}|(?i:(?:\w+:)*exec(?:\+\w+)*:/)")
 # These characters would end a user's name, a password or a parameter, so they are encoded there.
 _IN_LOGIN = b"+:/?@ $"
 _IN_QUERY = b"&=+;/:?@ $"
@@ -91,6 +94,8 @@ def _expand(text: str, environment: Mapping[str, str]) -> tuple[str, list[Proble
         if problem := _check_variable(variable, environment, before, after):
             problems.append(problem)
         value = _encode(environment.get(name, ""), before, after)
+        if not problem and (problem := _check_start(variable, before, value, after)):
+            problems.append(problem)
         done += as_member(value) if GROUP_START.match(done) else value
     return done + text[end:], problems
 
@@ -170,6 +175,20 @@ def _check_value(value: str, subject: str, part: str, before: str, after: str) -
         advice = f"remove it from the value; {ECHO_ADDS_LINE_BREAK}"
         return Problem(message, advice, part, kind=MistakeKind.VARIABLE)
     return None
+
+
+def _check_start(variable: re.Match[str], before: str, value: str, after: str) -> Problem | None:
+    """Return a problem if a value would make a target a program, a group or a negation.
+
+    The value is the application's setting. Whoever can change it must not control the gate.
+    """
+    start = _NOT_AN_ADDRESS.match(before + value + after)
+    if start is None or start.end() <= len(before):
+        return None
+    what = "a group or a negation" if start[0].endswith("(") else "a program"
+    message = f"the environment variable {variable[1]} contains {what}, not an address"
+    advice = "set it to a host or a URL; to pass whole targets in a variable, use PRECHECK_TARGETS"
+    return Problem(message, advice, variable[0] + after, kind=MistakeKind.VARIABLE)
 
 
 def _how_to_set(name: str, environment: Mapping[str, str]) -> str:
