@@ -197,8 +197,9 @@ ADVICE = {
     ),
     Cause.UNEXPECTED_BODY: Advice(
         "The reply does not contain the expected text or value.",
-        "Compare the reply with `#contains=`, `#json=` or `#expect=`, including upper and lower "
-        "case and spaces. The gate searches only the first 64 KiB of a page, 1 MiB of a file, and "
+        "Compare the reply with the target's options, such as `#contains=`, `#json=` or "
+        "`#expect=`, including upper and lower case and spaces. The gate "
+        "searches only the first 64 KiB of a page, 1 MiB of a file, and "
         "4 KiB of a TCP reply. With `#json=`, a file must not be longer than 64 KiB.",
     ),
     Cause.REDIRECT: Advice(

@@ -100,6 +100,29 @@ def _read_header_file(text: str) -> str:
     return text
 
 
+def _read_expected_header(text: str) -> str:
+    name, colon, value = text.partition(":")
+    if http1.check_header(name, value) or (colon and not value.strip()):
+        example = "Content-Type: application/json"
+        raise Wrong(f"the value is not a header; write one like {example}, or only its name")
+    return text
+
+
+def _read_pattern(text: str) -> str:
+    if not text:
+        raise Wrong("the pattern is empty; write a regular expression")
+    if re.search(r"\[:[a-z]+:\]", text):
+        # Python would accept `[[:digit:]]`, but match other characters than Go and grep do.
+        raise Wrong("the pattern has a POSIX class; write a class like [0-9] or \\s instead")
+    try:
+        re.compile(text)
+    except (re.error, OverflowError, RecursionError) as error:
+        raise Wrong(f"the pattern is not valid ({error}); use the syntax of Python's re") from None
+    return text
+
+
+# The options that check the body of the response.
+BODY_CHECKS = ("contains", "matches", "json")
 OPTIONS = (
     Option(
         "status",
@@ -128,6 +151,18 @@ OPTIONS = (
     security.TOKEN_FILE,
     security.ON_AUTH_REFUSED,
     Option("contains", TEXT, "text that the first 64 KiB of the page must contain", many=True),
+    Option(
+        "matches",
+        ValueKind("REGEX", _read_pattern),
+        "a regular expression that must match somewhere in the first 64 KiB of the body",
+        many=True,
+    ),
+    Option(
+        "expect-header",
+        ValueKind("NAME: VALUE", _read_expected_header),
+        "a header that the response must have; without a value, it only has to exist",
+        many=True,
+    ),
     Option(
         "json",
         JSON,
@@ -159,7 +194,9 @@ class Spec:
         self.location = Location(target.scheme.name, target.host, target.port, target.path + query)
         self.statuses = cast("tuple[tuple[int, int], ...]", target.values("status"))
         self.contains = target.texts("contains")
+        self.matches = target.texts("matches")
         self.json = target.texts("json")
+        self.headers = target.texts("expect-header")
         self.redirects = Redirects(target.text("redirects"))
 
     def expects(self, status: int) -> bool:
@@ -247,8 +284,8 @@ def check(target: Target) -> tuple[str, ...]:
         mistakes.append("#proxy= does not work with #unix-socket=; remove one of them")
     if target.text("unix-socket") and target.text("redirects") == Redirects.ANY:
         mistakes.append("#redirects=any does not work with #unix-socket=; remove one of them")
-    if target.text("method") == "HEAD" and (target.texts("contains") or target.texts("json")):
-        problem = "#contains= and #json= need a page, which HEAD does not return"
+    if target.text("method") == "HEAD" and any(map(target.texts, BODY_CHECKS)):
+        problem = "#contains=, #matches= and #json= need a body, which HEAD does not return"
         mistakes.append(f"{problem}; remove #method=HEAD")
     if target.scheme.name == "https" and any(name != "http/1.1" for name in target.texts("alpn")):
         mistakes.append("https:// uses only HTTP/1.1; remove #alpn=")

@@ -7,11 +7,13 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import http1, json_rules
+from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import unproven
 from service_precheck.net.http1 import Response
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 
+from . import patterns
 from .options import Spec
 
 MAX_PAGE_BYTES = 65_536
@@ -57,12 +59,11 @@ def explain_status(
     return blocked(Cause.UNEXPECTED_STATUS, seen, hint)
 
 
-def check(response: Response, request: str, spec: Spec) -> str:
+def check(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[str]:
     """Check the start of the page for the expected content, and describe it. Raises NotReady.
 
-    A page may never end. So without `#json=`, stop reading as soon as all texts are found.
+    A page may never end. So with only `#contains=`, stop reading as soon as all texts are found.
     """
-    seen = f"{request} returned {response.status}"
     missing = {text: text.encode() for text in spec.contains}
     page = bytearray()
     complete = True
@@ -72,21 +73,25 @@ def check(response: Response, request: str, spec: Spec) -> str:
         for text, raw in tuple(missing.items()):
             if page.find(raw, max(0, before - len(raw) + 1), MAX_PAGE_BYTES) >= 0:
                 del missing[text]
-        if len(page) >= MAX_PAGE_BYTES or not (missing or spec.json):
+        if len(page) >= MAX_PAGE_BYTES or not (missing or spec.matches or spec.json):
             complete = False
             break
     del page[MAX_PAGE_BYTES:]
+    where = "the page does" if complete else f"its first {len(page)} bytes do"
     if missing:
         text = printable(next(iter(missing)), 80)
-        where = "the page does" if complete else f"its first {len(page)} bytes do"
         raise _unexpected(response, page, f"{seen}, but {where} not contain '{text}'", complete)
+    if spec.matches and (others := patterns.unmatched(spec.matches, bytes(page), attempt)):
+        text = printable(others[0], 80)
+        raise _unexpected(response, page, f"{seen}, but {where} not match '{text}'", complete)
     if spec.json and not complete:
         seen = f"{seen}, but the page is longer than {MAX_PAGE_BYTES >> 10} KiB"
         raise unproven(Cause.UNEXPECTED_BODY, seen, "use #json= with a shorter page")
     found = [f"contains '{printable(text, 80)}'" for text in spec.contains]
+    found += (f"matches '{printable(text, 80)}'" for text in spec.matches)
     if spec.json:
         found += _compare(response, bytes(page), seen, spec.json)
-    return ", ".join(found)
+    return found
 
 
 def _compare(response: Response, page: bytes, seen: str, rules: tuple[str, ...]) -> Iterator[str]:

@@ -29,7 +29,17 @@ from service_precheck.targets.options.security import TLS_OPTIONS
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import page
-from .options import OPTIONS, Redirects, Spec, check, extra_headers, is_secret, read_body
+from .headers import check_header
+from .options import (
+    BODY_CHECKS,
+    OPTIONS,
+    Redirects,
+    Spec,
+    check,
+    extra_headers,
+    is_secret,
+    read_body,
+)
 
 Headers = list[tuple[str, str]]
 MAX_REDIRECTS = 10
@@ -172,13 +182,15 @@ def _judge(
     if is_doubtful and response.status >= 400 and response.status not in (401, 404):
         seen = f"{request} returned {response}, which may come from {connection.peer} itself"
         raise blocked(Cause.UNREACHABLE, seen, "check the server, or let the proxy send Via")
-    if spec.contains or spec.json:
-        with amending(when=is_doubtful, inconclusive=True):
-            found = page.check(response, request, spec)
-        return ready(f"{request} returned {response.status}, {found}")
-    connection.deadline = min(connection.deadline, clock.monotonic() + DRAIN_SECONDS)
-    response.read_start(MAX_DRAIN_BYTES)
-    return ready(f"{request} returned {response.status}")
+    seen = f"{request} returned {response.status}"
+    with amending(when=is_doubtful, inconclusive=True):
+        found = [check_header(response, seen, expected) for expected in spec.headers]
+        if spec.contains or spec.matches or spec.json:
+            found += page.check(response, seen, spec, connection.attempt)
+        else:
+            connection.deadline = min(connection.deadline, clock.monotonic() + DRAIN_SECONDS)
+            response.read_start(MAX_DRAIN_BYTES)
+    return ready(", ".join((seen, *found)))
 
 
 _HTTP = Scheme(
@@ -189,7 +201,7 @@ _HTTP = Scheme(
     not_proves="that the services behind the page work, unless the page checks them",
     example="http://api.shop.svc/healthz#json=status:UP",
     gone=(*NOBODY, Cause.MISSING_OBJECT, Cause.UNEXPECTED_BODY),
-    looks_inside=lambda target: bool(target.values("contains") or target.values("json")),
+    looks_inside=lambda target: any(map(target.values, (*BODY_CHECKS, "expect-header"))),
     options=OPTIONS,
     port=default_port("http"),
     floor=0.05,

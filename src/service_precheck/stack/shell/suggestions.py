@@ -229,7 +229,10 @@ class _Advice:
     def _options(self, arguments: ToolArguments, *, is_inspected: bool) -> Iterator[str]:
         """Yield the options of a target. A password is never among them."""
         for option, value in arguments.options[:MAX_TARGETS]:
-            if not option.startswith("#all"):
+            if option.startswith("#expect-header"):
+                # wait4x writes NAME=VALUE.
+                yield option.format(quoted(value.replace("=", ":", 1)))
+            elif not option.startswith("#all"):
                 yield option.format(quoted(value))
         if Role.PASSWORD in arguments:
             # A text such as `$ecret` may be the password itself.

@@ -211,7 +211,12 @@ TOOLS = {
     "wait4x": Tool(
         "tcp",
         _ADDRESS,
-        {"-t --timeout": Role.TIMEOUT, "--expect-status-code": "#status={}"},
+        {
+            "-t --timeout": Role.TIMEOUT,
+            "--expect-status-code": "#status={}",
+            "--expect-body-regex": "#matches={}",
+            "--expect-header": "#expect-header={}",
+        },
         {"-v --invert-check": Role.INVERTS, "-q --quiet": Role.IGNORED},
         verbs="tcp|http|dns|A|influxdb|kafka|mongodb|mysql|postgresql|rabbitmq|redis",
         repeats=True,

@@ -71,6 +71,8 @@ _SYNONYMS = {
     "ca": "cacert cafile sslrootcert",
     "cert": "certfile clientcert sslcert tlscert",
     "cert-key": "keyfile sslkey tlskey",
+    # A scheme without patterns gets the next row.
+    "matches": "bodyregex match pattern regex regexp",
     "contains": "bodyregex match regex text",
     "expect": "body contains match text",
     "insecure": "allowinsecure insecureskiptlsverify insecureskipverify k noverify skipverify",
@@ -201,9 +203,13 @@ def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None
 
 def _option_advice(name: str, table: Mapping[str, Option], scheme: Scheme | None) -> str:
     """Return what to write instead of an unknown option, or "" if it resembles nothing."""
+    name = name.lower().replace("_", "-")
+    if re.fullmatch("(expect(ed)?|response)-?headers?", name):
+        # Our `header` is sent, so it would make the gate open too early.
+        return _did_you_mean(table["expect-header"]) if "expect-header" in table else ""
     # This name is about the reply, unlike our `body`.
-    name = re.sub("^expect(ed)?[-_]body$", "match", name.lower())
-    name = re.sub("^(expect|expected|request)-", "", name.replace("_", "-"))
+    name = re.sub("^expect(ed)?-body$", "text", name)
+    name = re.sub("^(expect|expected|request)-", "", name)
     names = [name]
     names += (ours for ours, words in _SYNONYMS.items() if name.replace("-", "") in words.split())
     for known in names:

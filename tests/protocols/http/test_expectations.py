@@ -1,0 +1,105 @@
+"""Tests of `#expect-header=` and `#matches=`."""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.core.errors import OperatorError
+from service_precheck.targets.parsing import grammar
+from tests.bed.asking import Ask
+from tests.bed.fixtures import Enter
+from tests.bed.pages import ScriptedHTTP, page, redirect
+from tests.bed.process import run
+from tests.bed.webservers import Nginx
+
+HEADERS = [
+    ("Content-Type", "application/json; charset=utf-8"),
+    ("X-State", "backup"),
+    ("Vary", "Accept, Origin"),
+    ("Vary", "Cookie"),
+    ("Set-Cookie", "id=hunter22"),
+    ("Link", "https://app:hunter22@example.org/?code=hunter22"),
+]
+
+
+@pytest.mark.parametrize(
+    ("expected", "is_ready"),
+    [
+        ("x-state", True),
+        ("X-STATE:backup", True),
+        ("Content-Type: application/json", True),
+        ("Content-Type: application/json; charset=utf-8", True),
+        ("Vary: Origin#expect-header=Vary: Cookie", True),
+        ("X-State: up", False),
+        ("X-State: Backup", False),
+        ("Vary: Origin#expect-header=X-Ready", False),
+        ("Set-Cookie: id=1", False),
+        ("Link: /", False),
+    ],
+)
+def test_expected_headers(pages: ScriptedHTTP, ask: Ask, expected: str, is_ready: bool) -> None:
+    """A value must equal a header or a whole part of it. No verdict shows a secret in a header."""
+    pages.on("*", page(200, b"", headers=HEADERS))
+    verdict = ask(f"{pages.url('/')}#expect-header={expected}")
+    assert verdict.cause == (None if is_ready else "unexpected-body")
+    assert "hunter22" not in verdict.seen
+
+
+def test_the_location_of_a_redirect(pages: ScriptedHTTP, ask: Ask) -> None:
+    """The probe checks the last response. The hint shows how to check a redirect instead."""
+    pages.on("/", redirect("/login"))
+    pages.on("/login", page())
+    target = f"{pages.url('/')}#expect-header=Location: /login"
+    assert ask(target).hint.endswith("add #status=3xx")
+    assert ask(f"{target}#status=3xx").seen.endswith("has the header Location: /login")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("options", "cause"),
+    [
+        (r"#matches=version: 2\.\d+", None),
+        ("#matches=(?m)^état: (up|ok)$#matches=version#contains=up", None),
+        ("#matches=^état", "unexpected-body"),
+        ("#matches=version#matches=down", "unexpected-body"),
+    ],
+)
+def test_patterns(pages: ScriptedHTTP, ask: Ask, options: str, cause: str | None) -> None:
+    """Every pattern must match somewhere in the body, which may have any bytes and any length."""
+    pages.on("*", page(200, "version: 2.14\nétat: up\n".encode() + b"\xff" * 100_000))
+    assert ask(f"{pages.url('/')}{options}", timeout=40).cause == cause
+
+
+@pytest.mark.slow
+def test_a_slow_pattern_does_not_defeat_the_timeout(pages: ScriptedHTTP) -> None:
+    """This search would take longer than anybody can wait."""
+    pages.on("*", page(200, b"a" * 100 + b"!"))
+    assert run(f"{pages.url('/')}#matches=^(a+)+$", "--timeout=2s").status == 124
+
+
+@pytest.mark.system
+def test_with_nginx(enter: Enter, ask: Ask) -> None:
+    """Both options work with the headers and the error page of a real server."""
+    target = f"{enter(Nginx()).url('/none')}#status=200-599#expect-header=Content-Type: text/html"
+    assert ask(rf"{target}#matches=<title>\d+ ", timeout=40).ready
+    assert not ask(f"{target}#expect-header=Server: Apache").ready
+
+
+@pytest.mark.parametrize(
+    ("options", "advice"),
+    [
+        ("#expect-header=Server=nginx", "like Content-Type: application/json"),
+        ("#expect-header=Server:", "or only its name"),
+        ("#expected_headers=Server", "did you mean #expect-header="),
+        ("#response-header=Server", "did you mean #expect-header="),
+        ("#expect-body-regex=ok", "did you mean #matches="),
+        ("#matches=", "empty"),
+        ("#matches=(ok", "not valid"),
+        ("#matches=[[:digit:]]", "POSIX class"),
+        ("#matches=ok#method=HEAD", "remove #method=HEAD"),
+    ],
+)
+def test_invalid_expectations(options: str, advice: str) -> None:
+    """The error says what to write, and never proposes to send what the user wants to check."""
+    with pytest.raises(OperatorError, match=advice):
+        grammar.parse(f"http://api/{options}")
