@@ -108,7 +108,7 @@ _FIRST_COMMANDS = {
     "curl dig getent nslookup wget": ".*",
     "rabbitmq-diagnostics rabbitmqctl zkServer.sh": ".*",
     "wait-for wait-for-it wait-for-it.sh wait-on wait-port wait4x": ".*",
-    "exec npx": r"[\w.-]+ \S+",
+    "npx": r"[\w.-]+ \S+",
     "ping": r"[\w.-]+",
     "timeout": r"\d+[hms]?",
 }
@@ -147,6 +147,9 @@ _FOREIGN_OPTIONS = {
     "--expect-header": "write 'URL#expect-header=NAME: VALUE'",
     "--expect-body-json": "write 'URL#json=status:UP'",
     "-u -U --user --username --password": "write 'URL#user=NAME#password-env=VARIABLE'",
+    "--any": "write 'any(TARGET, TARGET)'",
+    "--once": "write precheck check TARGET..., which probes each target once",
+    "--query": "write 'URL#query=SQL'",
     "-r --reverse --invert --invert-check": "write 'not(TARGET)'",
     "--connect-timeout --connection-timeout --max-time": "write 'TARGET#attempt-timeout=10s'",
     "-t --timeout": "write 'TARGET#attempt-timeout=10s', or precheck wait --timeout DURATION",
@@ -157,7 +160,7 @@ _FOREIGN_NAMES = {
     "-i --sleep --retry-delay": "interval",
     "--silent": "quiet",
     "--debug": "verbose",
-    "--format": "output",
+    "--format --log-format": "output",
 }
 
 
@@ -309,6 +312,17 @@ def misplaced_commands(parsed: Arguments) -> list[Mistake]:
             )
             return [Mistake(mask(word), "this is a command, not a target", advice, place)]
     return []
+
+
+def foreign_exec(parsed: Arguments) -> list[Mistake]:
+    """Return a mistake for `exec COMMAND`, which is the syntax of wait4x and of shells."""
+    if len(parsed.operands) < 2 or parsed.operands[0][0] != "exec":
+        return []
+    advice = (
+        "to wait until the command succeeds, write exec:///PATH#arg=ARGUMENT; to run it after the "
+        "wait, write TARGET... -- COMMAND (for a host with this name, write dns://exec)"
+    )
+    return [Mistake("", "exec COMMAND is not a target", advice, parsed.operands[0][1])]
 
 
 def misplaced_verb(parsed: Arguments, runtime: Runtime) -> Mistake | None:

@@ -11,6 +11,7 @@ from service_precheck.command_line import (
     GATE,
     Arguments,
     before_command,
+    foreign_exec,
     misplaced_commands,
     starts_with_tool,
     with_advice,
@@ -58,7 +59,7 @@ def read_request(
         mistakes += error.mistakes
     if not (texts or mistakes or parsed.options.get("allow-empty")):
         mistakes.append(_no_targets(program, parsed, environment))
-    mistakes = mistakes or misplaced_commands(parsed)
+    mistakes = foreign_exec(parsed) or mistakes or misplaced_commands(parsed)
     may_be_foreign = mistakes or starts_with_tool(parsed)
     if may_be_foreign and (suggestion := _suggest(arguments, parsed, {} if texts else environment)):
         raise OperatorError((suggestion,))

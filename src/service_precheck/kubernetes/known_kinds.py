@@ -34,6 +34,7 @@ _KINDS = {
     "operators.coreos.com": "catalogsource clusterserviceversion csv installplan subscription",
     "pkg.crossplane.io": "provider",
     "policy": "pdb poddisruptionbudget",
+    "postgresql.cnpg.io": "cluster pooler",
     "postgres-operator.crunchydata.com": "postgrescluster",
     "rabbitmq.com": "rabbitmqcluster",
     "serving.kserve.io": "inferenceservice",

@@ -106,7 +106,9 @@ def _unknown(parts: list[str], options: str, *, several: bool) -> str:
     word = parts[kind_index]
     problem = f"there is no built-in kind {word!r}"
     # Make no suggestion for a shorter word, because it resembles too many short names.
-    if "." not in word and len(word) > 3 and (near := closest(word, kinds.names())):
+    # A word of another length is more likely another kind: `deploymentconfig` is not a typing error.
+    as_long = [name for name in kinds.names() if abs(len(name) - len(word)) <= 2]
+    if "." not in word and len(word) > 3 and (near := closest(word, as_long)):
         parts[kind_index] = near
         return f"{problem}; " + suggestion(f"kube://{'/'.join(parts)}{options}")
     right = "write other kinds as KIND.GROUP, such as certificate.cert-manager.io"

@@ -18,6 +18,7 @@ from service_precheck.core.errors import Mistake, OperatorError, suggestion
 from service_precheck.core.project import documentation
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.paths import full_kind
+from service_precheck.targets.parsing.foreign_schemes import SPECIAL
 from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.target import quoted
 
@@ -29,6 +30,7 @@ from .waits import Address, File, Resource, ToolArguments, Wait, waits_in_variab
 
 MAX_TARGETS = 20
 _PAGE = f"see 'Replace a wait script' in the documentation ({documentation('guides/wait-scripts')})"
+_UDP = "a UDP port, which the gate cannot check"
 _VARIABLE = re.compile(r"\$\{([A-Za-z_]\w*)\}")
 # A name needs no suffix for the pod's own namespace.
 _OWN_NAMESPACE = re.compile(r"\.\$\(cat [\w/.]+/serviceaccount/namespace\)(?:\.svc[\w.]*)?")
@@ -57,7 +59,7 @@ def suggest(arguments: Sequence[str]) -> Mistake | None:
     if re.search(r"\$\{\w+:?[-=]", " ".join(words)):
         advice.left_out.append("the defaults of variables")
     is_shell = bool(words) and basename(arguments[0]) in SHELLS
-    if advice.targets or has_loop or is_shell:
+    if advice.targets or has_loop or is_shell or _UDP in advice.left_out:
         return advice.mistake("this is a command, not a target")
     return None
 
@@ -120,7 +122,7 @@ class _Advice:
     def mistake(self, problem: str) -> Mistake:
         """Return the mistake that shows the targets."""
         if not self.targets:
-            return Mistake("", problem, _PAGE)
+            return Mistake("", problem, SPECIAL["udp"] if _UDP in self.left_out else _PAGE)
         remedy = suggestion(*dict.fromkeys(self.targets))
         if self.left_out:
             remedy += f" (this leaves out {', '.join(dict.fromkeys(self.left_out))})"
@@ -159,7 +161,7 @@ class _Advice:
         if has_room:
             target = self._with_options(target, options)
         if not has_room or not target:
-            self.left_out.append("a wait")
+            self.left_out.append(_UDP if wait.scheme == "udp" else "a wait")
             return
         self.left_out += wait.arguments.left_out
         target = _VARIABLE.sub(r"env(\1)", target)

@@ -31,10 +31,12 @@ class Role(Enum):
     NAMESPACE = auto()
     SELECTOR = auto()
     CONDITION = auto()
-    # Flags: the tool fails for an HTTP error, follows redirects, or waits for the opposite.
+    # Flags: the tool fails for an HTTP error, follows redirects, waits for the opposite, or uses
+    # UDP instead of TCP.
     FAILS = auto()
     FOLLOWS = auto()
     INVERTS = auto()
+    UDP = auto()
 
 
 @dataclass(frozen=True)
@@ -100,7 +102,7 @@ TOOLS = {
         "tcp",
         _HOST_AND_PORT,
         {"-w -i -q --wait": Role.IGNORED, "-x --proxy": Role.DETOUR, "-l -p -U": Role.LEFT_OUT},
-        {"-z -v -n -d -N -t": Role.IGNORED, "-4 -6 -u": Role.LEFT_OUT},
+        {"-z -v -n -d -N -t": Role.IGNORED, "-4 -6": Role.LEFT_OUT, "-u --udp": Role.UDP},
     ),
     "curl": Tool(
         "http",

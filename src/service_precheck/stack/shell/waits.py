@@ -176,6 +176,8 @@ class Wait:
         """The protocol in which the command checks a server, or "" for other subjects."""
         if not isinstance(self.subject, Address):
             return ""
+        if Role.UDP in self.arguments:
+            return "udp"
         scheme = self.subject.scheme or self.arguments.tool.scheme
         if scheme == "dns" and self.subject.port:
             return "tcp"

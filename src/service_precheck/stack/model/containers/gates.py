@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from service_precheck.command_line import (
     NON_BLOCKING_VERBS,
     before_command,
+    foreign_exec,
     misplaced_commands,
     misplaced_verb,
     read_gate_arguments,
@@ -257,7 +258,7 @@ class _Reader:
             return [verb]
         if mistakes:
             return with_advice(mistakes, self._arguments)
-        return misplaced_commands(self._parsed)
+        return foreign_exec(self._parsed) or misplaced_commands(self._parsed)
 
     def _with_secrets(self, entry: _Entry, unknown: tuple[str, ...]) -> tuple[Node, ...]:
         """Return a target with only those addresses from Secrets that its hosts and ports need."""
