@@ -147,6 +147,11 @@ def suggestion(*arguments: str) -> str:
     return f"write {' '.join(words)}"
 
 
+def port_only(lost: str) -> str:
+    """Return the advice to check only a port. `lost` is what such a target no longer checks."""
+    return f"write HOST:PORT, which checks only that the port is open, not {lost}"
+
+
 def closest(name: str, known: Iterable[str], likeness: float = 0.6) -> str:
     """Return the known name that is most similar to `name` in any case, or "" if none is."""
     from difflib import get_close_matches  # noqa: PLC0415 only advice needs it

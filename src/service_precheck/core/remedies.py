@@ -177,7 +177,8 @@ ADVICE = {
         "The server's certificate was not issued by a trusted authority.",
         "For your own certificate authority, mount its certificate and name the file: "
         "`#ca=/etc/ssl/ours.pem`. Amazon RDS needs `global-bundle.pem`. For a public authority, "
-        "check that the server sends the intermediate certificate. `#insecure` proves little.",
+        "check that the server sends the intermediate certificate. With `#insecure`, the gate no longer "
+        "notices a certificate that the application will reject.",
     ),
     Cause.TLS_CLIENT_CERT: Advice(
         "The server requires a client certificate, and the target has none that it accepts.",
@@ -187,13 +188,14 @@ ADVICE = {
     ),
     Cause.TLS_PLAINTEXT: Advice(
         "The port does not use TLS.",
-        "Use a scheme without TLS (`tcp://`, `http://`), or the service's port for TLS. Some "
+        "Use the service's port for TLS. If the application does not use TLS either, use a scheme "
+        "without it, such as `http://`. Some "
         "servers switch to TLS later (STARTTLS), or only after they have loaded their certificate.",
     ),
     Cause.UNEXPECTED_STATUS: Advice(
         "The page returned an unexpected HTTP status. By default, the gate expects 200 to 299.",
         "For 500, look at the service's log. For 502 and 504, check the service behind the proxy. "
-        "If the status is correct for this page, expect it: `#status=204` or `#status=200-399`.",
+        "If the service returns this status only when it works, expect it, as in `#status=302`.",
     ),
     Cause.UNEXPECTED_BODY: Advice(
         "The reply does not contain the expected text or value.",
@@ -246,8 +248,9 @@ ADVICE = {
     ),
     Cause.AUTH_REQUIRED: Advice(
         "The service requires a login.",
-        "Add a login: `#user=app#password-file=/run/secrets/db`, or `#token-file=` for a token. If "
-        "you only need to know that the service replies, probe just its port.",
+        "Add a login: `#user=app#password-file=/run/secrets/db`, or `#token-file=` for a token. "
+        "`HOST:PORT` needs no login, but checks only that the port is open, not that the service "
+        "works.",
     ),
     Cause.AUTH_REFUSED: Advice(
         "The service runs, but refuses the login.",
@@ -318,7 +321,7 @@ ADVICE = {
     Cause.UNSUPPORTED: Advice(
         "The gate does not support the service's login method or protocol version.",
         "The message shows what the service requires, and what you can use instead. "
-        "Often a simpler target is enough. Or run the service's own client with `exec://`.",
+        "You can also run the service's own client with `exec://`.",
     ),
     Cause.LOCAL: Advice(
         "The problem is in the gate's own container or on its machine.",

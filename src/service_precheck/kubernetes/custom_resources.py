@@ -28,6 +28,14 @@ from .status import (
 )
 
 MAX_QUOTED = 3
+_NO_STATUS_HINT = (
+    "if its controller never sets a status, use #exists, which does not check that the object works"
+)
+# CloudNativePG keeps Ready=True while no instance runs, so never advise #condition=Ready.
+_DISPUTED_HINT = (
+    "its condition Ready does not prove that it serves; if one working server is enough, wait for "
+    "its Service or log in to it, which no longer checks the rest of this status"
+)
 
 
 def _words(name: str) -> list[str]:
@@ -115,7 +123,7 @@ def judge(kind: Kind, resource: Json) -> Verdict:
         if values_at(resource, path) == [value]:
             return ready(f"exists, and needs no status because {path} is {value}")
     if resource.get("status") in (None, {}):
-        hint = "" if readiness else "use #exists if its controller never sets a status"
+        hint = "" if readiness else _NO_STATUS_HINT
         return Verdict(Cause.NOT_READY, "has no status yet", hint, urgent=bool(hint))
     if defect := _defect(resource):
         return _undecided(f"has a malformed status: {defect}", resource)
@@ -139,7 +147,7 @@ def _verdict(signals: list[Signal], resource: Json) -> Verdict:
             message = quoted(text(resource, "status", "message"))
             detail = "" if message in summary else f" ({message})"
             is_disputed = "Ready" in _met(conditions(resource))
-            hint = "if this does not matter to you, write #condition=Ready" if is_disputed else ""
+            hint = _DISPUTED_HINT if is_disputed else ""
             return Verdict(Cause.NOT_READY, f"is not ready: {summary}{detail}", hint)
         case Weight.DOUBT:
             seen = f"exists, but the gate cannot tell whether it is ready; {contents(resource)}"

@@ -88,12 +88,12 @@ def contents(resource: Json) -> str:
 
 
 def options_for(resource: Json) -> str:
-    """Return the options that can define "ready" for an object."""
+    """Return the options that can define "ready" for an object, and what they leave unchecked."""
     names = [condition.type for condition in conditions(resource)]
     name = names[0] if len(names) == 1 else "NAME"
     path = next(iter(_states(part(resource, "status"))), "FIELD")
     options = f"#condition={name}, #jsonpath=.status.{path}:VALUE or #exists"
-    return printable(options, MAX_REASON_LENGTH)
+    return f"{printable(options, MAX_REASON_LENGTH)}; the gate then ignores the rest of the status"
 
 
 def _states(status: Json) -> dict[str, str]:

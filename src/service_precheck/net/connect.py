@@ -214,7 +214,7 @@ def _unix_failure(path: str, error: OSError) -> tuple[Cause, str, str]:
     if code == errno.EAGAIN:
         return Cause.OVERLOADED, f"the connection queue of {path} is full", ""
     if code in (errno.ENOTSOCK, errno.EPROTOTYPE):
-        hint = f"to wait only until it exists, write file://{path}"
+        hint = f"file://{path} waits only until it exists, not until a server listens"
         return Cause.PROTOCOL, f"{path} is not a stream socket", hint
     return Cause.LOCAL, f"cannot connect to {path}: {os.strerror(code) if code else error}", ""
 

@@ -189,11 +189,14 @@ class Stream:
                     "connections to closed ports, too"
                 )
             elif duration > 0.01:
-                hint = f"{error.verdict.hint}; {on_purpose}, add #settle=10ms"
+                hint = (
+                    f"{error.verdict.hint}; {on_purpose}, add #settle=10ms, "
+                    "which no longer notices a proxy without a server behind it"
+                )
             else:
                 hint = (
                     f"{error.verdict.hint}; if the server closes each connection at once on "
-                    "purpose, run nc -z with exec://"
+                    "purpose, run nc -z with exec://, which also accepts a proxy without a server"
                 )
             raise NotReady(error.verdict.replace(hint=hint)) from error
 

@@ -183,7 +183,8 @@ def _compare(path: str, rules: tuple[str, ...]) -> list[str]:
     document = bytes(_read(path, MAX_JSON_BYTES + 1))
     if len(document) > MAX_JSON_BYTES:
         seen = f"{path} is longer than {MAX_JSON_BYTES >> 10} KiB"
-        raise unproven(Cause.UNEXPECTED_BODY, seen, "use #json= with a shorter file, or #contains=")
+        hint = "use a shorter file, or #contains=, which does not check where the text appears"
+        raise unproven(Cause.UNEXPECTED_BODY, seen, hint)
     try:
         values = json_rules.values(document, rules)
     except ValueError as error:

@@ -6,7 +6,7 @@ probe sends `get`, because a proxy may answer `version` without any backend.
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady, blocked, port_only
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import unexpected
@@ -26,7 +26,7 @@ _FULL = b"ERROR Too many open connections"
 _FIRST_WORDS = (_MISS, b"ERROR", b"CLIENT_ERROR", b"SERVER_ERROR")
 _MAX_LINE_BYTES = 1024
 _TLS_HINT = "if this port requires TLS, add #tls"
-_SASL_HINT = "if the server requires SASL or the binary protocol, write HOST:PORT"
+_SASL_HINT = f"if the server requires SASL or the binary protocol, {port_only('that it works')}"
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -53,7 +53,7 @@ def _read_absent_key(connection: Stream) -> bytes:
 
 def _refusal(peer: str, reply: bytes) -> NotReady:
     if reply == _LOGIN_REQUIRED:
-        hint = "the gate cannot log in to memcached; write HOST:PORT to check only the port"
+        hint = f"the gate cannot log in to memcached; {port_only('that the login works')}"
         return blocked(Cause.UNSUPPORTED, f"{peer} requires a login", hint)
     if reply == _FULL:
         seen = f"{peer} has too many open connections"

@@ -3,7 +3,7 @@
 import struct
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady, blocked, port_only
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
 from service_precheck.net.stream import Stream
@@ -147,5 +147,5 @@ class Client:
             return unexpected.explain(self.stream, head, "AMQP", "use amqps://")
         # The server replies with the header of the version that it speaks (section 4.2.2).
         version = ".".join(map(str, head[5:] + self.stream.read_exactly(1, "its version")))
-        hint = "use tcp:// or tls:// to check only that it accepts connections"
+        hint = port_only("that the broker works or accepts the login")
         return blocked(Cause.UNSUPPORTED, f"{self.peer} speaks AMQP {version}, not 0-9-1", hint)

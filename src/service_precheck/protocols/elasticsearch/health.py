@@ -143,7 +143,7 @@ def check_health(target: Target, health: Json, peer: str) -> str:
             raise blocked(Cause.STARTING, seen)
         hint = "`GET /_cluster/allocation/explain` shows why a shard is unassigned"
         if status == "yellow":
-            hint = "add a node for the replicas, or use #status=yellow"
+            hint = "add a node for the replicas, or use #status=yellow, which ignores replicas"
         raise blocked(Cause.NOT_READY, seen, hint)
     if nodes < min_nodes:
         verb = "is" if min_nodes == 1 else "are"
@@ -175,5 +175,5 @@ def check_restores(client: Client, seen: str) -> None:
     """
     reply = client.get("/_cluster/state/customs?local=true&filter_path=restore.snapshots.state")
     if nested(reply, "restore").get("snapshots"):
-        hint = "to wait only for the indexes that you need, add #index=NAME"
+        hint = "add #index=NAME for each index that you need; the gate then ignores all others"
         raise blocked(Cause.STARTING, f"{seen}; it is restoring a snapshot", hint)

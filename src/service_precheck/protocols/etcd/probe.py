@@ -81,7 +81,8 @@ def _compare(found: list[tuple[Client, str]]) -> Verdict:
     for client, _ in found:
         if not client.cluster:
             seen = f"{client.peer} does not report which cluster it belongs to"
-            raise blocked(Cause.UNSUPPORTED, seen, "remove #member if one serving host is enough")
+            hint = "remove #member; the gate then opens as soon as one host serves, not each one"
+            raise blocked(Cause.UNSUPPORTED, seen, hint)
         if client.cluster != first.cluster:
             seen = f"{first.peer} belongs to the cluster {first.cluster:x}"
             seen += f", but {client.peer} to {client.cluster:x}"

@@ -8,7 +8,7 @@ and one call of `grpc.health.v1.Health/Check`, which most servers answer from me
 from collections.abc import Callable
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady, blocked, port_only
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import grpc, protobuf
@@ -80,7 +80,7 @@ def _check_serving(client: grpc.Client, fields: grpc.Metadata, service: str) -> 
         if error.code != grpc.Status.UNIMPLEMENTED or error.verdict.hint:
             raise
         seen = f"{error.verdict.seen}: it has no health service (grpc.health.v1)"
-        hint = "check only the port with tcp:// or tls://, or run its own client with exec://"
+        hint = f"run its own client with exec://, or {port_only('that it serves requests')}"
         raise blocked(Cause.UNSUPPORTED, seen, hint) from error
     number = protobuf.Message(reply, client.peer).number(_STATUS)
     state = _STATES[number] if number < len(_STATES) else f"status {number}"

@@ -114,7 +114,9 @@ class Connector:
         """Log in to a broker. Return False if the broker does not accept the login mechanism."""
         error, accepted = self._handshake(client)
         if error == ErrorCode.ILLEGAL_SASL_STATE:
-            hint = "remove the login, or use the port of a listener with SASL"
+            hint = (
+                "use the port of a listener with SASL, or remove the login, which stays unchecked"
+            )
             raise blocked(Cause.UNSUPPORTED, f"{client.peer} does not accept logins", hint)
         if error:
             self.mechanism = self._choose_mechanism(client, accepted)

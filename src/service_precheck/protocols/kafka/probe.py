@@ -145,7 +145,10 @@ def _check_brokers(
     check_in_sync(first.cluster, answered, failed, spec)
     if len(nodes) < required:
         counted = f"the gate counts only {count(len(nodes), 'broker')}; {required} are required"
-        hint = "give each its own address in advertised.listeners; behind a proxy, remove #brokers="
+        hint = (
+            "give each its own address in advertised.listeners; behind a proxy, remove #brokers=, "
+            "and the gate no longer checks how many brokers answer"
+        )
         raise blocked(Cause.TOO_FEW, f"{first.peer} advertises both {shared}, so {counted}", hint)
     return answered
 

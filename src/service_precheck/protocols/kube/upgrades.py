@@ -38,5 +38,8 @@ def with_serving_pods(verdict: Verdict, kind: str, workload: Json, path: str) ->
     seen = f"{verdict.seen}; meanwhile, it serves with {counted(count, 'ready pod')}"
     # Unlike a Service, this target needs neither another name nor another permission.
     safe = f"kube://{printable(path, 400)}#jsonpath=.status.{field}:>0"
-    hint = f"if one ready pod is enough, wait for its Service, or write {safe}"
+    hint = (
+        f"if one ready pod of any version is enough, wait for its Service, or write {safe}, "
+        "which no longer checks the rollout"
+    )
     return verdict.replace(seen=seen, hint=hint, urgent=True)

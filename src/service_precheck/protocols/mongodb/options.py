@@ -165,7 +165,8 @@ def _check_login(target: Target, spec: Spec) -> Iterator[str]:
     yield from security.check_login(target, user_alone=not is_supported)
     if not is_supported:
         others = f"use {', '.join(MECHANISMS[:-1])} or {MECHANISMS[-1]}"
-        yield f"?authMechanism={spec.mechanism} is not supported; {others}, or remove the login"
+        advice = f"{others}, or remove the login, which then stays unchecked"
+        yield f"?authMechanism={spec.mechanism} is not supported; {advice}"
     elif spec.mechanism and not spec.user:
         yield "?authMechanism= needs a user; add #user=NAME"
     if spec.mechanism == "PLAIN" and not spec.tls:

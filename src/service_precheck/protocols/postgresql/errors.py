@@ -83,7 +83,10 @@ def _cause_and_hint(error: ServerError, tls_off: bool) -> tuple[Cause, str]:
         return Cause.OVERLOADED, ""
     if code == "08P01":
         cause = next((cause for text, cause in _POOLER_MESSAGES if text in message), cause)
-        hint = "#query= needs a read-only transaction; use #table=, or connect to the server itself"
+        hint = (
+            "#query= needs a read-only transaction; connect to the server itself, "
+            "or use #table=, which does not check any rows"
+        )
         return cause, hint if cause == Cause.UNSUPPORTED else ""
     if code == "XX000" and error.from_pooler and message in _PGPOOL_REFUSALS:
         return Cause.AUTH_REFUSED, ""

@@ -6,7 +6,7 @@ Redis 2.8 to 8 and Valkey use the same words.
 import shlex
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady, blocked, port_only
 from service_precheck.core.secrets import printable
 from service_precheck.system import clock
 from service_precheck.targets.options.security import USER_ALONE
@@ -33,7 +33,7 @@ _CAUSES = {
 _SLOT_OWNER = "run CLUSTER NODES on each node: the nodes disagree about which of them has the slot"
 _HINTS = {
     "NOAUTH": "add #password-file=PATH, and #user=NAME if the server has users (ACL); "
-    "or write HOST:PORT to check only the port",
+    f"or {port_only('that the server has loaded its data')}",
     "DENIED": "set a password on the server, or turn its protected mode off",
     "MASTERDOWN": "set 'replica-serve-stale-data yes' if the application can use old data",
     "CLUSTERDOWN": "add #cluster to see what is wrong with the cluster",

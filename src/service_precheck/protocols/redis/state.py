@@ -9,7 +9,7 @@ The checks return a description for the verdict. They raise NotReady and ServerE
 import re
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady, blocked, port_only
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict
@@ -111,7 +111,9 @@ def check_cluster(client: Client, *, every_slot: bool) -> str:
         if "cluster support disabled" not in error.message:
             raise
         seen = f"{client.peer} is not part of a cluster: {printable(error.message, 100)}"
-        hint = "set 'cluster-enabled yes' on the server, or remove #cluster"
+        hint = (
+            "set 'cluster-enabled yes' on the server, or remove #cluster to accept a single server"
+        )
         raise NotReady(Verdict(Cause.FAILED, seen, hint, final=True)) from error
     _check_cluster_state(client, info, every_slot=every_slot)
     return f"is in a cluster that serves all {SLOTS} slots"
@@ -152,7 +154,7 @@ def _check_cluster_state(client: Client, info: Info, *, every_slot: bool) -> Non
     if served < SLOTS and (every_slot or state != "ok"):
         assigned = max(0, info.number("cluster_slots_assigned"))
         slots = f"{served} of {SLOTS} slots served, {assigned} assigned"
-        hint = "a Job that forms the cluster must wait only for the port: write HOST:PORT"
+        hint = f"only in the Job that forms the cluster, {port_only('that the cluster works')}"
         raise NotReady(Verdict(Cause.TOO_FEW, f"{seen} ({slots})", hint, urgent=not assigned))
     if state != "ok":
         raise blocked(Cause.NOT_READY, seen)
@@ -165,7 +167,10 @@ def _check_own_slots(client: Client) -> None:
         if len(fields) == 9 and "myself" in fields[2].split(",") and fields[8][0].isdecimal():
             return
     seen = f"{client.peer} owns no slots of its cluster, so it takes no writes"
-    hint = "assign slots to this node, or replace #role=primary with #cluster"
+    hint = (
+        "assign slots to this node, or replace #role=primary with #cluster, "
+        "which no longer checks that this node takes writes"
+    )
     raise blocked(Cause.NOT_READY, seen, hint)
 
 

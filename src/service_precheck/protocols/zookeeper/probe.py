@@ -101,7 +101,10 @@ def _check_mode(target: Target, server: EnsembleMember, attempt: Attempt) -> Non
     server.find_mode(target, attempt)
     if not server.mode and (voters or mode != "any"):
         seen = f"{server} does not report its mode, because its whitelist lacks srvr"
-        hint = "add srvr to 4lw.commands.whitelist, or remove #mode= and #voters="
+        hint = (
+            "add srvr to 4lw.commands.whitelist; or remove #mode= and #voters=, "
+            "and the gate no longer checks the roles of the servers"
+        )
         raise blocked(Cause.UNSUPPORTED, seen, hint)
     if voters and server.mode not in ("leader", "follower"):
         raise blocked(Cause.NOT_READY, f"{server} has no vote")
@@ -156,7 +159,10 @@ def _explain(error: ServerError, peer: str, path: str, user: str) -> NotReady:
             return blocked(Cause.AUTH_REFUSED, seen, hint)
         case ErrorCode.SessionClosedRequireSaslAuth:
             seen = f"{peer} requires a login method other than digest: {error}"
-            hint = "remove the user and the path: the gate does not support SASL"
+            hint = (
+                "the gate does not support SASL; if you remove the user and the path, "
+                "it checks the server, but no longer the login or the znode"
+            )
             return blocked(Cause.UNSUPPORTED, seen, hint)
     request = f"the request for {path}" if path else "the login"
     return blocked(Cause.PROTOCOL, f"{peer} answered {request} with {error}")

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from enum import IntEnum
 
 from service_precheck.catalogue.lookup import tls_schemes
+from service_precheck.core.errors import port_only
 from service_precheck.targets.options.security import TLS
 from service_precheck.targets.target import Scheme, listed_parameters, quoted
 from service_precheck.targets.values import Wrong
@@ -166,7 +167,8 @@ def cannot_honour(setting: str) -> str:
     """Return the mistake for a setting such as `?sslcrl=`: "what is wrong; what to do instead"."""
     return (
         f"the gate cannot honour the security setting in {setting}; "
-        "remove it for the gate, or write HOST:PORT to check only the port"
+        "remove it for the gate, which then connects without this protection, "
+        f"or {port_only('TLS or the login')}"
     )
 
 

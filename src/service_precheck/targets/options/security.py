@@ -121,8 +121,8 @@ ON_AUTH_REFUSED = Option(
 NO_LOGIN = "no login given"
 # The hint if a proxy has refused the gate, and the target has no login.
 BEHIND_PROXY = (
-    "add a user and a database to check the server behind it, or write HOST:PORT to check only the "
-    "port"
+    "add a user and a database to check the server behind it; "
+    "the proxy's port is open even without that server"
 )
 # In `app:p@ss/word@db`, the host would be `ss`.
 CUT_LOGIN = "the password contains a / that is not encoded; write %2F"

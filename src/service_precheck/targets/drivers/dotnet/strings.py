@@ -8,6 +8,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from service_precheck.core.errors import port_only
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.drivers.demands import OFF, cannot_honour, may_demand
 from service_precheck.targets.drivers.driver_urls import is_dotnet_redis, literal
@@ -174,7 +175,7 @@ def _ignore(setting: Setting, keywords: Keywords) -> list[str]:
     if setting.keyword in OF_WINDOWS and setting.value.lower() not in OFF:
         raise Wrong(
             "the gate cannot honour a login with a Windows account; "
-            "use User ID= and Password= instead, or write HOST:PORT to check only the port"
+            f"use User ID= and Password= instead, or {port_only('the login or the database')}"
         )
     if setting.keyword in keywords.unsupported.split() and setting.value.lower() not in OFF:
         raise Wrong(cannot_honour(f"{setting.keyword}="))
