@@ -149,7 +149,7 @@ _FOREIGN_OPTIONS = {
     "-u -U --user --username --password": "write 'URL#user=NAME#password-env=VARIABLE'",
     "--any": "write 'any(TARGET, TARGET)'",
     "--once": "write precheck check TARGET..., which probes each target once",
-    "--query": "write 'URL#query=SQL'",
+    "--query": "write 'postgresql://USER@HOST/DATABASE#query=SELECT 1', or use mysql://",
     "-r --reverse --invert --invert-check": "write 'not(TARGET)'",
     "--connect-timeout --connection-timeout --max-time": "write 'TARGET#attempt-timeout=10s'",
     "-t --timeout": "write 'TARGET#attempt-timeout=10s', or precheck wait --timeout DURATION",

@@ -123,6 +123,17 @@ def test_any_status_gets_a_verdict(status: object) -> None:
     assert {verdict_on(status, kind).cause for kind in EXAMPLES} <= {None, "not-ready"}
 
 
+def test_a_database_that_is_ready_without_instances() -> None:
+    """CloudNativePG keeps Ready=True while it hibernates. So the hint does not propose to trust
+    that condition."""
+    kind = Kind("cluster", "clusters", "postgresql.cnpg.io", "v1")
+    status = {"conditions": [condition("Ready")], "instances": 2}
+    verdict = judge(kind, named("pg", spec={"instances": 2}, status=status))
+    assert "readyInstances is 0 of 2" in verdict.seen
+    assert "wait for its Service or log in" in verdict.hint
+    assert "#condition" not in verdict.hint
+
+
 @pytest.mark.parametrize("option", ["", "#condition=Ready"])
 def test_an_unclear_status(api: ApiServer, kettle: str, ask: Ask, option: str) -> None:
     """The verdict lists what the status has, and the options to write. It shows no other values."""
@@ -130,7 +141,7 @@ def test_an_unclear_status(api: ApiServer, kettle: str, ask: Ask, option: str) -
     verdict = ask(kettle + option)
     assert verdict.cause == "not-ready"
     assert verdict.seen.endswith("Boiled=True, phase=Brewing, login")
-    assert verdict.hint.endswith("#condition=Boiled, #jsonpath=.status.phase:VALUE or #exists")
+    assert "#condition=Boiled, #jsonpath=.status.phase:VALUE or #exists; " in verdict.hint
     for choice in ("#condition=Boiled", "#jsonpath=.status.phase:Brewing", "#exists"):
         assert ask(kettle + choice).ready
 

@@ -82,7 +82,7 @@ def test_a_path_without_a_listening_stream_socket(folder: Path, ask: Ask) -> Non
         datagrams.bind(str(path))
         verdict = ask(f"unix://{path}")
         assert verdict.cause == "protocol"
-        assert verdict.hint.endswith(f"write file://{path}")
+        assert verdict.hint.startswith(f"file://{path} waits only")
         assert ask(f"file://{path}").ready
 
 

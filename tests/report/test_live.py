@@ -120,7 +120,8 @@ def test_signal_restores_the_terminal(gate: START, number: int) -> None:
 def test_failure_is_explained_in_full(gate: START) -> None:
     """After a failure, the output contains the whole reason, the exit status, and the command that
     explains the cause."""
-    with Server(hang, opened=False) as late:
+    # A closed port of 127.0.0.1 gets a hint if the tests run in a container.
+    with Server(hang, opened=False, host="127.0.0.2") as late:
         waiting = gate(late.address, "--timeout", "1s", tty=(40, 24))
         done = waiting.wait()
     screen = screen_of(done.stdout, 40, 24)
@@ -334,7 +335,7 @@ def test_table_ends_in_the_background(gate: START, then: str, last: str) -> None
 
 def test_hints_and_notes_appear_while_the_gate_waits(gate: START) -> None:
     """By default, the gate never ends. So the advice appears below the table."""
-    waiting = gate("postgres://127.0.0.1:1?typo=1", terminal=(80, 24))
+    waiting = gate("postgres://127.0.0.1:1?typo=1", tty=(80, 24))
     waiting.wait_output("hint for ")
     text = " ".join(screen_of(next_frame(waiting), 80, 24).lines)
-    assert re.search(r"\[refused\] +hint for postgresql://127.0.0.1:1: .* note: ", text)
+    assert re.search(r"\[refused\] +hint for postgresql://127.0.0.1:1/: .* note: ", text)

@@ -22,6 +22,8 @@ from tests.report import states
 from tests.report.states import group, leaf, unchecked
 
 CLOCK = re.compile(r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ ")
+# A closed port of 127.0.0.1 gets a hint if the tests run in a container.
+REMOTE = "127.0.0.2"
 ADVICE = "  service-precheck exits with status 124. What to do: precheck causes"
 
 
@@ -119,7 +121,7 @@ def test_reminder_and_explanation_leave_out_optional_dependencies() -> None:
 def test_single_target_that_fails_takes_three_lines(options: list[str], hint: bool) -> None:
     """If the only target is not ready, the output has three lines: the reason, the end of the wait,
     and a hint. None of them repeats another."""
-    with Server(hang, opened=hint) as server:
+    with Server(hang, opened=hint, host=REMOTE) as server:
         # PostgreSQL's probe has a hint for a server that stays silent.
         target = f"postgresql://{server.address}#user=app" if hint else server.address
         own = "" if options else "#timeout=300ms"
@@ -138,7 +140,7 @@ def test_single_target_that_fails_takes_three_lines(options: list[str], hint: bo
 def test_failure_explains_itself() -> None:
     """The last lines name the dependency that is not ready, the reason, the exit status, and the
     command that explains the cause."""
-    with Server(hang, opened=False) as server:
+    with Server(hang, opened=False, host=REMOTE) as server:
         done = run(server.address, "localhost", "--timeout", "300ms", "-q")
     assert done.status == 124
     assert texts(as_if_punctual(done.stderr, 0.3)) == [
@@ -401,7 +403,7 @@ def test_time_runs_out_during_the_last_check() -> None:
 def test_time_limit_of_a_target_is_named(more: list[str]) -> None:
     """If a target fails because of its own time limit, the line with the last reason also mentions
     the limit."""
-    with Server(hang, opened=False) as server:
+    with Server(hang, opened=False, host=REMOTE) as server:
         done = run(f"{server.address}#timeout=300ms", "localhost", "--output", "plain", *more)
     assert done.status == 124
     seen = f"{server.address} refused the connection, and its time limit has passed [refused]"

@@ -128,7 +128,8 @@ def test_same_target(string: str, same: str) -> None:
 @pytest.mark.parametrize(("string", "message"), rows(MISTAKES))
 def test_mistakes(string: str, message: str) -> None:
     """The gate does not guess a protocol, ignore a demand, or repeat a password."""
-    for text in (string, "env(A)"):
+    # A variable cannot contain a group.
+    for text in (string,) if string.startswith("any(") else (string, "env(A)"):
         with pytest.raises(OperatorError, match=re.escape(message)) as caught:
             read(text, A=string)
         assert "zq" not in str(caught.value).lower()

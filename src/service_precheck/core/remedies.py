@@ -177,8 +177,8 @@ ADVICE = {
         "The server's certificate was not issued by a trusted authority.",
         "For your own certificate authority, mount its certificate and name the file: "
         "`#ca=/etc/ssl/ours.pem`. Amazon RDS needs `global-bundle.pem`. For a public authority, "
-        "check that the server sends the intermediate certificate. With `#insecure`, the gate no longer "
-        "notices a certificate that the application will reject.",
+        "check that the server sends the intermediate certificate. With `#insecure`, the gate no "
+        "longer notices a certificate that the application will reject.",
     ),
     Cause.TLS_CLIENT_CERT: Advice(
         "The server requires a client certificate, and the target has none that it accepts.",

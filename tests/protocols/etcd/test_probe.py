@@ -272,7 +272,7 @@ def test_servers_without_a_cluster(first: Scripted, ask: Ask) -> None:
         verdict = ask(f"etcd://{first_server.address},{other.address}#member")
     assert verdict.cause == "unsupported"
     assert verdict.seen.endswith(" does not report which cluster it belongs to")
-    assert verdict.hint == "remove #member if one serving host is enough"
+    assert verdict.hint.startswith("remove #member; ")
 
 
 @pytest.mark.parametrize(

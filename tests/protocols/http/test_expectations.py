@@ -39,8 +39,8 @@ HEADERS = [
 )
 def test_expected_headers(pages: ScriptedHTTP, ask: Ask, expected: str, is_ready: bool) -> None:
     """A value must equal a header or a whole part of it. No verdict shows a secret in a header."""
-    pages.on("*", page(200, b"", headers=HEADERS))
-    verdict = ask(f"{pages.url('/')}#expect-header={expected}")
+    pages.on("*", page(200, b"", *HEADERS))
+    verdict = ask(f"{pages.url}/#expect-header={expected}")
     assert verdict.cause == (None if is_ready else "unexpected-body")
     assert "hunter22" not in verdict.seen
 
@@ -49,7 +49,7 @@ def test_the_location_of_a_redirect(pages: ScriptedHTTP, ask: Ask) -> None:
     """The probe checks the last response. The hint shows how to check a redirect instead."""
     pages.on("/", redirect("/login"))
     pages.on("/login", page())
-    target = f"{pages.url('/')}#expect-header=Location: /login"
+    target = f"{pages.url}/#expect-header=Location: /login"
     assert ask(target).hint.endswith("add #status=3xx")
     assert ask(f"{target}#status=3xx").seen.endswith("has the header Location: /login")
 
@@ -67,20 +67,21 @@ def test_the_location_of_a_redirect(pages: ScriptedHTTP, ask: Ask) -> None:
 def test_patterns(pages: ScriptedHTTP, ask: Ask, options: str, cause: str | None) -> None:
     """Every pattern must match somewhere in the body, which may have any bytes and any length."""
     pages.on("*", page(200, "version: 2.14\nétat: up\n".encode() + b"\xff" * 100_000))
-    assert ask(f"{pages.url('/')}{options}", timeout=40).cause == cause
+    assert ask(f"{pages.url}/{options}", timeout=40).cause == cause
 
 
 @pytest.mark.slow
 def test_a_slow_pattern_does_not_defeat_the_timeout(pages: ScriptedHTTP) -> None:
     """This search would take longer than anybody can wait."""
     pages.on("*", page(200, b"a" * 100 + b"!"))
-    assert run(f"{pages.url('/')}#matches=^(a+)+$", "--timeout=2s").status == 124
+    assert run(f"{pages.url}/#matches=^(a+)+$", "--timeout=2s").status == 124
 
 
 @pytest.mark.system
 def test_with_nginx(enter: Enter, ask: Ask) -> None:
     """Both options work with the headers and the error page of a real server."""
-    target = f"{enter(Nginx()).url('/none')}#status=200-599#expect-header=Content-Type: text/html"
+    nginx = enter(Nginx("location / { return 404; }"))
+    target = f"{nginx.url}/#status=404#expect-header=Content-Type: text/html"
     assert ask(rf"{target}#matches=<title>\d+ ", timeout=40).ready
     assert not ask(f"{target}#expect-header=Server: Apache").ready
 

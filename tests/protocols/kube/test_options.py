@@ -84,6 +84,8 @@ from tests.kubernetes.scripted import ApiServer, listed
             "kube://shop/deploymnet/a#exists",
             "there is no built-in kind 'deploymnet'; write kube://shop/deployment/a#exists",
         ),
+        ("kube://cluster/pg", "write kube://cluster.postgresql.cnpg.io/pg"),
+        ("kube://a/deploymentconfig/b", "write other kinds as KIND.GROUP"),
         ("kube://a/gizmo/b", "write other kinds as KIND.GROUP"),
         ("kube://shop/web", "write kube://shop/KIND/web if it is a namespace, and other kinds as"),
         ("kube://gizmo.v1/a", "there is no built-in kind 'gizmo.v1'"),

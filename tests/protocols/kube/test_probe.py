@@ -129,7 +129,7 @@ def test_serving_during_a_rollout(api: ApiServer, config: Path, ask: Ask, kind: 
     verdict = verdict_on(f"kube://{kind}/x", 2)
     assert verdict.cause == "not-ready"
     assert "serves with 2 ready pods" in verdict.seen
-    safe = verdict.urgent_hint.split()[-1]
+    safe = verdict.urgent_hint.partition(" write ")[2].partition(",")[0]
     assert verdict_on(safe, 2).ready
     assert not verdict_on(safe, 0).ready
 

@@ -106,7 +106,7 @@ def _unknown(parts: list[str], options: str, *, several: bool) -> str:
     word = parts[kind_index]
     problem = f"there is no built-in kind {word!r}"
     # Make no suggestion for a shorter word, because it resembles too many short names.
-    # A word of another length is more likely another kind: `deploymentconfig` is not a typing error.
+    # A word of another length is more likely another kind, such as `deploymentconfig`.
     as_long = [name for name in kinds.names() if abs(len(name) - len(word)) <= 2]
     if "." not in word and len(word) > 3 and (near := closest(word, as_long)):
         parts[kind_index] = near

@@ -12,7 +12,7 @@ from service_precheck.catalogue.rows import MIN_QUORUM_SIZE
 from service_precheck.kubernetes.kinds import built_in
 
 _FOR_JOBS = "wait for the Job's result, or use #timeout=5m#on-timeout=start"
-_FOR_ROLLOUTS = "wait for one ready pod, with kube://service/NAME"
+_FOR_ROLLOUTS = "wait for one ready pod, with kube://service/NAME, which ignores the rollout"
 _FOR_MEMBERS = "put the members of a quorum into quorum(...)"
 # The kind in `kube://[NAMESPACE/]KIND/NAME`, or in `kube://[NAMESPACE/]KIND#selector=`.
 _NAMED_KIND = re.compile(r"kube://(?:[^/#]+/)?([^/#]+)/")
