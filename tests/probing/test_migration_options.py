@@ -111,6 +111,64 @@ def test_mistakes_in_a_folder(
         needs(tmp_path, options)
 
 
+@pytest.mark.parametrize("path", ["versions/b.py", "versions/2026/b.py"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "revision, down_revision = 'b', 'a'",
+        "(\n    revision,\n    down_revision,\n) = 'b', 'a'",
+        "name = revision = 'b'",
+        "revision = 'b'; down_revision = 'a'",
+        "revision = 'b'\ndown_revision, depends_on = 'a', None",
+        "revision = 'a'\nrevision += '2'",
+        "revision = 'a'\nif NEW:\n    revision = 'b'",
+        "revision: str = f'{NAME}'",
+        "revision = 'b",
+        "revision = None",
+        "revision = 'b'\nfrom ids import down_revision",
+        "from ids import *",
+        "globals().update(revision='b')",
+        "'''\nrevision = 'a'\n'''",
+    ],
+)
+def test_an_alembic_file_that_the_gate_cannot_read(text: str, path: str, tmp_path: Path) -> None:
+    """The error names the file. Without this revision, the gate would open too early."""
+    write(tmp_path, "versions/a.py", text="revision = 'a'")
+    write(tmp_path, path, text=f"{text}\ndef upgrade(): pass")
+    with pytest.raises(OperatorError, match=path) as caught:
+        needs(tmp_path, TRUSTING)
+    assert caught.value.exit_status == 2
+
+
+def test_other_python_files(tmp_path: Path) -> None:
+    """Like Alembic, the gate accepts a helper module only outside the folder of the revisions."""
+    write(tmp_path, "versions/a.py", text="revision = 'a'")
+    write(tmp_path, "env.py", "versions/__init__.py", text="revision = 'ignored'")
+    write(tmp_path, "helpers.py", "versions/shared/helpers.py", "versions/README")
+    assert needs(tmp_path, TRUSTING).revisions.heads() == {"a"}
+    write(tmp_path, "versions/helpers.py")
+    with pytest.raises(OperatorError, match=r"no revision in .*versions/helpers\.py"):
+        needs(tmp_path, TRUSTING)
+
+
+def test_other_uses_of_the_word_revision(tmp_path: Path) -> None:
+    """Strings, comments, functions and reads do not change a file's revision."""
+    text = """revision = 'a'
+# Don't write revision = 'comment'.
+log = logger(revision)
+QUERY = '''UPDATE "pages" SET
+revision = 'string'
+'''
+def upgrade(
+    revision=None,
+):
+
+    revision = 'local'
+"""
+    write(tmp_path, "a.py", text=text)
+    assert needs(tmp_path, TRUSTING).revisions.heads() == {"a"}
+
+
 def test_computed_labels(tmp_path: Path) -> None:
     """A label that is not a literal is a mistake only if another revision may refer to it."""
     write(tmp_path, "a.py", text="revision = 'a'\nbranch_labels = (names.REPORTS,)")

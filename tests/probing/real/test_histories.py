@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from service_precheck.core.errors import OperatorError
+from service_precheck.targets.parsing import grammar
 from tests.probing.real.databases import ShopDatabase
 from tests.probing.real.projects import (
     AlembicProject,
@@ -168,6 +170,19 @@ def test_django_squashed_migrations(database: ShopDatabase, tmp_path: Path) -> N
     old.assert_starts()
     new.assert_starts()
     needing(database, 10, "shop.0001_all").assert_starts()
+
+
+def test_alembic_file_that_the_gate_cannot_read(database: ShopDatabase, tmp_path: Path) -> None:
+    """Alembic applies a revision with a tuple assignment, so the gate must not skip its file."""
+    project = AlembicProject(tmp_path, database)
+    project.add(1)
+    text = f"revision, down_revision = 'b', 'rev1'\ndef upgrade(): op.execute('{create(2)}')"
+    project.write("b.py", f"from alembic import op\n{text}")
+    project.migrate()
+    assert database.application_can("TABLE orders_2")
+    (target,) = project.release(2).targets
+    with pytest.raises(OperatorError, match=r"b\.py sets revision"):
+        grammar.parse_all([(target, "")])
 
 
 def test_alembic_branches(database: ShopDatabase, tmp_path: Path) -> None:

@@ -6,10 +6,11 @@ file, and executes nothing. So the rest of a file may use the syntax of any vers
 
 import ast
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter
+from os.path import dirname
 
 from service_precheck.targets.values import Wrong
 
@@ -20,6 +21,10 @@ _QUOTES = ('"{3}', "'{3}", '"', "'")
 _STRING = "|".join(rf"{quote}(?>(?:(?!{quote})[^\\]|\\.)*){quote}" for quote in _QUOTES)
 _FLAT = rf"(?>(?:[uUrR]?(?:{_STRING})|None|#[^\n]*|[\s,)\]\\])*)"
 _SHALLOW = re.compile(rf"(?:{_FLAT}[(\[]){{0,10}}{_FLAT}", re.DOTALL)
+# A comment or a string. A string that is never closed takes the rest of the file.
+_TEXT = re.compile(r"""#[^\n]*|("{3}|'{3}|"|')(?:[^\\"']+|\\.?|(?!\1).)*\1?""", re.DOTALL)
+# A function or a class, with its indented lines.
+_DEFINITION = re.compile(r"^(?:async|def|class) .*(?:\n+[ \t)].*)*", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -35,25 +40,55 @@ class Revision:
     label_mistake: str = ""
 
 
-def read_revision(source: str, path: str) -> Revision | None:
-    """Return the revision in a Python file, or None if it has none. Raises Wrong."""
-    names = _assigned("revision", source, path)
+def read_revisions(sources: Mapping[str, str]) -> tuple[Revision, ...]:
+    """Return the revisions in Python files, which are given by their paths. Raises Wrong.
+
+    Alembic takes every file in a folder of revisions for a revision. Other folders may contain the
+    application's helper modules.
+    """
+    found = {path: _read_revision(source, path) for path, source in sources.items()}
+    folders = {dirname(path) for path, revision in found.items() if revision}
+    for path, source in sources.items():
+        if found[path]:
+            continue
+        if dirname(path) in folders or re.search(r"(?m)^def upgrade\(|^down_revision\b", source):
+            advice = 'write revision = "ID" in it, or move it to another folder'
+            raise Wrong(f"the gate finds no revision in {path}; {advice}")
+    return tuple(filter(None, found.values()))
+
+
+def _read_revision(source: str, path: str) -> Revision | None:
+    # Spaces replace everything but the module's own statements, so all positions stay the same.
+    code = _DEFINITION.sub(_spaces, _TEXT.sub(_spaces, source)).rstrip()
+    names = _assigned("revision", source, code, path)
     if not names:
         return None
-    earlier = _assigned("down_revision", source, path) + _assigned("depends_on", source, path)
+    earlier = _assigned("down_revision", source, code, path)
+    earlier += _assigned("depends_on", source, code, path)
     try:
-        labels = _assigned("branch_labels", source, path)
+        labels = _assigned("branch_labels", source, code, path)
     except Wrong as error:
         return Revision(names[0], earlier, label_mistake=str(error))
     return Revision(names[0], earlier, labels)
 
 
-def _assigned(variable: str, source: str, path: str) -> tuple[str, ...]:
-    """Return the texts in the last assignment to a global variable."""
-    assignments = list(re.finditer(rf"(?m)^{variable} *(:[\w\s\[\]|,.'\"]{{1,200}})?= *", source))
-    if not assignments:
+def _spaces(match: re.Match[str]) -> str:
+    return " " * len(match[0])
+
+
+def _assigned(variable: str, source: str, code: str, path: str) -> tuple[str, ...]:
+    """Return the texts in the last statement of `code` that may set a variable. Raises Wrong."""
+    name = rf"(?<![\w.]){variable}\b"
+    # Only a type annotation may take several lines.
+    assignment = rf"{name}(?: *:[^=]{{1,200}}|[^=\n]{{0,200}})(?<!!)=(?!=)"
+    settings = list(re.finditer(rf"{assignment}|\bimport .{{0,200}}{name}", code))
+    if not settings:
         return ()
-    lines = source[assignments[-1].end() :].splitlines()[:MAX_ASSIGNMENT_LINES]
+    plain = re.compile(rf"^{variable} *(:[^=]+)?=", re.MULTILINE)
+    if not plain.fullmatch(code, *settings[-1].span()):
+        advice = f'write {variable} = "ID" on its own unindented line'
+        raise Wrong(f"the gate cannot tell how {path} sets {variable}; {advice}")
+    lines = source[settings[-1].end() :].lstrip(" ").splitlines()[:MAX_ASSIGNMENT_LINES]
     match _first_literal(lines):
         case None:
             return ()

@@ -9,7 +9,7 @@ from service_precheck.core.errors import NotReady
 from service_precheck.system.files import read_bytes
 from service_precheck.targets.values import Wrong
 
-from .alembic import Revision, read_revision
+from .alembic import Revision, read_revisions
 from .histories import VERSION, version_of
 from .tools import TOOLS, MigrationTool
 
@@ -79,9 +79,8 @@ def _reject(error: OSError) -> None:
 
 def _read_as(tool: MigrationTool, folder: str, paths: list[str]) -> MigrationFiles:
     if tool.history is None:
-        sources = [path for path in paths if re.fullmatch(tool.files, path)]
-        revisions = [_revision_in(os.path.join(folder, path)) for path in sources]
-        return MigrationFiles(tool, revisions=tuple(filter(None, revisions)))
+        files = [os.path.join(folder, path) for path in paths if re.fullmatch(tool.files, path)]
+        return MigrationFiles(tool, revisions=read_revisions({file: _read(file) for file in files}))
     ids = _ids(tool.files, paths)
     if ids:
         return MigrationFiles(tool, ids)
@@ -98,9 +97,9 @@ def _ids(pattern: str, paths: list[str]) -> tuple[str, ...]:
     return tuple(ids)
 
 
-def _revision_in(path: str) -> Revision | None:
+def _read(path: str) -> str:
     try:
         source = read_bytes(path, MAX_FILE_BYTES)
     except NotReady as error:
         raise Wrong(f"{error.verdict.seen}; let the gate's user read it, or remove it") from None
-    return read_revision(source.decode("utf-8-sig", "replace"), path)
+    return source.decode("utf-8-sig", "replace").replace("\r\n", "\n")

@@ -130,7 +130,7 @@ TOOLS = (
         table="alembic_version",
         values=("version_num",),
         history=None,
-        files=r".*\.py",
+        files=r"(.*/)?(?!__init__|env\.py)[^/]*\.py",
         example_file="ae1027a6acf_add_notes.py",
     ),
 )
