@@ -4,6 +4,7 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.targets.parsing.grammar import parse, parse_all
+from service_precheck.targets.target import Target
 
 PG, MY = "postgresql://app@db/shop", "mysql://app@db/shop"
 JDBC = "jdbc:postgresql://db/shop?user=app"
@@ -107,7 +108,7 @@ def test_rejected(url: str, message: str) -> None:
 @pytest.mark.parametrize(
     ("ending", "environment", "options"),
     [
-        ("", {"PGSSLMODE": "disable", "PGPASSWORD": "hunter22"}, ""),
+        ("", {"PGSSLMODE": "disable"}, ""),
         ("", {"PGREQUIRESSL": "1"}, "#insecure"),
         ("#insecure", {"PGSSLMODE": "verify-full", "PGSSLROOTCERT": "/ca"}, "#insecure"),
         ("#tls=require", {"PGSSLROOTCERT": "/ca"}, "#ca=/ca#tls=require"),
@@ -120,6 +121,31 @@ def test_rejected(url: str, message: str) -> None:
 def test_variables(ending: str, environment: dict[str, str], options: str) -> None:
     """A variable applies only where the target is silent, and never weakens it."""
     assert parse_all([(PG + ending, "")], environment).members == (parse(PG + options),)
+
+
+@pytest.mark.parametrize(
+    ("text", "is_used"),
+    [
+        (PG, True),
+        ("postgres://db/shop#user=app", True),
+        ("host=db user=app", True),
+        ("postgresql://db", False),
+        ("jdbc:postgresql://db/shop", False),
+        ("postgresql://app:own@db", False),
+        ("host=db user=app password=''", False),
+        (f"{PG}#password-file=/run/secret", False),
+        (f"{PG}#aws-iam#aws-region=eu-west-1", False),
+        (MY, False),
+    ],
+)
+def test_pgpassword(text: str, is_used: bool) -> None:
+    """Only a PostgreSQL target with a user and no password uses PGPASSWORD, if it has a value."""
+    same = parse(f"{text}#password-env=PGPASSWORD" if is_used else text)
+    for value, expected in (("hunter22", same), ("", parse(text))):
+        (target,) = parse_all([(text, "")], {"PGPASSWORD": value}).members
+        assert isinstance(target, Target)
+        assert isinstance(expected, Target)
+        assert dict(target.given) == dict(expected.given)
 
 
 @pytest.mark.parametrize(

@@ -145,7 +145,7 @@ TOOLS = {
         {
             **_SERVER,
             "-d --dbname": Role.DATABASE,
-            "-U --username": "#user={}#password-env=PGPASSWORD",
+            "-U --username": "#user={}",
             "-c --command": Role.QUERY,
         },
         {"-q -t -A -w": Role.IGNORED},

@@ -42,8 +42,9 @@ _OF_KOMBU = ("librabbitmq", "pyamqp")
 _GO = ("tcp(", "unix(")
 # libpq's connection strings start with one of these: `host=db dbname=shop`.
 _LIBPQ = ("host", "hostaddr", "port", "dbname", "user", "password", "sslmode", "application_name")
-# The names of libpq's variables for security start with these. They also apply to a plain target.
-_OF_LIBPQ = ("PGSSL", "PGREQUIRE", "PGCHANNELBINDING", "PGGSSENCMODE", "PGSERVICE")
+# The names of the variables of libpq that the gate follows start with these. They also apply to a
+# plain target.
+_OF_LIBPQ = ("PGSSL", "PGREQUIRE", "PGCHANNELBINDING", "PGGSSENCMODE", "PGSERVICE", "PGPASSWORD")
 _WAIT_FOR_MIGRATIONS = ("migration", "migration-dir")
 # No driver has parameters with the names of these options.
 _WAIT_FOR_SCHEMA = (*_WAIT_FOR_MIGRATIONS, "table", "column", "privilege", "extension")
@@ -74,6 +75,7 @@ class DriverAddress:
         and any of the others. It is "" if a target can contain them all.
     query: parameters that the scheme reads itself, as in the URL.
     default_login: the user and the password that the driver takes if the URL lacks them.
+    password_variable: the variable from which the driver takes a user's missing password, or "".
     path_needs_user: True if the gate cannot check the path without a login.
     creates_database: True if the driver creates a database that is missing.
     migration_table: the table of migrations, if the URL names one.
@@ -93,6 +95,7 @@ class DriverAddress:
     group: str = "any"
     query: str = ""
     default_login: tuple[str, str] = ("", "")
+    password_variable: str = ""
     path_needs_user: bool = False
     creates_database: bool = False
     migration_table: str = ""
@@ -282,8 +285,12 @@ def _add_default_login(address: DriverAddress, options: set[str]) -> None:
     user, password = address.default_login
     if not address.user and "user" not in options:
         address.user = user
-    if not address.password and options.isdisjoint(("password-env", "password-file")):
-        address.password = password
+    if address.password or not options.isdisjoint(("password-env", "password-file", "aws-iam")):
+        return
+    address.password = password
+    if address.password_variable and (address.user or "user" in options):
+        address.options.append(f"password-env={address.password_variable}")
+        address.notes.append(f"the target has no password, so it uses {address.password_variable}")
 
 
 def _reject_misplaced_options(address: DriverAddress, scheme: Scheme) -> None:

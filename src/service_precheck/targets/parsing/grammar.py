@@ -45,8 +45,8 @@ def parse_all(
 
     Each text comes with its place, such as "argument 2". The values of variables, as in
     `env(DB_HOST):5432`, come from `environment`. If the targets will be `probed`, the variables
-    with their passwords must be set there, too, and libpq's variables for security apply. The
-    files that options name must then be valid, unless the probes run `elsewhere`.
+    with their passwords must be set there, too, and libpq's variables apply. The files that
+    options name must then be valid, unless the probes run `elsewhere`.
 
     With `excuses`, a missing or unusable value is not a mistake under `#on-timeout=start`. See
     `Target.unusable`.

@@ -17,6 +17,7 @@ import pytest
 
 from tests.bed.asking import Ask
 from tests.bed.facts import check_version
+from tests.bed.process import TOOLBOX, run
 from tests.bed.tls import Authority
 from tests.protocols.postgresql.server import PostgreSQL, program, works
 
@@ -57,6 +58,27 @@ def test_login(server: PostgreSQL, ask: Ask) -> None:
     )
     assert works(target)
     assert ask(target.replace("postgresql:", "postgres:")) == verdict
+
+
+@pytest.mark.parametrize(
+    ("variables", "ending", "logs_in"),
+    [
+        ({"PGPASSWORD": WORD}, "", True),
+        ({"PGPASSWORD": f"{WORD}-old"}, "", False),
+        ({"PGPASSWORD": WORD}, "?password=", False),
+        ({"PGPASSWORD": WORD, "PGSSLMODE": "verify-full"}, "", False),
+    ],
+)
+def test_pgpassword(
+    variables: dict[str, str], ending: str, logs_in: bool, server: PostgreSQL
+) -> None:
+    """The gate logs in with PGPASSWORD exactly if psql does, and never shows the password."""
+    url = f"postgresql://app@{server.address}/shop{ending}"
+    command = [program("psql"), "--no-password", url, "--command=SELECT 1"]
+    assert (subprocess.run(command, env=variables, capture_output=True).returncode == 0) is logs_in
+    done = run("check", url, command=TOOLBOX, env=variables)
+    assert done.status == (0 if logs_in else 1), done.stderr
+    assert WORD not in done.stdout + done.stderr
 
 
 def test_without_a_user(server: PostgreSQL, ask: Ask) -> None:
