@@ -365,7 +365,9 @@ def test_the_toolbox(verb: tuple[str, ...], bench: Bench) -> None:
 
 
 WITH_USER = {
-    recording.name: recording for recording in all_recordings() if recording.scheme.option("user")
+    recording.name: recording
+    for recording in all_recordings()
+    if recording.scheme.option("user") and recording.scheme.token_as_user
 }
 
 

@@ -208,6 +208,14 @@ def test_a_user_without_a_password_is_masked(pod: Path) -> None:
     assert "user app" in fields(done.stdout)["parts"][0]
 
 
+@pytest.mark.parametrize("scheme", ["postgresql", "mysql", "clickhouse"])
+def test_a_database_user_without_a_password(scheme: str, pod: Path) -> None:
+    """A database's user is only a name. A mask would suggest that the target has a password."""
+    done = told("--resolv-conf", str(pod), f"{scheme}://reporting@db/shop")
+    assert f"{scheme}://reporting@db" in done.stdout
+    assert "***" not in done.stdout
+
+
 def test_a_group_and_its_members(pod: Path) -> None:
     """For a group, the output shows when the group is ready, then the details of each member."""
     done = told("--resolv-conf", str(pod), "quorum(a:1, b:2, not(c:3))#timeout=5m")

@@ -120,7 +120,7 @@ def _parts(target: Target) -> Iterator[str]:
     if target.password:
         yield f"user {target.user} with a password" if target.user else "a password without a user"
     elif target.user:
-        yield f"user {target.user if target.has_password() else '***'}"
+        yield f"user {'***' if target.user_may_be_token() else target.user}"
     if len(target.hosts) > 1:
         yield f"hosts {target.where()}"
     elif target.host:

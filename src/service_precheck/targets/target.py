@@ -177,6 +177,8 @@ class Scheme:
         server's name only as its common name (CN). Go's clients and browsers never do.
     databases: True if the path selects one of the server's databases. `quorum` and `atleast` count
         servers, so they reject two members that differ only in their database or their login.
+    token_as_user: True if a user without a password may itself be the secret, as in
+        `https://TOKEN@api`. The gate then masks it.
     not_implies: the name of a flag that `not(...)` sets, because the probe could not otherwise
         prove that the target is gone.
     objects: the options that each name an object that must exist. The probe stops at the first
@@ -209,6 +211,7 @@ class Scheme:
     plain: str = ""
     common_name: bool = False
     databases: bool = False
+    token_as_user: bool = True
     not_implies: str = ""
     objects: tuple[str, ...] = ()
     looks_inside: Callable[[Target], bool] = lambda _: False
@@ -296,7 +299,7 @@ class Target:
 
     def __post_init__(self) -> None:
         secrets = {*self.secrets, self.password, *query_secrets(self.query, self.scheme.query)}
-        if len(self.user) > MAX_UNMASKED_LENGTH and not self.has_password():
+        if len(self.user) > MAX_UNMASKED_LENGTH and self.user_may_be_token():
             secrets.add(self.user)
         object.__setattr__(self, "secrets", tuple(secrets - {""}))
 
@@ -378,9 +381,13 @@ class Target:
         )
 
     def has_password(self) -> bool:
-        """Return True if the target names a password. A user without one may be a token."""
+        """Return True if the target names a password."""
         named = any(name.startswith("password-") for name, _ in self.given)
         return bool(self.password) or named or ("aws-iam", True) in self.given
+
+    def user_may_be_token(self) -> bool:
+        """Return True if the user before the host may be a secret."""
+        return bool(self.user) and self.scheme.token_as_user and not self.has_password()
 
     def where(self) -> str:
         """Return `host:port`, or only the host if it has no port. Commas separate several hosts."""
@@ -444,8 +451,7 @@ class Target:
     def _masked_login(self) -> str:
         if self.password:
             return written_login(self.user, "***")
-        if self.user and not self.has_password():
-            # A user without a password may be a token.
+        if self.user_may_be_token():
             return written_login("***", "")
         return written_login(self.user, "")
 

@@ -204,6 +204,7 @@ _AMQP = Scheme(
     check=check,
     common_name=True,
     databases=True,
+    token_as_user=False,
 )
 SCHEMES = (
     _AMQP,

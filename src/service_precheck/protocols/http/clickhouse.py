@@ -163,6 +163,7 @@ SCHEMES = (
         floor=0.1,
         check=check,
         databases=True,
+        token_as_user=False,
         objects=("table", "query"),
     ),
 )

@@ -267,6 +267,7 @@ SCHEMES = (
         ),
         port=default_port("mysql"),
         databases=True,
+        token_as_user=False,
         floor=0.1,
         check=check,
         requires=aws.requirements,

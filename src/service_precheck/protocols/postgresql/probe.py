@@ -239,6 +239,7 @@ SCHEMES = (
         ),
         port=default_port("postgresql"),
         databases=True,
+        token_as_user=False,
         floor=0.05,
         check=check,
         requires=_requires,

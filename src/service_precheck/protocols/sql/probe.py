@@ -200,6 +200,7 @@ SCHEME = Scheme(
     query=("charset", "driver", "encryption", "service_name"),
     port=0,
     databases=True,
+    token_as_user=False,
     floor=1.0,
     attempt_timeout=10.0,
     check=_check,
