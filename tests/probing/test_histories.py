@@ -41,7 +41,7 @@ class SqliteSession:
 
     def list_columns(self, schema: str, tables: Collection[str]) -> list[Row]:
         columns = "sqlite_master t, pragma_table_info(t.name) c"
-        rows = self.select(f"SELECT 'main', t.name, c.name, 1, 1 FROM {columns}", "")
+        rows = self.select(f"SELECT 'main', t.name, c.name, 1, 1, 1 FROM {columns}", "")
         return [row for row in rows if str(row[1]).lower() in tables]
 
     def quoted(self, schema: str, table: str) -> str:

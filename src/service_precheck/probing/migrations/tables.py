@@ -30,8 +30,9 @@ class SqlSession(Protocol):
     def list_columns(self, schema: str, tables: Collection[str]) -> list[Row]:
         """Return a row for each column of the tables with these names, which are in lower case.
 
-        A row contains the schema, the table, the column, whether the table is in `schema` (or, if
-        that is "", in the application's own schema), and whether the user may read it.
+        A row contains the schema, the table, the column, and three flags: the table is in the
+        current schema, its name alone finds it, and the user may read it. A `schema` that is not ""
+        replaces both the current schema and the search path.
         """
 
     def quoted(self, schema: str, table: str) -> str:
@@ -48,7 +49,8 @@ class SqlSession(Protocol):
 class _Table:
     schema: str
     name: str
-    is_in_scope: bool
+    is_in_current_schema: bool
+    is_visible: bool
     is_readable: bool
     columns: set[str] = field(default_factory=set)
 
@@ -88,11 +90,11 @@ def _list_tables(session: SqlSession, needs: NeededMigrations) -> list[_Table]:
     names = {_table_name(tool, needs) for tool in TOOLS}
     names |= {f"{_table_name(tool, needs)}lock" for tool in TOOLS if tool.lock_row}
     rows = session.list_columns(needs.schema, sorted(names))
-    _check_width(session, rows, 5)
+    _check_width(session, rows, 6)
     tables: dict[tuple[str, str], _Table] = {}
     for row in rows:
-        schema, name, column, is_in_scope, is_readable = map(str, row)
-        table = _Table(schema, name, is_true(is_in_scope), is_true(is_readable))
+        schema, name, column, is_current, is_visible, is_readable = map(str, row)
+        table = _Table(schema, name, is_true(is_current), is_true(is_visible), is_true(is_readable))
         tables.setdefault((schema, name), table).columns.add(column.lower())
     return list(tables.values())
 
@@ -106,16 +108,22 @@ def _choose(
     session: SqlSession, needs: NeededMigrations, tables: list[_Table]
 ) -> tuple[MigrationTool, _Table]:
     """Return the only table that the target can mean, with its tool."""
-    matches = []
+    current = []
+    later = []
     others = []
     for tool in [needs.tool] if needs.tool else TOOLS:
+        # A later schema, often `public`, may contain the table of another application's tool.
+        accepts_ids = not any(map(tool.id_mistake, needs.ids))
         for table in tables:
             if table.name.lower() != _table_name(tool, needs) or not tool.fits(table.columns):
                 continue
-            if table.is_in_scope:
-                matches.append((tool, table))
+            if table.is_in_current_schema:
+                current.append((tool, table))
+            elif table.is_visible and tool.follows_search_path and accepts_ids:
+                later.append((tool, table))
             else:
                 others.append(table)
+    matches = current or later
     if not matches and not others:
         _report_other_tool(session, needs, tables)
     if not matches:
@@ -134,7 +142,7 @@ def _report_other_tool(session: SqlSession, needs: NeededMigrations, tables: lis
     if tool is None:
         return
     for table in tables:
-        if table.is_in_scope and table.name.lower() == _table_name(tool, needs):
+        if table.is_in_current_schema and table.name.lower() == _table_name(tool, needs):
             seen = f"{session.peer} has the table {table}, but not with the columns of {tool.name}"
             hint = "if the application migrates with another tool, use #column=TABLE.COLUMN"
             raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))

@@ -12,6 +12,8 @@ class MigrationTool:
     """One tool. In lower case, its `name` is a value of `#migration-tool=`.
 
     table: the default name of its table.
+    follows_search_path: True if it finds its table anywhere in PostgreSQL's search path. Otherwise,
+        it looks only in `current_schema()`.
     values: SQL for the values that `history` gets from each row. Each starts with the name of a
         column, and the first one orders the rows.
     foreign_columns: a table with one of these columns belongs to another tool.
@@ -26,6 +28,7 @@ class MigrationTool:
 
     name: str
     table: str
+    follows_search_path: bool
     values: tuple[str, ...]
     foreign_columns: tuple[str, ...] = ()
     lock_row: str = ""
@@ -60,6 +63,7 @@ TOOLS = (
     MigrationTool(
         name="Flyway",
         table="flyway_schema_history",
+        follows_search_path=False,
         values=("installed_rank", "version", "type", "success IS TRUE"),
         history=histories.FlywayHistory,
         ids=VERSION.pattern,
@@ -72,6 +76,7 @@ TOOLS = (
     MigrationTool(
         name="Liquibase",
         table="databasechangelog",
+        follows_search_path=False,
         values=("orderexecuted", "id", "filename", "author", "exectype"),
         lock_row="SELECT NULL, NULL, NULL, NULL, 'LOCKED' FROM {lock} WHERE locked IS TRUE",
         history=histories.LiquibaseHistory,
@@ -81,6 +86,7 @@ TOOLS = (
     MigrationTool(
         name="Prisma",
         table="_prisma_migrations",
+        follows_search_path=True,
         values=(
             "started_at",
             "migration_name",
@@ -98,6 +104,7 @@ TOOLS = (
     MigrationTool(
         name="golang-migrate",
         table="schema_migrations",
+        follows_search_path=False,
         values=("version", "dirty IS FALSE"),
         history=histories.GolangMigrateHistory,
         ids=NUMBER.pattern,
@@ -109,6 +116,7 @@ TOOLS = (
     MigrationTool(
         name="Rails",
         table="schema_migrations",
+        follows_search_path=True,
         values=("version",),
         foreign_columns=("dirty", "success"),
         history=histories.RailsHistory,
@@ -120,6 +128,7 @@ TOOLS = (
     MigrationTool(
         name="Django",
         table="django_migrations",
+        follows_search_path=True,
         values=("id", "app", "name"),
         history=histories.DjangoHistory,
         ids=r"\w+\.[^./]+",
@@ -128,6 +137,7 @@ TOOLS = (
     MigrationTool(
         name="Alembic",
         table="alembic_version",
+        follows_search_path=True,
         values=("version_num",),
         history=None,
         files=r"(.*/)?(?!__init__|env\.py)[^/]*\.py",

@@ -50,7 +50,8 @@ class MySqlSession:
         database = f"'{schema}'" if schema else "DATABASE()"
         names = ", ".join(f"'{name}'" for name in tables)
         return self.server.all_rows(
-            "SELECT table_schema, table_name, column_name, TRUE, privileges LIKE '%select%' "  # noqa: S608
+            "SELECT table_schema, table_name, column_name, TRUE, TRUE, "  # noqa: S608
+            "privileges LIKE '%select%' "
             f"FROM information_schema.columns WHERE table_schema = {database} "
             f"AND LOWER(table_name) IN ({names}) LIMIT {MAX_ROWS}",
             MAX_ROWS,

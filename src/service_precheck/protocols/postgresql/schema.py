@@ -15,12 +15,18 @@ from service_precheck.net.sql import is_true
 from service_precheck.targets.options.schema import split_column
 
 from .quoting import EQUALS, identifier, literal, stored_name
-from .session import SEARCH_PATH, PostgresSession
+from .session import PostgresSession
 
+# The schemas in the search path, as they are written there. `current_schemas` leaves out those that
+# the user may not use.
+_SEARCH_PATH = (
+    "pg_catalog.regexp_matches(pg_catalog.current_setting('search_path'), "
+    """'(?:"[^"]*")+|[^,[:space:]]+', 'g') AS m"""
+)
 # True for a schema `n` in the search path that the user may not use. The server silently skips it.
 _IS_SKIPPED = (
     "NOT pg_catalog.has_schema_privilege(n.oid, 'USAGE') AND "
-    f"EXISTS (SELECT FROM {SEARCH_PATH} WHERE pg_catalog.lower(m[1]) {EQUALS} nspname "
+    f"EXISTS (SELECT FROM {_SEARCH_PATH} WHERE pg_catalog.lower(m[1]) {EQUALS} nspname "
     f"""OR m[1] {EQUALS} pg_catalog.concat('"', pg_catalog.replace(nspname, '"', '""'), '"') """
     f"""OR pg_catalog.btrim(m[1], '"') {EQUALS} '$user' AND nspname {EQUALS} current_user)"""
 )

@@ -17,19 +17,6 @@ from .client import Client, ServerError
 from .options import Spec
 from .quoting import EQUALS, identifier, literal, quoted_identifier
 
-# The schemas in the search path, as they are written there. `current_schemas` leaves out those that
-# the user may not use.
-SEARCH_PATH = (
-    "pg_catalog.regexp_matches(pg_catalog.current_setting('search_path'), "
-    """'(?:"[^"]*")+|[^,[:space:]]+', 'g') AS m"""
-)
-# True for a schema `n` in which the application's tool creates its table. A later schema in the
-# search path, often `public`, may contain the table of another application.
-_IS_OWN_SCHEMA = (
-    f"nspname {EQUALS} current_user OR n.oid {EQUALS} pg_catalog.to_regnamespace("  # noqa: S608
-    f"""(SELECT m[1] FROM {SEARCH_PATH} WHERE NOT pg_catalog.btrim(m[1], '"') """
-    f"{EQUALS} ANY ('{{$user,pg_catalog}}') LIMIT 1))"
-)
 # The largest value of a setting in milliseconds.
 _MAX_MILLISECONDS = 2**31 - 1
 
@@ -88,12 +75,14 @@ class PostgresSession:
 
     def list_columns(self, schema: str, tables: Collection[str]) -> list[Row]:
         """See `SqlSession`. The rows also cover some tables in other schemas, for the hint."""
-        in_scope = f"pg_catalog.pg_table_is_visible(c.oid) AND ({_IS_OWN_SCHEMA})"
+        is_current = f"nspname {EQUALS} pg_catalog.current_schema()"
+        is_visible = "pg_catalog.pg_table_is_visible(c.oid)"
         if schema:
-            in_scope = f"pg_catalog.lower(nspname) {EQUALS} {literal(schema.lower())}"
+            is_current = f"pg_catalog.lower(nspname) {EQUALS} {literal(schema.lower())}"
+            is_visible = is_current
         names = ", ".join(map(literal, tables))
         query = (
-            f"SELECT nspname, relname, attname, {in_scope} AS in_scope, "  # noqa: S608
+            f"SELECT nspname, relname, attname, {is_current}, {is_visible} AS is_visible, "  # noqa: S608
             "pg_catalog.has_schema_privilege(n.oid, 'USAGE') "
             "AND pg_catalog.has_any_column_privilege(c.oid, 'SELECT') FROM pg_catalog.pg_class c "
             f"JOIN pg_catalog.pg_namespace n ON n.oid {EQUALS} relnamespace "
@@ -101,7 +90,7 @@ class PostgresSession:
             f"WHERE pg_catalog.lower(relname) {EQUALS} ANY (ARRAY[{names}]) "
             f"AND relkind {EQUALS} ANY ('{{r,p,v}}') AND attnum OPERATOR(pg_catalog.>) 0 "
             # A database may have thousands of schemas, one for each tenant.
-            "ORDER BY in_scope DESC NULLS LAST, nspname, relname LIMIT 500"
+            "ORDER BY is_visible DESC NULLS LAST, nspname, relname LIMIT 500"
         )
         return self._server.query(self.set_path + query, MAX_ROWS)
 

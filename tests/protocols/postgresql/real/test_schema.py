@@ -106,12 +106,19 @@ def test_another_applications_migrations(server: PostgreSQL, url: str, ask: Ask)
     assert ask(f"{url}?schema=other#migration=7#query=TABLE schema_migrations").ready
 
 
-def test_a_later_schema_in_the_search_path(server: PostgreSQL, url: str, ask: Ask) -> None:
-    """Its table does not replace the application's own, even before the own schema exists."""
-    server.sql("CREATE TABLE schema_migrations AS SELECT 7 AS version")
-    server.sql("GRANT SELECT ON schema_migrations TO app")
-    assert ask(f"{url}?currentSchema=other,public#migration=7").cause == "migration-pending"
-    assert ask(f"{url}?currentSchema=public,other#migration=7").ready
+def test_another_tool_in_a_later_schema(server: PostgreSQL, url: str, ask: Ask) -> None:
+    """Its table neither ends the wait, nor competes with the table in the current schema."""
+    target = f"{url}?currentSchema=other,public#migration=7"
+    server.sql("CREATE SCHEMA other AUTHORIZATION app")
+    server.sql("CREATE TABLE alembic_version (version_num text)")
+    assert ask(target).cause == "migration-pending"
+    server.sql("CREATE TABLE schema_migrations (version text)")
+    server.sql(
+        "CREATE TABLE other.flyway_schema_history AS SELECT 1 AS installed_rank, "
+        "'7' AS version, 'SQL' AS type, true AS success"
+    )
+    server.sql("GRANT SELECT ON other.flyway_schema_history TO app")
+    assert ask(target).ready
 
 
 def test_a_long_history(server: PostgreSQL, url: str, ask: Ask) -> None:
