@@ -1,7 +1,7 @@
 """MySQL and MariaDB: does the server accept the login, and pass the checks that the options add?
 
 The probe reads the greeting, starts TLS if the server offers it or the target requires it, and logs
-in. It sends one or two statements for each check that an option adds, and ends with COM_QUIT.
+in. It sends up to three statements for each check that an option adds, and ends with COM_QUIT.
 This costs the server one connection and one login.
 
 MySQL counts each connection that ends before its login succeeds or is refused. After

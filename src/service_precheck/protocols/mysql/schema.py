@@ -15,8 +15,10 @@ from .session import MySqlSession, identifier
 
 _UNKNOWN_COLUMN = 1054
 _DENIED = (1044, 1142, 1143)
-# The server reports that the session is read-only only after it has checked the privileges.
+_JOIN_VIEW_NEEDS_COLUMNS = 1394
 _READ_ONLY_SESSION = 1792
+# The server reports these errors only after it has checked the table's grants.
+_AFTER_GRANTS = (_UNKNOWN_COLUMN, _JOIN_VIEW_NEEDS_COLUMNS, _READ_ONLY_SESSION)
 
 
 def check_table(session: MySqlSession, table: str) -> str:
@@ -42,8 +44,16 @@ def check_column(session: MySqlSession, text: str) -> str:
 
 
 def check_insert(session: MySqlSession, table: str) -> str:
-    """Check that the user may insert into a table."""
-    if not _is_allowed(session, f"INSERT INTO {_quoted(table)} VALUES ()"):
+    """Check that the user may insert into every column of a table."""
+    # For an empty row, only MySQL checks all columns. MariaDB admits that a column is unknown only
+    # if the grant covers the whole table.
+    is_mariadb = session.server.greeting.mariadb
+    row = "(service_precheck_unknown) VALUES (NULL)" if is_mariadb else "VALUES ()"
+    # A read-only session refuses the statement before the server looks at its columns.
+    session.set_read_only(False)
+    is_allowed = _is_allowed(session, f"INSERT INTO {_quoted(table)} {row}")
+    session.set_read_only(True)
+    if not is_allowed:
         raise session.lacks(f"insert into {table}", f"INSERT ON {_full_name(session, table)}")
     return f"allows inserts into {printable(table)}"
 
@@ -67,7 +77,7 @@ def _is_allowed(session: MySqlSession, statement: str) -> bool:
     except ServerError as error:
         if error.code in _DENIED:
             return False
-        if error.code != _READ_ONLY_SESSION:
+        if error.code not in _AFTER_GRANTS:
             raise
     return True
 

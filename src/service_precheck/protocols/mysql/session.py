@@ -33,16 +33,22 @@ class MySqlSession:
         left = attempt.deadline - clock.monotonic()
         self.time_limit = round(max(0.05, left - min(REPLY_MARGIN_SECONDS, left / 2)), 3)
         if server.greeting.mariadb:
-            limits = f"tx_read_only=1, max_statement_time={self.time_limit:.3f}"
+            self._read_only = "tx_read_only"
+            limit = f"max_statement_time={self.time_limit:.3f}"
         else:
-            limits = f"transaction_read_only=1, max_execution_time={self.time_limit * 1000:.0f}"
+            self._read_only = "transaction_read_only"
+            limit = f"max_execution_time={self.time_limit * 1000:.0f}"
         # The limit for locks is in whole seconds. It also ends waits that the limit for statements
         # does not end. Without autocommit, a read keeps its lock until the session ends.
         seconds = max(1, int(self.time_limit))
         locks = f"lock_wait_timeout={seconds}, autocommit=1"
         # The server also keeps its lock while it waits to send a long result to a frozen gate.
         locks += f", net_write_timeout={seconds}"
-        server.query(f"SET SESSION {limits}, {locks}, sql_select_limit=1")
+        server.query(f"SET SESSION {self._read_only}=1, {limit}, {locks}, sql_select_limit=1")
+
+    def set_read_only(self, is_read_only: bool) -> None:
+        """Change the session's mode. While it may write, only prepare statements."""
+        self.server.query(f"SET SESSION {self._read_only}={is_read_only:d}")
 
     def list_columns(self, schema: str, tables: Collection[str]) -> list[Row]:
         """See `SqlSession`. The server lists a table only if the user has a privilege on it."""

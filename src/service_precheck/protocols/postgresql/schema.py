@@ -123,9 +123,14 @@ def check_insert(session: PostgresSession, table: str) -> str:
         f"WHERE adrelid {EQUALS} {_oid(table)} AND CASE WHEN relkind {EQUALS} 'S' "
         "THEN NOT pg_catalog.has_sequence_privilege(c.oid, 'USAGE, UPDATE') END)"
     )
-    relation = _find(
-        session, table, "pg_catalog.has_any_column_privilege(c.oid, 'INSERT')", denied_sequences
+    # The application may write any column. For a dropped column, the function returns NULL.
+    every_column = (
+        "pg_catalog.has_table_privilege(c.oid, 'INSERT') OR "
+        "(SELECT pg_catalog.bool_and(pg_catalog.has_column_privilege(c.oid, attnum, 'INSERT')) "
+        f"FROM pg_catalog.pg_attribute WHERE attrelid {EQUALS} c.oid "
+        "AND attnum OPERATOR(pg_catalog.>) 0)"
     )
+    relation = _find(session, table, every_column, denied_sequences)
     may_insert, sequences = relation.values
     missing = []
     if not is_true(may_insert):

@@ -68,6 +68,43 @@ def test_the_remedy_works(
     assert works(server, statement)
 
 
+@pytest.mark.parametrize("select", ["SELECT", "SELECT (note)"])
+def test_a_grant_on_one_column(select: str, server: MariaDB, url: str, ask: Ask) -> None:
+    """It does not allow inserts, even if the user cannot see the other columns."""
+    server.sql(
+        "CREATE TABLE shop.orders (id INT NOT NULL, note TEXT)",
+        f"GRANT {select}, INSERT (note) ON shop.orders TO app@'127.%'",
+    )
+    target, statement = f"{url}#table=orders#privilege=insert", "INSERT INTO orders VALUES (1, '')"
+    verdict = ask(target)
+    assert verdict.cause == "forbidden"
+    assert not works(server, statement)
+    server.sql(verdict.hint.removeprefix("run "))
+    assert ask(target).ready
+    assert works(server, statement)
+
+
+def test_inserts_into_a_join_view(server: MariaDB, url: str, ask: Ask) -> None:
+    """MySQL rejects an empty row for such a view, but the application names its columns."""
+    server.sql(
+        "CREATE VIEW shop.v AS SELECT id FROM shop.t JOIN shop.schema_migrations ON id = version",
+        "GRANT SELECT, INSERT ON shop.v TO app@'127.%'",
+    )
+    assert ask(f"{url}#table=v#privilege=insert").ready
+
+
+def test_inserts_on_a_read_only_server(server: MariaDB, url: str, ask: Ask) -> None:
+    """Only the grants count. The user's query still runs in a read-only session."""
+    is_mysql = isinstance(server, MySQL)
+    session = "transaction_read_only" if is_mysql else "tx_read_only"
+    server.sql("GRANT INSERT ON shop.t TO app@'127.%'")
+    server.sql(f"SET GLOBAL {'super_read_only' if is_mysql else 'read_only'} = 1")
+    try:
+        assert ask(f"{url}#table=t#privilege=insert#query=SELECT @@{session}").ready
+    finally:
+        server.sql("SET GLOBAL read_only = 0")
+
+
 def test_privileges_of_a_role(server: MariaDB, url: str, ask: Ask) -> None:
     """A default role's privileges count."""
     word = "TO" if isinstance(server, MySQL) else "FOR"

@@ -43,6 +43,11 @@ def url(server: PostgreSQL) -> str:
             "INSERT INTO t DEFAULT VALUES",
         ),
         (
+            "CREATE TABLE t (id int NOT NULL, note text); GRANT SELECT, INSERT (note) ON t TO app",
+            "#table=t#privilege=insert",
+            "INSERT INTO t VALUES (1, '')",
+        ),
+        (
             (
                 "CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY); GRANT ALL ON t TO app;"
                 'CREATE TABLE "order" (id int); GRANT SELECT ON "order" TO app'
