@@ -16,6 +16,7 @@ from .tools import TOOLS, MigrationTool
 # The largest public applications have about ten thousand migrations.
 MAX_ROWS = 100_000
 WHO_MIGRATES = "something else must migrate, such as a Job, and must not wait for this application"
+_USE_A_COLUMN = "use #column=TABLE.COLUMN, which checks one column instead of each migration"
 
 
 class SqlSession(Protocol):
@@ -75,7 +76,7 @@ def read_table(session: SqlSession, needs: NeededMigrations) -> tuple[MigrationT
         raise
     if len(rows) >= MAX_ROWS:
         seen = f"{session.peer} has {MAX_ROWS} rows or more in {table}, which is too many"
-        raise blocked(Cause.UNSUPPORTED, seen, "use #column=TABLE.COLUMN")
+        raise blocked(Cause.UNSUPPORTED, seen, _USE_A_COLUMN)
     _check_width(session, rows, len(tool.values))
     return tool, rows
 
@@ -144,7 +145,7 @@ def _report_other_tool(session: SqlSession, needs: NeededMigrations, tables: lis
     for table in tables:
         if table.is_in_current_schema and table.name.lower() == _table_name(tool, needs):
             seen = f"{session.peer} has the table {table}, but not with the columns of {tool.name}"
-            hint = "if the application migrates with another tool, use #column=TABLE.COLUMN"
+            hint = f"if the application migrates with another tool, {_USE_A_COLUMN}"
             raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
 
 

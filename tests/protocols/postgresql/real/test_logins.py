@@ -158,7 +158,7 @@ def test_password_is_missing(
         f"requires a password for {'***' if len(name) > MAX_UNMASKED_LENGTH else name} ("
         in verdict.seen
     )
-    assert verdict.hint.startswith(f"{USER_ALONE}. To check only the server, remove the user")
+    assert verdict.hint.startswith(f"{USER_ALONE}. Without the user and the database")
     assert gate(f"{target}#on-auth-refused=fail").wait().status == 1
     assert server.logged(since) == ""
 
