@@ -11,9 +11,9 @@ import atexit
 import logging
 import math
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future
-from contextlib import closing
+from contextlib import closing, contextmanager
 
 from service_precheck.core.errors import Masked, Mistake, OperatorError, PrecheckError
 from service_precheck.core.verdict import Verdict
@@ -22,7 +22,7 @@ from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import ExitStatus, Outcome, Settings, State
 from service_precheck.engine.workers import Workers
 from service_precheck.report.words import reason, reasons, sentence
-from service_precheck.system import cleanup, threads
+from service_precheck.system import cleanup, prefork, threads
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.parsing.grammar import parse_all
 
@@ -90,7 +90,7 @@ def wait(
 
 def wait_for(root: Group, settings: Settings) -> Outcome:
     """Do what `wait` does. `root` contains the targets, already parsed."""
-    with closing(Workers()) as workers:
+    with _workers() as workers:
         return _ready(Gate(root, settings, _Silent(), workers=workers).run())
 
 
@@ -109,7 +109,7 @@ def look(root: Group, on_defect: Callable[[BaseException], None] | None = None) 
 
     `on_defect` receives each unexpected exception of a probe.
     """
-    with closing(Workers()) as workers:
+    with _workers() as workers:
         gate = Gate(root, Settings(once=True), _Silent(), workers=workers, on_defect=on_defect)
         return gate.run()
 
@@ -212,6 +212,16 @@ def log_notes(root: Group) -> None:
     for leaf in leaves(root):
         for note in leaf.notes:
             logging.getLogger("service_precheck").warning("%s: %s", leaf.name, note)
+
+
+@contextmanager
+def _workers() -> Iterator[Workers]:
+    """Provide the threads for one call. None of them may still run when uWSGI forks."""
+    try:
+        with closing(Workers()) as workers:
+            yield workers
+    finally:
+        prefork.end_threads()
 
 
 @atexit.register

@@ -43,7 +43,7 @@ if os.fork():
 request_started.send(None)
 request_started.send(None)
 """
-    assert DjangoProject(tmp_path).shell(script).stderr.count("post_worker_init") == 1
+    assert DjangoProject(tmp_path).shell(script).stderr.count("again in each worker") == 1
 
 
 def test_silent_database(tmp_path: Path) -> None:

@@ -307,7 +307,7 @@ def test_full_folder(enter: Enter, from_the_start: bool) -> None:
     observer.wait_output("no longer probes for itself")
 
 
-# The monitor already runs when the server starts its workers, as with `gunicorn --preload`.
+# The monitor already runs when the server starts its workers, as in an unknown server.
 PRELOADED = 'health.serve(int(os.environ["PORT"]))'
 
 
@@ -345,8 +345,7 @@ os.wait()
 
 
 def test_another_user(enter: Enter) -> None:
-    """A worker that changes its user after a fork, as with `gunicorn --preload --user`, still knows
-    its dependencies."""
+    """A worker that changes its user after a fork still knows its dependencies."""
     server, pod = enter(Server()), enter(Pod())
     command = [sys.executable, "-c", CHANGED_USER, server.address, str(free_port())]
     done = run(command=command, env={"PYTHONPATH": str(SOURCE)}, inside=[pod], timeout=20)

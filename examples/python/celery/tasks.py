@@ -4,7 +4,7 @@ celery --app tasks worker
 """
 
 from celery import Celery, Task
-from celery.signals import worker_process_init
+from celery.signals import worker_init
 
 from service_precheck import Monitor
 from service_precheck.integrations.celery import track_tasks
@@ -17,9 +17,9 @@ app = Celery("tasks", broker="redis://queue.shop.svc", backend="redis://queue.sh
 track_tasks(health)
 
 
-@worker_process_init.connect
+@worker_init.connect
 def start_monitor(**_: object) -> None:
-    """Start in each process that runs tasks, and not in programs that only send them."""
+    """Start in the worker, and not in programs that only send them."""
     health.serve(8081)
 
 

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, overload
 
 from service_precheck.core.errors import Masked, Mistake, OperatorError, closest
 from service_precheck.engine.state import ExitStatus, Outcome, State
 from service_precheck.engine.state import Settings as WaitSettings
-from service_precheck.library import log_notes, parsed, require_positive, wait_for
+from service_precheck.library import log_notes, look, parsed, require_positive, wait_for
 from service_precheck.net.addresses import is_address
-from service_precheck.system import clock
+from service_precheck.system import clock, prefork
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.masking import mask
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
@@ -42,6 +43,8 @@ FIRST_RESULTS_SECONDS = 1.0
 # After `wait`, the watcher has this long to find the targets ready, too.
 CATCH_UP_SECONDS = 5.0
 
+NO_THREADS = "the monitor does not run, because uWSGI has disabled threads; add --enable-threads"
+
 
 class Monitor:
     """Watches dependencies while the application runs.
@@ -53,7 +56,8 @@ class Monitor:
     The monitor logs a warning for each change.
 
     A process is passive until it calls `start`, `serve`, `wrap` or `wait`, and so is a forked
-    child. A passive process only reads the results of the others.
+    child. A passive process only reads the results of the others. If uWSGI, gunicorn or Celery
+    imports the application before it forks, these calls start the monitor in each worker instead.
     """
 
     def __init__(
@@ -76,6 +80,8 @@ class Monitor:
         # The worker at the last call of `serve`, with the arguments, and at that of `wait`.
         self._served: tuple[Worker | None, int, str, str] | None = None
         self._waited: Worker | None = None
+        # The calls that a server's workers repeat after the fork.
+        self._postponed: list[Callable[[], object]] = []
 
     def _read_targets(self, targets: tuple[str, ...], /) -> Group:
         """Return the parsed targets. The monitor for Django takes them from the settings."""
@@ -124,7 +130,8 @@ class Monitor:
 
     def _read(self) -> Health:
         health = self.health()
-        if not health.dependencies and self._runner.worker is None and not self._has_warned:
+        has_started = self._runner.worker is not None or bool(self._postponed)
+        if not (health.dependencies or has_started or self._has_warned):
             self._has_warned = True
             warn("the monitor has no results; call start(), serve() or wait() in this process")
         return health
@@ -255,7 +262,8 @@ class Monitor:
         Asynchronous checks run in the caller's event loop. Without one, this raises OperatorError.
         """
         self._require_loop()
-        self._runner.start()
+        if not self._postpone(self.start):
+            self._runner.start()
 
     def serve(self, port: int, *, host: str = "", app: str = "") -> None:
         """Do what `start` does, and serve the monitor's pages on this port.
@@ -278,6 +286,10 @@ class Monitor:
         # A forked child still has the site of its parent.
         self._settings.site = None
         site = _parse_site(port, host, app, self._settings.names())
+        if self._postpone(partial(self.serve, port, host=host, app=app)):
+            # `wait` needs to know the application's address.
+            self._settings.site = site
+            return
         if not self._runner.serve(site):
             warn(f"another program uses {site}; the monitor serves its pages once the port is free")
         self._served = self._runner.worker, port, host, app
@@ -313,9 +325,13 @@ class Monitor:
         if timeout is not None:
             require_positive(timeout=timeout)
         self._prepare()
-        worker = self._runner.start(with_checks=not self._checks.lacking_loop())
-        is_first_call, self._waited = self._waited is not worker, worker
         takes_requests = self._has_wrapped or self._settings.app is not None
+        if self._postpone(self._start_for_wait):
+            if takes_requests and self._runner.was_ready():
+                return look(self._settings.targets)
+            return wait_for(self._settings.targets, WaitSettings(timeout))
+        worker = self._start_for_wait()
+        is_first_call, self._waited = self._waited is not worker, worker
         if is_first_call and takes_requests and worker.snapshot().was_ready:
             # The replica stays in service during an outage, so a new worker must answer requests.
             return _known_outcome(worker, timeout or FIRST_RESULTS_SECONDS)
@@ -326,7 +342,32 @@ class Monitor:
 
     def close(self) -> None:
         """Stop the monitor in this process, for example at the end of a test."""
+        self._postponed.clear()
         self._runner.close()
+
+    def _start_for_wait(self) -> Worker:
+        self._prepare()
+        return self._runner.start(with_checks=not self._checks.lacking_loop())
+
+    def _postpone(self, call: Callable[[], object]) -> bool:
+        """Return True if this process must not run the monitor. Its workers then make the call."""
+        if prefork.lacks_threads():
+            if not self._has_warned:
+                self._has_warned = True
+                warn(NO_THREADS)
+            return True
+        if self._runner.worker is None and prefork.call_in_workers(self._make_postponed_calls):
+            self._postponed.append(call)
+            return True
+        return False
+
+    def _make_postponed_calls(self) -> None:
+        while self._postponed:
+            try:
+                self._postponed.pop(0)()
+            except (OSError, RuntimeError, OperatorError) as error:
+                # The application has no chance to handle this exception.
+                warn(f"the monitor cannot start in process {os.getpid()}: {error}")
 
     def _prepare(self) -> None:
         """Before a start, reset the checks. Validate `limits` here, because it may name checks."""

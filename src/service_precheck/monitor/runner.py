@@ -68,6 +68,13 @@ class Runner:
                 return snapshot.health(self._settings)
         return Health()
 
+    def was_ready(self) -> bool:
+        """Return True if this replica has been ready, even before its container restarted."""
+        with suppress(OSError), closing(Store(self._settings)) as store:
+            store.open()
+            return store.read().was_ready
+        return False
+
     def start(self, *, with_checks: bool = True) -> Worker:
         """Return the worker of this process, and start it if necessary."""
         checks = self._settings.checks if with_checks else None
@@ -136,7 +143,9 @@ def _after_fork_in_child() -> None:
         for runner in tuple(running):
             runner.abandon_inherited()
     finally:
-        LOCK.release()
+        # With `--py-call-osafterfork`, uWSGI calls this hook, but not the one that takes the lock.
+        with suppress(RuntimeError):
+            LOCK.release()
 
 
 def _close_all() -> None:

@@ -31,9 +31,10 @@ def start_monitor(**_):
 
 
 @pytest.mark.parametrize(("pool", "in_parent"), [("prefork", False), ("solo", True)])
-def test_the_hook(tmp_path: Path, pool: str, in_parent: bool) -> None:
-    """With the documented hook, only the processes that run tasks run the checks."""
-    (tmp_path / "tasks.py").write_text(TASKS)
+@pytest.mark.parametrize("hook", ["worker_init", "worker_process_init"])
+def test_the_hook(tmp_path: Path, pool: str, in_parent: bool, hook: str) -> None:
+    """If a signal starts the monitor, only the processes that run tasks run the checks."""
+    (tmp_path / "tasks.py").write_text(TASKS.replace("worker_process_init", hook))
     program = str(Path(sys.executable).with_name("celery"))
     argv = (program, f"--workdir={tmp_path}", "--app=tasks", "worker", f"--pool={pool}", "-c2")
     with Replica("file:///etc", argv=argv) as worker:

@@ -39,11 +39,6 @@ def start():
     health.serve(int(os.environ["PORT"]))
     return health.wrap(app)
 """
-HOOK = """
-def post_worker_init(worker):
-    import shop
-    worker.wsgi = shop.start()
-"""
 GEVENT = ("--worker-class", "gevent")
 # Each call of this check notes whether it runs in the main thread, and whether gevent has patched
 # the sockets.
@@ -95,15 +90,10 @@ class Gunicorn(Replica):
         *options: str,
         in_pod: bool = True,
         check: str = "",
-        hook: bool = True,
     ) -> None:
         (folder / "shop.py").write_text(APP.format(check=check))
         self.app = free_port()
-        if hook and "--preload" in options:
-            (folder / "hook.py").write_text(HOOK)
-            options += ("--config", str(folder / "hook.py"), "shop:app")
-        else:
-            options += ("shop:start()",)
+        options += ("shop:start()",)
         program = str(Path(sys.executable).with_name("gunicorn"))
         bind = ("--bind", f"127.0.0.1:{self.app}", "--chdir", str(folder))
         outside = () if in_pod else ("env", "-u", "KUBERNETES_SERVICE_HOST")
@@ -142,26 +132,6 @@ def test_recycled(tmp_path: Path, options: tuple[str, ...]) -> None:
         server.wait_for("/", "False", port=server.app)
 
 
-def test_preload_without_the_hook(tmp_path: Path) -> None:
-    """The master probes, and its passive workers notice that Redis is dead, and that it is back.
-
-    The pages answer all the time, even if all workers end at once during the outage.
-    """
-    with (
-        Redis() as redis,
-        Gunicorn(tmp_path, f"redis://{redis.place}#name=cache", "--preload", hook=False) as server,
-    ):
-        server.wait_for("/", "True", port=server.app)
-        server.wait_for("/readyz", "pass")
-        with ready_all_the_time(server):
-            redis.kill()
-            server.wait_for("/", "False", port=server.app)
-            server.kill_workers()
-            server.wait_for("/", "False", port=server.app)
-        redis.start()
-        server.wait_for("/", "True", port=server.app)
-
-
 def test_the_master_runs_no_checks(tmp_path: Path) -> None:
     """A check in the master would open a connection that all workers inherit."""
     (tmp_path / "with-check").touch()
@@ -175,7 +145,7 @@ def test_the_master_runs_no_checks(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("in_pod", [True, False])
 def test_workers_with_another_user(tmp_path: Path, in_pod: bool) -> None:
-    """The hook runs after the change of the user, so no check runs as root."""
+    """The monitor starts after the change of the user, so no check runs as root."""
     need_root("only root can act as another user")
     options: tuple[str, ...] = ("--preload", "--user", "65534", "--group", "65534")
     # The workers cannot enter `tmp_path`.
@@ -227,20 +197,3 @@ def test_a_blocking_driver_in_the_threadpool(tmp_path: Path, options: tuple[str,
         database.rollback()
         server.wait_until(lambda: "has not returned" not in server.ask("/healthz")[1])
         server.wait_for("/readyz", "pass")
-
-
-def test_the_master_does_not_reap_commands(tmp_path: Path) -> None:
-    """The master reaps every child, and before gunicorn 27, it halts if one exits with status 3.
-
-    So a command is not its child, and each probe gets the exit status.
-    """
-    parents = tmp_path / "parents"
-    parents.touch()
-    target = f"exec:///bin/sh#arg=-c#arg=echo $PPID >> {parents}; exit 3#name=cache#optional"
-    with Gunicorn(tmp_path, target, "--preload", hook=False) as server:
-        server.wait_until(lambda: len(parents.read_text().split()) >= 5)
-        assert str(server.pid) not in parents.read_text().split()
-        assert server.ask("/readyz") == (200, "warn\n")
-        metrics = server.ask("/metrics")[1]
-        assert '"not-ready"' in metrics
-        assert '"local"' not in metrics

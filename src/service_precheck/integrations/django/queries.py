@@ -16,6 +16,7 @@ from service_precheck.monitor.calls import Result
 from service_precheck.monitor.changes import warn
 from service_precheck.monitor.faults import is_callers_fault
 from service_precheck.monitor.tracking import Ignored, Recorder, classify
+from service_precheck.system import prefork
 
 
 class QueryTracker:
@@ -37,11 +38,11 @@ class QueryTracker:
             self._attach(connection)
 
     def _warn_if_forked(self, **_: object) -> None:
-        if self._pid != os.getpid():
+        if self._pid != os.getpid() and not prefork.lacks_threads():
             self._pid = os.getpid()
             warn(
                 "the monitor started before the fork, so it does not see this worker's queries; "
-                "with gunicorn --preload, call health.serve in the hook post_worker_init"
+                "call health.serve again in each worker"
             )
 
     def _attach(self, connection: BaseDatabaseWrapper, **_: object) -> None:
