@@ -48,7 +48,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests or tasks fail or stall in the namespace {{ $labels.namespace }}"
-          description: "Affected replicas: {{ $value }}. The monitor's page shows whether a dependency explains it."
+          description: "Affected replicas: {{ $value }}. The monitor's page shows whether a probe fails, too."
 
       # Occasional failures do not raise the severity.
       - alert: SomeRequestsFailing

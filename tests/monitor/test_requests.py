@@ -205,7 +205,9 @@ def test_recovery(tmp_path: Path, enter: Enter, caplog: pytest.LogCaptureFixture
     until(lambda: "requests no longer fail" in caplog.text)
     for _ in range(5):
         client.get("/500")
-    until(lambda: "5 of 5 requests failed; no dependency explains it" in caplog.text)
+    until(
+        lambda: "5 of 5 requests failed; the cause is unknown, and the probes pass" in caplog.text
+    )
 
 
 def test_blocked_loop(health: Monitor) -> None:
@@ -221,7 +223,7 @@ def test_blocked_loop(health: Monitor) -> None:
     async def block() -> None:
         queries = asyncio.gather(query(), query())
         await asyncio.sleep(0)
-        text = "1 of 1 request stalled; no dependency explains it"
+        text = "1 of 1 request stalled; the cause is unknown, and the probes pass"
         until(lambda: headline(health.health()) == text)
         assert health.severity() == "major"
         await queries
@@ -251,6 +253,8 @@ def test_killed_worker(tmp_path: Path, enter: Enter, ending: int) -> None:
     replica = enter(Replica(TARGET, argv=(sys.executable, "-m", "gunicorn", *options, "stuck:app")))
     replica.wait_for("/readyz", "pass")
     enter(socket.create_connection(("127.0.0.1", port))).sendall(b"GET / HTTP/1.0\r\n\r\n")
-    replica.wait_for("/healthz", "1 of 1 request stalled; no dependency explains it")
+    replica.wait_for(
+        "/healthz", "1 of 1 request stalled; the cause is unknown, and the probes pass"
+    )
     os.kill(replica.workers()[0], ending)
-    replica.wait_for("/healthz", "1 of 1 request failed; no dependency explains it")
+    replica.wait_for("/healthz", "1 of 1 request failed; the cause is unknown, and the probes pass")

@@ -43,7 +43,7 @@ def explanation(health: Health) -> str:
     """Return a few words about the dependencies that may be why requests fail."""
     if worst := worst_problems(health):
         return "".join(_described(worst, len(health.dependencies)))
-    return "no dependency explains it"
+    return "the cause is unknown, and the probes pass"
 
 
 def problems(health: Health) -> list[Dependency]:

@@ -76,7 +76,9 @@ def send(**_):
 def test_tasks(tmp_path: Path) -> None:
     """Only unexpected exceptions are failures. Retries, revoked and eager tasks do not count."""
     with solo_worker(tmp_path, JOBS) as worker:
-        worker.wait_for("/healthz", "5 of 9 requests failed; no dependency explains it")
+        worker.wait_for(
+            "/healthz", "5 of 9 requests failed; the cause is unknown, and the probes pass"
+        )
 
 
 HANGS = """
