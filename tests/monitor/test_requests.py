@@ -148,6 +148,58 @@ def test_generator(health: Monitor) -> None:
     assert results(health) == ["ok", "failed"]
 
 
+def test_wsgi_input(health: Monitor) -> None:
+    """Each way to read the body stops the clock, even in a generator."""
+    while_reading: list[str] = []
+
+    class Body(io.BytesIO):
+        def readline(self, size: int | None = -1, /) -> bytes:
+            while_reading.extend(results(health))
+            return super().readline(size)
+
+    def app(environ: dict[str, Any], start_response: Callable[..., object]) -> Iterator[bytes]:
+        body = environ["wsgi.input"]
+        lines = [body.readline(), next(body), *body]
+        assert results(health) == ["stalled"]
+        start_response("200 OK", [])
+        yield from lines
+
+    environ = {"wsgi.input": Body(b"a\nb\nc")}
+    assert list(health.wrap(app)(environ, lambda *_: None)) == [b"a\n", b"b\n", b"c"]
+    assert (while_reading, results(health)) == ([], ["ok"])
+
+
+@pytest.mark.parametrize(
+    ("environ", "expected"), [({}, ["ok"]), ({"HTTP_UPGRADE": "WebSocket"}, [])]
+)
+def test_wsgi_streams(health: Monitor, environ: dict[str, str], expected: list[str]) -> None:
+    """A request does not stall while `write` waits for the client, or as a WebSocket."""
+    while_writing: list[str] = []
+
+    def app(_: object, start_response: Callable[..., Any]) -> list[bytes]:
+        start_response("200 OK", [])(b"a")
+        return []
+
+    health.wrap(app)(dict(environ), lambda *_: lambda _: while_writing.extend(results(health)))
+    assert while_writing == results(health) == expected
+
+
+def test_listening_for_a_disconnection(health: Monitor) -> None:
+    """After the body, `receive` does not stop the clock: the application is working."""
+    while_receiving = []
+
+    async def receive() -> dict[str, str]:
+        while_receiving.append(results(health))
+        return {"type": "http.request"}
+
+    async def app(_scope: object, receive: Callable[[], Any], _send: object) -> None:
+        await receive()
+        await receive()
+
+    asyncio.run(health.wrap(app)({"type": "http"}, receive, None))
+    assert while_receiving == [[], ["stalled"]]
+
+
 def test_asgi(health: Monitor) -> None:
     """A 5xx and an exception fail, but not a 4xx, a stream, a probe or a broken upload."""
     app = health.wrap(FastAPI())

@@ -12,7 +12,7 @@ from .checks import is_async
 from .health import Health
 from .pages import PROBE_PATHS, Reply, page
 from .pulse import running_loop
-from .requests import COUNTED, RequestRecorder, is_probe
+from .requests import COUNTED, OpenRequest, RequestRecorder, Upload, is_probe
 
 App = Callable[..., Any]
 Scope = MutableMapping[str, Any]
@@ -93,24 +93,36 @@ class AsgiMiddleware:
 
     async def _count(self, scope: Scope, receive: Receive, send: Send) -> None:
         scope[COUNTED] = True
-        request, is_open = self.recorder.open(), True
+        request, is_uploading = self.recorder.open(), True
+
+        async def note_upload() -> Scope:
+            nonlocal is_uploading
+            if not is_uploading:
+                # Frameworks listen for a disconnection while the application works.
+                return await receive()
+            self.recorder.pause(request)
+            try:
+                message = await receive()
+            finally:
+                self.recorder.resume(request)
+            is_uploading = message.get("more_body", False)
+            if message["type"] == "http.disconnect":
+                # The body is incomplete, so an error response is not the application's fault.
+                self.recorder.close(request, Result.SKIPPED)
+            return message
 
         async def note_status(message: Scope) -> None:
-            nonlocal is_open
-            if is_open and message["type"] == "http.response.start":
+            if message["type"] == "http.response.start":
                 self.recorder.answer(request, message["status"])
-                is_open = False
             await send(message)
 
         try:
-            await self.app(scope, receive, note_status)
+            await self.app(scope, note_upload, note_status)
         except BaseException as error:
-            if is_open:
-                self.recorder.abort(request, error)
+            self.recorder.abort(request, error)
             raise
-        if is_open:
-            # Django returns without a response if the client has left.
-            self.recorder.close(request, Result.CANCELLED)
+        # Django returns without a response if the client has left.
+        self.recorder.close(request, Result.CANCELLED)
 
     async def _send_page(self, reply: Reply, send: Send) -> None:
         headers = [(name.lower().encode(), value.encode()) for name, value in reply.headers]
@@ -143,21 +155,29 @@ class WsgiMiddleware:
         self, environ: dict[str, Any], start_response: Callable[..., object]
     ) -> Iterable[bytes]:
         environ[COUNTED] = True
+        request = self.recorder.open()
+        environ["wsgi.input"] = Upload(environ.get("wsgi.input"), self.recorder, request)
         statuses: list[int] = []
 
         def note_status(status: str, *args: object, **kwargs: object) -> object:
             statuses.append(int(status[:3]))
-            return start_response(status, *args, **kwargs)
+            write: Any = start_response(status, *args, **kwargs)
 
-        request = self.recorder.open()
+            def note_write(data: bytes) -> object:
+                self.recorder.answer(request, statuses[-1])
+                return write(data)
+
+            return note_write
+
         try:
             body = self.app(environ, note_status)
         except BaseException as error:
             self.recorder.abort(request, error)
             raise
         if not statuses:
-            self.recorder.close(request, Result.SKIPPED)
-            return _LazyBody(body, statuses, self.recorder)
+            # The server may never take the first chunk.
+            self.recorder.pause(request)
+            return _LazyBody(body, statuses, self.recorder, request)
         self.recorder.answer(request, statuses[-1])
         # The server must get the same object, or it would not recognise its `wsgi.file_wrapper`.
         return body
@@ -170,16 +190,17 @@ class _LazyBody:
     body: Iterable[bytes]
     statuses: list[int]
     recorder: RequestRecorder
+    request: OpenRequest
 
     def __iter__(self) -> Iterator[bytes]:
-        request = self.recorder.open()
+        self.recorder.resume(self.request)
         try:
             chunks = iter(self.body)
             first = next(chunks, b"")
         except BaseException as error:
-            self.recorder.abort(request, error)
+            self.recorder.abort(self.request, error)
             raise
-        self.recorder.answer(request, self.statuses[-1] if self.statuses else 500)
+        self.recorder.answer(self.request, self.statuses[-1] if self.statuses else 500)
         return chain((first,), chunks)
 
     def close(self) -> None:

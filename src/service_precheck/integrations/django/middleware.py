@@ -6,10 +6,11 @@ from collections.abc import Callable
 from typing import Any, ClassVar
 
 from asgiref.sync import iscoroutinefunction, markcoroutinefunction
+from django.core.signals import request_started
 from django.http import HttpRequest
 
 from service_precheck.monitor.pulse import running_loop
-from service_precheck.monitor.requests import COUNTED, RequestRecorder
+from service_precheck.monitor.requests import COUNTED, RequestRecorder, Upload
 
 
 class RequestMiddleware:
@@ -34,6 +35,8 @@ class RequestMiddleware:
         if self._is_async:
             return self._count_async(request, recorder)
         opened = recorder.open()
+        if isinstance(upload := request.META.get("wsgi.input"), Upload):
+            upload.request = opened
         try:
             response = self._get_response(request)
             recorder.answer(opened, response.status_code)
@@ -52,3 +55,13 @@ class RequestMiddleware:
             recorder.abort(opened, error)
             raise
         return response
+
+
+def _watch_upload(environ: dict[str, Any] | None = None, **_: object) -> None:
+    """Replace `wsgi.input` before Django takes it. With ASGI, the body precedes the middleware."""
+    recorder = RequestMiddleware.recorder
+    if recorder is not None and environ and COUNTED not in environ:
+        environ["wsgi.input"] = Upload(environ.get("wsgi.input"), recorder)
+
+
+request_started.connect(_watch_upload)
