@@ -257,6 +257,16 @@ def monitor_goals(samples: Samples) -> str:
     return table(("", "measured", "goal: at most"), lines)
 
 
+def servers(samples: Samples) -> str:
+    """Return the number of starts of each server that have passed each step."""
+    rows = samples.below("servers/")
+    lines = (
+        (row.title, *(f"{runs.count(0)} of {len(runs)}" for runs in row.samples.values()))
+        for row in rows
+    )
+    return table(("server", *(rows[0].samples if rows else ())), lines)
+
+
 def edges(samples: Samples) -> str:
     """Return the recall and the precision of `precheck graph`."""
     shares = ("found", "labelled"), ("right", "reported")
@@ -332,6 +342,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "goals": monitor_goals,
     "outages": outages,
     "healthy": healthy,
+    "servers": servers,
     "edges": edges,
     "repositories": repositories,
     "compose": compose,
