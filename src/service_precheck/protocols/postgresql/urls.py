@@ -91,8 +91,9 @@ def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) ->
     settings.pop("host", "")
     address.path_needs_user = True
     address.user = settings.pop("user", settings.pop("username", address.user))
-    # As in libpq, even an empty `password=` replaces the variable.
-    if environment.get("PGPASSWORD") and "password" not in settings:
+    # As in libpq, even an empty `password=` replaces the variable. Java's drivers never read it.
+    reads_variable = not driver.startswith(("jdbc:", "r2dbc:")) and "password" not in settings
+    if reads_variable and environment.get("PGPASSWORD"):
         address.password_variable = "PGPASSWORD"  # noqa: S105 it is a name
     address.password = settings.pop("password", address.password)
     address.path = settings.pop("dbname", settings.pop("database", address.path))
