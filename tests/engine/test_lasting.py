@@ -27,6 +27,15 @@ def test_each_cause_that_lasts_gets_advice_once() -> None:
     assert lasting(simulation) == [(8, "x://a", Cause.REFUSED), (25, "x://a", Cause.STARTING)]
 
 
+def test_a_cause_that_returns_gets_advice() -> None:
+    """Its first appearance was too short for advice, and the second one is not reported as news."""
+    starting = Verdict(Cause.STARTING, "is starting")
+    with Simulation() as simulation:
+        simulation.script("a", lambda t: starting if 2 < t < 12 else DOWN)
+        simulation.run("x://a", timeout=100.0)
+    assert [cause for _, _, cause in lasting(simulation)] == [Cause.STARTING, Cause.REFUSED]
+
+
 @pytest.mark.parametrize(
     "target", ["x://down#optional", "any(x://down, x://up)", "x://down#timeout=1s#on-timeout=start"]
 )

@@ -84,6 +84,8 @@ class ChangeFilter:
                 return
             history.reason = reason
             if now - last_time < RECENT_CAUSE_SECONDS:
+                # This is no news, but the cause may last this time.
+                self._lasting_at.setdefault(node, now + LASTING_SECONDS)
                 continue
             self._lasting_at.pop(node, None)
             self._lasting_at[node] = now + LASTING_SECONDS
