@@ -17,7 +17,7 @@ from . import message
 from .config import Config
 from .exchange import Servers
 
-# The queries delay the probe by at most this many seconds. A slower domain gets no warning.
+# Each query delays the probe by at most this many seconds. A slower domain gets no warning.
 CHECK_SECONDS = 0.2
 
 
@@ -41,9 +41,9 @@ class SearchDomains:
         with self._lock:
             domains = [d for d in _tried_first(name, full_name, config) if d not in self._checked]
             self._checked.update(domains)
-        now = clock.monotonic()
-        until = now + min(CHECK_SECONDS, (deadline - now) / 4)
         for domain in domains:
+            now = clock.monotonic()
+            until = now + min(CHECK_SECONDS, (deadline - now) / 4)
             if problem := _problem(f"{name.lower()}.{domain}", addresses, config, servers, until):
                 remedy = f"give the application the name {full_name}. with a final dot"
                 if config.zone and full_name == name.lower() and "." in name:
