@@ -148,6 +148,11 @@ def test_the_line_of_the_own_pod(heading: str, line: str, is_own: bool) -> None:
     assert ("db-0" in hosts.others) != is_own
 
 
+def test_a_forwarded_service_is_not_the_own_pod() -> None:
+    """No pod has a loopback address."""
+    assert "db" in parse_hosts("127.1.27.1 db.shop.svc.cluster.local db").others
+
+
 def test_changed_files_are_read_again(tmp_path: Path) -> None:
     """A file is read again after somebody edits or replaces it.
 

@@ -156,7 +156,9 @@ def parse_hosts(text: str, hostname: str = "") -> Hosts:
     lines = _host_lines(before_aliases)
     others, own_name = [], ""
     for address, names in lines:
-        if len(names) == 2 and names[0].startswith(f"{names[1]}.") and ".svc." in names[0]:
+        is_pod = len(names) == 2 and names[0].startswith(f"{names[1]}.") and ".svc." in names[0]
+        # Tools that forward a Service to a laptop write such names with a loopback address.
+        if is_pod and not address.startswith("127.") and address != "::1":
             own_name = names[0]
         elif not (text.startswith(KUBELET_HEADING) and names == [hostname]):
             others.append((address, names))
