@@ -127,6 +127,8 @@ def test_mistakes_in_a_folder(
         "revision = None",
         "revision = 'b'\nfrom ids import down_revision",
         "from ids import *",
+        "revision = 'b'\nfrom ids import *",
+        "revision = 'b'\nfrom ids import (\n    down_revision,\n)",
         "globals().update(revision='b')",
         "'''\nrevision = 'a'\n'''",
     ],

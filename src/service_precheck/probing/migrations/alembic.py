@@ -63,6 +63,9 @@ def _read_revision(source: str, path: str) -> Revision | None:
     names = _assigned("revision", source, code, path)
     if not names:
         return None
+    if not re.search(r"(?m)^down_revision\b", code) and re.search(r"import [*(]", code):
+        advice = 'write down_revision = "ID" on its own unindented line'
+        raise Wrong(f"the gate cannot tell how {path} sets down_revision; {advice}")
     earlier = _assigned("down_revision", source, code, path)
     earlier += _assigned("depends_on", source, code, path)
     try:
