@@ -24,6 +24,37 @@ def test_default_settings(tmp_path: Path, name: str) -> None:
         assert "Traceback" not in server.log
 
 
+DJANGO = """
+from django.conf import settings
+from django.core.wsgi import get_wsgi_application
+from django.http import HttpResponse
+from django.urls import path
+
+health.close()
+settings.configure(
+    ROOT_URLCONF=__name__,
+    ALLOWED_HOSTS=["*"],
+    INSTALLED_APPS=["service_precheck.integrations.django"],
+)
+urlpatterns = [path("", lambda request: HttpResponse(work()))]
+app = get_wsgi_application()
+
+from service_precheck.integrations.django.monitor import health
+
+health.check(name="own")(lambda: note("check"))
+health.serve(int(os.environ["PORT"]))
+"""
+
+
+def test_django_under_uwsgi(tmp_path: Path) -> None:
+    """With the lines from the guide to Django, all four workers answer, also after a reload."""
+    with Server("uWSGI", tmp_path, after=DJANGO) as server:
+        workers = server.wait_for_workers()
+        server.wait_for_monitor(workers)
+        server.reload(workers)
+        server.wait_for_monitor(server.wait_for_workers(old=workers))
+
+
 UWSGI_HOOK = "import uwsgi; uwsgi.post_fork_hook = hook"
 UWSGI_DECORATOR = "import uwsgidecorators; uwsgidecorators.postfork(hook)"
 CELERY_HOOK = "from celery import signals; signals.worker_process_init.connect(hook)"
