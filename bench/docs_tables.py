@@ -292,16 +292,6 @@ def repositories(samples: Samples) -> str:
     return table(("public repositories", *columns.values()), lines)
 
 
-def compose(samples: Samples) -> str:
-    """Return how many services of public Compose files get a complete gate."""
-    labels = {key.replace("repositories", "compose"): label for key, label in REPOSITORIES.items()}
-    lines = (
-        (label, number(row.figure(Count.APPLICATIONS)), number(row.figure(Count.COMPLETE)))
-        for label, row in samples.labelled(labels)
-    )
-    return table(("six public Compose files", "services with stores", "complete gate"), lines)
-
-
 def suggested(samples: Samples) -> str:
     """Return the restarts with each kind of gate, summed over all starts."""
     ways = "none", "hand-written", "suggested"
@@ -345,7 +335,6 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "servers": servers,
     "edges": edges,
     "repositories": repositories,
-    "compose": compose,
     "suggested": suggested,
 }
 

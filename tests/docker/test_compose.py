@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import itertools
 import shutil
-import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -145,25 +143,3 @@ def test_a_wrong_password(project: Project, words: tuple[str, ...]) -> None:
     assert done.returncode != 0, done.stdout
     assert "The database is ready." not in done.stdout + project.compose("logs", "app").stdout
     assert "auth-refused" in project.compose("logs", "ready").stdout
-
-
-def test_a_suggested_gate(project: Project) -> None:
-    """The application fails without `suggest`'s override file, and logs in with it."""
-    (project.folder / ".env").write_text("PASSWORD=canary\n")
-    del project.services["ready"]
-    project.services["db"]["environment"]["POSTGRES_PASSWORD"] = "${PASSWORD}"
-    project.services["app"] = {
-        "image": "shop",
-        "command": ["sh", "-c", 'psql "$$DATABASE_URL" -c SELECT'],
-        "environment": {"DATABASE_URL": "postgres://app:${PASSWORD}@db/shop"},
-        "depends_on": ["db"],
-    }
-    assert "Connection refused" in project.late(*RUN).stdout
-    project.compose("stop")
-    tools = Path(need_cached("docker-compose")).parent
-    suggest = [str(Path(sys.executable).with_name("precheck")), "suggest", "compose.yaml"]
-    override = subprocess.check_output(suggest, cwd=project.folder, env={"PATH": tools}, text=True)
-    assert "canary" not in override
-    (project.folder / "compose.override.yaml").write_text(override)
-    assert "(1 row)" in project.late(*RUN, gate="app-ready").stdout
-    assert "ready: postgresql://app:***@db" in project.compose("logs", "app-ready").stdout

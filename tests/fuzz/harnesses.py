@@ -235,7 +235,7 @@ PARSERS = (
         "repository",
         readers.repository,
         (
-            *map(seed, ("manifests", "compose")),
+            seed("manifests"),
             *(seed(name) + seed("chart") for name in ("kustomize", "flux", "argo-cd")),
         ),
         change_tree,

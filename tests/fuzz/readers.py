@@ -67,21 +67,17 @@ def repository(tree: bytes, step: int = 3) -> str:
 
 
 def _echo(words: Sequence[str], variables: dict[str, str], _limits: object) -> programs.Completed:
-    """Replace Helm, kustomize and Compose, which are too slow. Print their input as it is."""
+    """Replace Helm and kustomize, which are too slow. Print their input as it is."""
     top = Path(variables["TMPDIR"])
     files = {path: path.read_bytes() for path in sorted(top.rglob("*")) if path.is_file()}
     assert "s3cret" not in str(words), "a secret is in a command line"
     assert b"s3cret-outside" not in b"".join(files.values()), "the copy has a file from outside"
     if words[0] == "kustomize":
         output = b"".join(data for path, data in files.items() if path.match("resources*"))
-    elif words[0] == "helm":
+    else:
         with tarfile.open(words[-1]) as chart:
             templates = [chart.extractfile(item) for item in chart if "/templates/" in item.name]
             output = b"\n---\n".join(file.read() for file in templates if file)
-    else:
-        # Without a file, Compose prints its version.
-        output = files.get(top / "0.yaml", b"2.0")
-        output = re.sub(rb"(?<=://app:)\$\{PASSWORD[^}]*\}(?=@db/)", b"s3cret", output)
     return programs.Completed(0, output.decode(errors="replace"), "")
 
 

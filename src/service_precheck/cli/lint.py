@@ -1,4 +1,4 @@
-"""`precheck lint`: find mistakes about waiting in manifests or Compose files."""
+"""`precheck lint`: find mistakes about waiting in manifests."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ OPTIONS = (
     *INPUT_OPTIONS,
 )
 DESCRIPTION = """\
-Find mistakes about waiting in Kubernetes manifests or Compose files, such as
-cycles and wrong ports. Each PATH is a file or a folder. - means standard input:
+Find mistakes about waiting in Kubernetes manifests, such as cycles and wrong
+ports. Each PATH is a file or a folder. - means standard input:
 
   helm template . | precheck lint -
 

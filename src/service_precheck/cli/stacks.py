@@ -11,6 +11,7 @@ from functools import partial
 
 from service_precheck.command_line import Arguments
 from service_precheck.core.errors import Masked, Mistake, OperatorError
+from service_precheck.core.project import documentation
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.flaws import WrongField, wrong_fields
 from service_precheck.stack.inputs.gaps import Unseen
@@ -51,8 +52,7 @@ _NOTES_BEFORE_PLACES = {
     Unseen.OUTSIDE: "skipped {n} path{s} outside the repository or in .git, from:",
     Unseen.UNLISTED: "skipped {n} manifest{s} that no kustomization lists:",
     Unseen.UNBUILT: "cannot fully render {n} folder{s} without the skipped parts:",
-    Unseen.COMPOSE: "skipped {n} Compose project{s}; to read one, name only its files:",
-    Unseen.COMPOSE_PART: "skipped {n} path{s} with a variable, a URL or no file, named in:",
+    Unseen.COMPOSE: "skipped {n} Compose file{s}:",
 }
 
 
@@ -96,8 +96,10 @@ def require_objects(program: str, paths: list[str], inputs: Inputs) -> Inputs:
     """Return inputs with at least one stack. Raises OperatorError, like `read_inputs`."""
     if not inputs.stacks and not inputs.broken:
         report_gaps(program, inputs)
-        problem = "there are no Kubernetes objects or Compose services in the input"
+        problem = "there are no Kubernetes objects in the input"
         advice = "check the path, or the command that renders the manifests"
+        if Unseen.COMPOSE in inputs.unseen:
+            advice = f"to add a gate to a Compose file, see {documentation('guides/compose')}"
         raise OperatorError((Mistake(Masked(" ".join(map(mask, paths))), problem, advice),))
     return inputs if inputs.stacks else replace(inputs, stacks=[Stack([])])
 

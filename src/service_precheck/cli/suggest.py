@@ -1,4 +1,4 @@
-"""`precheck suggest`: write the gates that manifests or Compose files lack."""
+"""`precheck suggest`: write the gates that manifests lack."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ from service_precheck.stack.inputs.reader import Reader
 from service_precheck.stack.inputs.repository import Inputs
 from service_precheck.stack.suggest.delivery import Promise
 from service_precheck.stack.suggest.output.component import component, promise_of_component
-from service_precheck.stack.suggest.output.compose import override_file
 from service_precheck.stack.suggest.output.helm import init_containers
 from service_precheck.stack.suggest.output.policy import policies, promise_of_policies
 from service_precheck.stack.suggest.output.report import as_json
@@ -54,8 +53,7 @@ OPTIONS = (
 DESCRIPTION = """\
 Print a kustomize Component that makes each workload wait for its databases,
 queues, caches and coordination services. Comments give the evidence, and list
-the dependencies without a gate. Files change only with --write. For Docker
-Compose, print an override file instead.
+the dependencies without a gate. Files change only with --write.
 
 Each PATH is a file or a folder. - means standard input:
 
@@ -83,9 +81,6 @@ def _print(parsed: Arguments, planner: Planner) -> int:
     match parsed.options["output"]:
         case "json":
             text = as_json(promise, inputs, [])
-        case _ if inputs.is_compose:
-            _check_usage_for_compose(parsed, promise)
-            text = override_file(promise, image, parsed.options["time-limit"])
         case "helm":
             text = init_containers(plans, image)
         case "policy":
@@ -98,17 +93,6 @@ def _print(parsed: Arguments, planner: Planner) -> int:
             text = component(plans, image)
     _report(text, inputs, summary(promise, inputs))
     return OperatorError.exit_status if inputs.broken else 0
-
-
-def _check_usage_for_compose(parsed: Arguments, promise: Promise) -> None:
-    projects = sorted({stack.name for stack, _ in promise.gates})
-    if parsed.options["output"] != "component":
-        problem = f"--output {parsed.options['output']} does not apply to Compose"
-        raise OperatorError((Mistake("", problem, "remove it"),))
-    if len(projects) > 1:
-        problem = f"{len(projects)} Compose projects need an override file each"
-        remedy = f"name only one, such as {escaped(projects[0])}"
-        raise OperatorError((Mistake("", problem, remedy),))
 
 
 def _write(parsed: Arguments, planner: Planner) -> int:
@@ -141,9 +125,6 @@ def _check_usage_of_write(parsed: Arguments, reader: Reader) -> None:
     elif reader.boundary.has_streams:
         problem = "it cannot change standard input or a pipe"
         remedy = "name a file or a folder"
-    elif reader.read().is_compose:
-        problem = "it does not change Compose files"
-        remedy = "remove --write, and save the output as an override file"
     else:
         return
     raise OperatorError((Mistake(Masked("--write"), problem, remedy),))

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import io
+from pathlib import Path
 
 import pytest
 
 from service_precheck.cli import lint
 from service_precheck.core.errors import OperatorError
 from service_precheck.stack.inputs.gaps import Unseen
+from tests.bed.process import call
 from tests.stack.builders import service, workload
 from tests.stack.inputs.trees import flux, manifest, read, services, write
 
@@ -271,3 +273,15 @@ def test_a_path_with_a_variable(post_build: object) -> None:
     }
     inputs = read(files)
     assert (services(inputs), inputs.unseen) == ({"clusters/a": ["db"]}, {})
+
+
+@pytest.mark.parametrize("subcommand", ["lint", "graph", "suggest"])
+@pytest.mark.parametrize(("name", "operand"), [("compose.yaml", ""), ("prod.yml", "prod.yml")])
+def test_a_compose_file_leads_to_the_guide(
+    tmp_path: Path, subcommand: str, name: str, operand: str
+) -> None:
+    """The commands do not read Compose. The error shows where to learn about its gates."""
+    (tmp_path / name).write_text("services: {db: {image: postgres, ports: !override []}}\n")
+    done = call(subcommand, str(tmp_path / operand))
+    assert done.status == 2
+    assert "to add a gate to a Compose file, see " in done.stderr

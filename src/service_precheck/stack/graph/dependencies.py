@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from service_precheck.catalogue.rows import Category
 from service_precheck.stack.model.needs.edges import Edge, needs
-from service_precheck.stack.model.needs.evidence import Evidence, Origin
+from service_precheck.stack.model.needs.evidence import Evidence
 from service_precheck.stack.model.needs.servers import server_of
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.operators.releases import Release
@@ -64,8 +64,6 @@ def _merged(group: list[Edge], stack: Stack) -> MergedEdge:
     strongest = max(group, key=lambda edge: (edge.waits, edge.is_sure))
     most_precise = max(group, key=lambda edge: (bool(edge.port), bool(edge.scheme)))
     server = server_of(most_precise, stack)
-    if strongest.evidence.origin is Origin.DEPENDS_ON:
-        group = [strongest, *group]
     evidence = tuple(dict.fromkeys(edge.evidence for edge in group))
     return MergedEdge(
         strongest, server.port, server.category, _backends(strongest, stack), evidence

@@ -18,7 +18,6 @@ class Graph:
 
     def __init__(self, stack: Stack) -> None:
         self.name = stack.name
-        self.is_compose = bool(stack.compose_services)
         self.dependencies = list(dependencies(stack))
         self.waves, self.blocked = start_order(stack, self.dependencies)
         self.clients = clients_of(stack)

@@ -12,7 +12,7 @@ from service_precheck.stack.model.objects.stack import Stack
 
 def with_likely_namespace(stack: Stack) -> tuple[Stack, str]:
     """Return the stack in a namespace where more addresses resolve, or else unchanged with ""."""
-    if stack.compose_services or all(workload.metadata.namespace for workload in stack.workloads):
+    if all(workload.metadata.namespace for workload in stack.workloads):
         return stack, ""
     resolved, unresolved = _edges(stack)
     votes = _votes(unresolved, stack)

@@ -44,8 +44,7 @@ def _order_lines(graph: Graph) -> Iterator[str]:
     for number, wave in enumerate(graph.waves, 1):
         yield _wrapped(f"{number:3}. ", ", ".join(map(graph.label, wave)))
     if graph.blocked:
-        advice = "explains" if graph.is_compose else "and precheck why explain"
-        yield f"Blocked by a deadlock (precheck lint {advice} it):"
+        yield "Blocked by a deadlock (precheck lint and precheck why explain it):"
         yield _wrapped(" " * 5, ", ".join(map(graph.label, graph.blocked)))
 
 

@@ -9,7 +9,6 @@
 | `argo_cd` | what Argo CD applies for an Application or an ApplicationSet |
 | `kustomize` | what a kustomize folder refers to, and how to render it safely |
 | `helm` | where a chart is, and how to render it safely |
-| `compose` | which files form a project of Docker Compose, and how to resolve it safely |
 | `renderer`, `once` | how to run these programs in parallel, and once for each input |
 | `manifests`, `documents` | which documents a file contains |
 | `editing`, `reader` | how to edit a file, and to read the result before it is written |

@@ -12,7 +12,6 @@ from __future__ import annotations
 import errno
 import os
 import shutil
-import stat
 import sys
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping
@@ -103,10 +102,6 @@ class Boundary:
     def is_file(self, path: Path) -> bool:
         """Return True if a path leads to a regular file inside."""
         return (path in self._pending or os.path.isfile(path)) and self.contains(path)
-
-    def is_readable_by_all(self, path: Path) -> bool:
-        """Return True if a path leads to a file inside that any user may read."""
-        return self.is_file(path) and bool(path.stat().st_mode & stat.S_IROTH)
 
     def is_folder(self, path: Path) -> bool:
         """Return True if a path leads to a folder inside."""

@@ -10,7 +10,6 @@ import json
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from functools import lru_cache
 
 import yaml
@@ -36,14 +35,6 @@ class InvalidYaml(Exception):
         self.line = line
 
 
-@dataclass(frozen=True)
-class Tagged:
-    """A value with one of the tags that control how Docker Compose merges files."""
-
-    tag: str
-    value: object
-
-
 def load(text: str, rejections: list[InvalidYaml] | None = None) -> Iterator[tuple[Json, int]]:
     """Yield each mapping in a text, or the items of a List, with its line. Raises InvalidYaml.
 
@@ -67,30 +58,16 @@ def load_first(text: str) -> object:
     return next(filter(None, load_values(text)), None)
 
 
-def load_tagged(text: str) -> tuple[object, dict[int, int]]:
+def load_with_lines(text: str) -> tuple[object, dict[int, int]]:
     """Return the only document, and the line of each mapping by its `id`. Raises InvalidYaml."""
     with _as_invalid_yaml(text):
-        builder = _TaggedBuilder(_with_emojis(text))
+        builder = _Builder(_with_emojis(text))
         values = list(filter(None, builder.values()))
     if builder.rejections:
         raise builder.rejections[0]
     if len(values) > 1:
         raise InvalidYaml("the file has several documents", builder.lines.get(id(values[1]), 1))
     return next(iter(values), None), builder.lines
-
-
-def dump_tagged(value: object) -> str:
-    """Return a value from `load_tagged` as YAML."""
-    match value:
-        case Tagged():
-            return f"{value.tag} {dump_tagged(value.value)}"
-        case list():
-            return f"[{', '.join(map(dump_tagged, value))}]"
-        case dict():
-            fields = [f"{dump_tagged(key)}: {dump_tagged(item)}" for key, item in value.items()]
-            return f"{{{', '.join(fields)}}}"
-        case _:
-            return _with_emojis(json.dumps(value))
 
 
 @contextmanager
@@ -221,14 +198,6 @@ class _Builder:
             raise InvalidYaml("the aliases repeat too much text", _line(event))
         if depth > MAX_DEPTH:
             raise InvalidYaml(f"the YAML has more than {MAX_DEPTH} levels", _line(event))
-
-
-class _TaggedBuilder(_Builder):
-    def _content(self, event: yaml.NodeEvent, depth: int) -> object:
-        tag = getattr(event, "tag", "")
-        if tag in ("!override", "!reset"):
-            return Tagged(tag, super()._content(event, depth + 1))
-        return super()._content(event, depth)
 
 
 def listed(value: object) -> list[object]:

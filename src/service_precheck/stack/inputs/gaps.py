@@ -49,7 +49,6 @@ class Unseen(Enum):
     UNLISTED = auto()
     UNBUILT = auto()
     COMPOSE = auto()
-    COMPOSE_PART = auto()
 
 
 @dataclass(frozen=True)

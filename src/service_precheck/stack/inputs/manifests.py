@@ -23,6 +23,7 @@ from .gaps import BrokenFile, Gap, Gaps, Unseen
 SUFFIXES = (".yaml", ".yml", ".json")
 KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 CHART_FILE = "Chart.yaml"
+COMPOSE_FILES = ("compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml")
 SKIPPED_FOLDERS = {".terraform", ".venv", "node_modules"}
 _CHART_FOLDERS = {"charts", "ci", "crds", "files", "templates", "tests"}
 _MANIFEST = re.compile(r'^(apiVersion|kind):|^ {0,4}(\{ *"?|\t?")apiVersion"? *:', re.MULTILINE)
@@ -161,6 +162,8 @@ class ManifestFiles:
                     problem = "the object lacks its kind or apiVersion"
                     content.gaps.add(BrokenFile(name, line, problem, "add it"))
                 elif manifest and not document.kind:
+                    if part(manifest, "services"):
+                        content.gaps.add(Gap(Unseen.COMPOSE, name))
                     rejections.append(InvalidYaml("this resource has no kind", line))
         except InvalidYaml as error:
             content.gaps.add(self.broken(path, error, source))

@@ -1,4 +1,4 @@
-"""Run kustomize, Helm and Compose on copies of files: in parallel, and once for each input."""
+"""Run kustomize and Helm on copies of files: in parallel, and once for each input."""
 
 from __future__ import annotations
 

@@ -13,8 +13,6 @@ from pathlib import Path
 
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.stack.inputs.argo_cd.spec import applications
-from service_precheck.stack.inputs.compose.projects import MAIN_FILES, named_projects, project_in
-from service_precheck.stack.inputs.compose.render import render
 from service_precheck.stack.inputs.flux.folders import cluster_folder
 from service_precheck.stack.inputs.flux.helm_releases import HelmController
 from service_precheck.stack.inputs.helm.downloads import Downloads
@@ -39,6 +37,7 @@ from .flaws import WrongField, wrong_fields, wrong_lists
 from .gaps import BrokenFile, Gap, Gaps, Unseen
 from .manifests import (
     CHART_FILE,
+    COMPOSE_FILES,
     KUSTOMIZATIONS,
     Content,
     ManifestFiles,
@@ -57,7 +56,6 @@ class Inputs:
 
     unused: the broken files that nothing applies. They are not among `broken`.
     entries: the files and folders at which each stack starts, with the paths that they apply.
-    is_compose: True if all stacks are projects of Docker Compose. Otherwise, none of them is.
     """
 
     stacks: list[Stack]
@@ -65,12 +63,6 @@ class Inputs:
     unseen: dict[Unseen, list[str]]
     unused: Sequence[BrokenFile] = ()
     entries: dict[Stack, dict[Path, set[Path]]] = dataclasses.field(default_factory=dict)
-    is_compose: bool = False
-
-    @property
-    def noun(self) -> str:
-        """The user's word for a workload."""
-        return "service" if self.is_compose else "workload"
 
 
 def read_stacks(
@@ -96,8 +88,6 @@ def read_stacks(
     renderer = renderer or Renderer()
     repository = _Repository(files, finder, renderer, may_download=downloads.may_download)
     stacks = sorted(repository.stacks(), key=lambda stack: stack.name)
-    if projects := repository.compose_stacks(stacks, renderer):
-        stacks = projects
     wrong = repository.wrong_fields()
     broken = [field.as_broken_file() for field in wrong if field.is_error]
     places = defaultdict(list)
@@ -109,9 +99,7 @@ def read_stacks(
     unseen = {kind: sorted(places[kind]) for kind in Unseen if kind in places}
     unused = set(filter(repository.usage.is_unused, broken))
     errors = sorted(set(broken) - unused)
-    return Inputs(
-        _relevant(stacks), errors, unseen, sorted(unused), repository.entries, bool(projects)
-    )
+    return Inputs(_relevant(stacks), errors, unseen, sorted(unused), repository.entries)
 
 
 def boundary_for(paths: list[str], pending: Mapping[Path, bytes] | None = None) -> Boundary:
@@ -189,7 +177,6 @@ class _Repository:
         self._gitops = GitOps(self._layers, self._kustomize, self._helm)
         # The Chart.yaml of each chart in the input.
         self._charts: list[Path] = []
-        self._compose_folders: set[Path] = set()
         # The content of each file and each kustomize folder, before rendering.
         self._raw: dict[Path, Content] = {}
         self._overlays: dict[Path, Layer] = {}
@@ -221,8 +208,8 @@ class _Repository:
 
     def _add_folder(self, top: Path) -> None:
         for path in self._files.walk(top, self.gaps, enters_kustomizations=True):
-            if path.name in MAIN_FILES and self._boundary.is_file(path):
-                self._compose_folders.add(path.parent)
+            if path.name in COMPOSE_FILES:
+                self.gaps.add(Gap(Unseen.COMPOSE, self._files.name(path)))
             if self._boundary.is_folder(path):
                 self._overlays[path] = self._layers.load(path)
                 self._raw[path] = self._overlays[path].raw
@@ -269,31 +256,6 @@ class _Repository:
                 self.usage.add_unused_chart(file)
                 environment = Environment([file], file.parent, is_partial=True)
                 yield from self._stacks(environment, contents, self._files.name(file.parent))
-
-    def compose_stacks(self, others: list[Stack], renderer: Renderer) -> list[Stack]:
-        """Return the projects of Compose, unless the input is for Kubernetes. Note the rest."""
-        boundary = self._boundary
-        named = [path for path in boundary.operands if path in self._named]
-        projects = named_projects(
-            (path for path in named if not self._raw[path].documents), boundary
-        )
-        nested = [project_in(folder, boundary) for folder in sorted(self._compose_folders)]
-        for top in filter(boundary.is_folder, dict.fromkeys(boundary.operands)):
-            if own := project_in(top, boundary):
-                projects.append(own)
-            else:
-                projects += (project for project in nested if top in project[0].parents)
-
-        results = []
-        is_kubernetes = self._charts or self._overlays or any(map(_deploys_something, others))
-        if projects and not is_kubernetes:
-            results = render(projects, self._files, renderer)
-        skipped = {project[0] for project in projects + nested}
-        for result in results:
-            self.gaps |= result.gaps
-            skipped -= result.paths
-        self.gaps.update(Gap(Unseen.COMPOSE, self._files.name(file)) for file in skipped)
-        return [result.stack for result in results]
 
     def wrong_fields(self) -> list[WrongField]:
         """Return the worst field at each place, even if several stacks share it. Call this last."""

@@ -33,17 +33,13 @@ class Rule(StrEnum):
     COMMAND_LINE = "command-line"
     CYCLE = "cycle"
     JOB = "job"
-    LOCALHOST = "localhost"
     MANIFEST = "manifest"
     MISSING = "missing"
     NAME_ONLY = "name-only"
-    NETWORK = "network"
-    NO_WAIT = "no-wait"
     OFF = "off"
     POD = "pod"
     PORT = "port"
     PROGRAM = "program"
-    PUBLISHED_PORT = "published-port"
     QUORUM = "quorum"
     ROLE = "role"
     ROLLOUT = "rollout"
@@ -58,17 +54,13 @@ DESCRIPTIONS = {
     Rule.COMMAND_LINE: "Kubernetes or Flux puts a password into a gate's command line.",
     Rule.CYCLE: "Workloads or releases wait for each other.",
     Rule.JOB: "A long-running workload waits for a Job, which may be gone or outdated.",
-    Rule.LOCALHOST: "A Compose service uses localhost for another one.",
     Rule.MANIFEST: "A manifest is unreadable or invalid.",
     Rule.MISSING: "A dependency is not in the manifests.",
     Rule.NAME_ONLY: "A wait only looks up a name that always resolves.",
-    Rule.NETWORK: "Two Compose services share no network.",
-    Rule.NO_WAIT: "A Compose service does not wait for its store.",
     Rule.OFF: "A dependency starts no pods.",
     Rule.POD: "A wait names a pod that will not exist.",
     Rule.PORT: "A Service does not have or forward a port.",
     Rule.PROGRAM: "The gate's image lacks a program or an extra.",
-    Rule.PUBLISHED_PORT: "A Compose service uses another one's published port.",
     Rule.QUORUM: "A long-running workload waits for every member of a quorum.",
     Rule.ROLE: "A gate may not read the object that it waits for.",
     Rule.ROLLOUT: "A long-running workload waits for a complete rollout.",

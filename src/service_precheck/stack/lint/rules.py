@@ -17,12 +17,10 @@ from service_precheck.stack.lint.upgrades.check import check_upgrades
 from service_precheck.stack.model.containers.resolved import resolved_containers
 from service_precheck.stack.model.needs.edges import Edge, needs
 from service_precheck.stack.model.objects.base import IGNORE, Object
-from service_precheck.stack.model.objects.compose import ComposeService
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.startup import Startup
 
-from .compose import check_compose_service
 from .cycles import check_cycles, check_local
 from .findings import Finding, Level, Rule
 from .objects import check_object, check_release, check_template
@@ -47,10 +45,7 @@ def _ignored_rules(subject: Object) -> list[str]:
 def _all(startup: Startup) -> Iterator[Finding]:
     stack = startup.stack
     for workload in stack.written_workloads:
-        if isinstance(workload, ComposeService):
-            yield from check_compose_service(workload, stack)
-        else:
-            yield from _of_workload(workload, stack)
+        yield from _of_workload(workload, stack)
     for service in stack.services.values():
         yield from check_service(service, stack)
     for release in stack.releases:

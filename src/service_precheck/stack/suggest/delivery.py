@@ -29,7 +29,6 @@ class Delivery(StrEnum):
     PATCH = "patch"
     POST_RENDERER = "post-renderer"
     POLICY = "policy"
-    OVERRIDE = "override"
     NONE = "none"
 
 
@@ -92,8 +91,6 @@ class Promise:
 
 def delivery_of(workload: Workload, stack: Stack) -> Delivery:
     """Return the way by which a gate reaches a workload."""
-    if stack.compose_services:
-        return Delivery.OVERRIDE
     if workload.chart and HOOK in workload.annotations:
         # Helm 3 does not pass hooks to a post-renderer, and they run in an order of their own.
         return Delivery.NONE
@@ -120,8 +117,6 @@ def _is_patchable(resource: Object) -> bool:
 
 def rejects_patch(workload: Workload, stack: Stack) -> bool:
     """Return True if a cluster that already has a workload would reject the patch with its gate."""
-    if stack.compose_services:
-        return False
     return carrier_of(workload, stack) is not None and is_immutable(workload, stack)
 
 
@@ -135,7 +130,5 @@ def why_undeliverable(suggestion: Suggestion, stack: Stack) -> str:
     if not all(
         has_stable_source(item, suggestion.workload, stack) for item in suggestion.variables
     ):
-        if delivery is Delivery.OVERRIDE:
-            return "the gate cannot share a variable; move its value to the project's .env"
         return "the gate would need a Secret or ConfigMap whose name changes, or is unknown"
     return ""

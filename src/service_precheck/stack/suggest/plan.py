@@ -19,7 +19,6 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.model.routing.compose import gate_services
 from service_precheck.stack.model.routing.selectors import servers
 from service_precheck.stack.suggest.checks.address import public_host
 from service_precheck.stack.suggest.checks.strongest import strongest
@@ -80,9 +79,7 @@ def plan(
         if suggestion not in unlimited:
             suggestion.time_limit = time_limit
         suggestion.earliest_position = earliest_position(suggestion, stack)
-    # Compose has `service_completed_successfully` for migrations.
-    if not stack.compose_services:
-        note_migrations(suggestions)
+    note_migrations(suggestions)
     return suggestions
 
 
@@ -93,20 +90,17 @@ def _for_workload(workload: Workload, stack: Stack, *, with_services: bool) -> l
     replaced = {found.evidence.name for found in hidden}
     suggestions = [found for found in known if found.evidence.name not in replaced] + hidden
     for suggestion in suggestions:
-        if gate := _gate_with_same_variable(suggestion, stack):
+        if gate := _gate_with_same_variable(suggestion):
             suggestion.reason = f"the {gate} already checks it"
     return suggestions
 
 
-def _gate_with_same_variable(suggestion: Suggestion, stack: Stack) -> Evidence | None:
+def _gate_with_same_variable(suggestion: Suggestion) -> Evidence | None:
     """Return a gate that has the variable with the address. The model may not know its server."""
     names = {suggestion.evidence.name}
     for check in suggestion.checks.values():
         names.update(_ADDRESS_VARIABLE.findall(check.target))
-    containers = list(suggestion.workload.containers)
-    for service in gate_services(suggestion.workload, stack):
-        containers += service.containers
-    for container in filter(is_gate, containers):
+    for container in filter(is_gate, suggestion.workload.containers):
         texts = list(before_command(container.words))
         texts += (item.value or "" for item in container.env if item.name == TARGETS_VARIABLE)
         if names.intersection(REFERENCE.findall(" ".join(texts))):

@@ -7,10 +7,8 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator
 
 from service_precheck.stack.model.containers.resolved import resolved_container
-from service_precheck.stack.model.objects.compose import ComposeService
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
-from service_precheck.stack.model.routing.compose import compose_service_at
 from service_precheck.stack.suggest.checks.check import Strength
 from service_precheck.stack.suggest.settings.init_containers import creates_login, may_create_login
 
@@ -23,24 +21,12 @@ _VERSIONED = re.compile(r"[-.](?:v?\d+$|[a-f\d]{7,}\b|[2456789bcdfghkmt]{10}$)")
 
 
 def unlimited_waits(suggestions: list[Suggestion], stack: Stack) -> set[Suggestion]:
-    """Return the suggestions for the workloads' own databases, except the doubtful ones.
-
-    In Compose, add those for `depends_on`. There, the whole gate has a time limit, and then fails.
-    """
+    """Return the suggestions for the workloads' own databases, except the doubtful ones."""
     own = [suggestion for suggestion in suggestions if suggestion.is_own_database]
     # The program that really needs the database may already have a wait of its own.
     left_out = [suggestion for suggestion in suggestions if suggestion.reason]
     doubtful = set(_with_common_settings(own + left_out, stack))
-    declared = {suggestion for suggestion in suggestions if _is_in_depends_on(suggestion, stack)}
-    return declared | (set(filter(_has_stable_settings, own)) - doubtful)
-
-
-def _is_in_depends_on(suggestion: Suggestion, stack: Stack) -> bool:
-    client = suggestion.workload
-    if not isinstance(client, ComposeService) or suggestion.is_hidden:
-        return False
-    server = compose_service_at(suggestion.name, client, stack)
-    return server is not None and server.is_store and server.name in client.compose.depends_on
+    return set(filter(_has_stable_settings, own)) - doubtful
 
 
 def _with_common_settings(suggestions: list[Suggestion], stack: Stack) -> Iterator[Suggestion]:

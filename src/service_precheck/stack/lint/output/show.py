@@ -30,7 +30,7 @@ def _size(inputs: Inputs) -> str:
     releases = sum(len(stack.releases) for stack in stacks)
     counts = []
     if workloads or not releases:
-        counts.append(counted(workloads, inputs.noun))
+        counts.append(counted(workloads, "workload"))
     if releases:
         counts.append(counted(releases, "Flux release"))
     size = " and ".join(counts)

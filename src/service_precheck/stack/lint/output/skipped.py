@@ -11,7 +11,6 @@ from service_precheck.stack.lint.findings import short_form
 from service_precheck.stack.model.containers.commands import commands_run
 from service_precheck.stack.model.containers.gates import gate, is_gate
 from service_precheck.stack.model.containers.resolved import (
-    MASKED,
     ResolvedContainer,
     resolved_containers,
 )
@@ -26,16 +25,12 @@ from service_precheck.targets.target import Target
 def skip_notes(stacks: list[Stack]) -> Iterator[str]:
     """Yield a sentence for each reason why lint could not check some waits."""
     for namespace, names in sorted(skipped_targets(stacks).items()):
-        is_compose = any(stack.compose_services for stack in stacks)
-        reason = "not found in the project" if is_compose else _why_outside(namespace)
-        yield f"skipped {_listing(names)}: {reason}"
+        yield f"skipped {_listing(names)}: {_why_outside(namespace)}"
 
     variables, workloads = set(), set()
     for container in _containers(stacks):
         if is_gate(container.spec):
-            for name in gate(container).unknown:
-                is_unset = name == MASKED and container.stack.compose_services
-                variables.add("unset variables" if is_unset else f"env({name})")
+            variables.update(f"env({name})" for name in gate(container).unknown)
         if any(command is UNREAD for command in commands_run(container)):
             workloads.add(str(container.workload))
     if variables:

@@ -252,8 +252,7 @@ class _Reader:
         may_be_foreign = mistakes or starts_with_tool(self._parsed)
         if may_be_foreign and (replacement := suggest(self._words)):
             return [replacement]
-        runtime = Runtime.CONTAINER if self._container.stack.compose_services else Runtime.POD
-        verb = misplaced_verb(self._parsed, runtime)
+        verb = misplaced_verb(self._parsed, Runtime.POD)
         if mistakes and verb and not _has_verb(self._container.spec):
             return [verb]
         if mistakes:

@@ -33,7 +33,7 @@ def _server_schemes() -> Iterator[str]:
 
 MAX_PORT = 65535
 MAX_KEY_LENGTH = 200
-# The services of Docker Compose may have underscores.
+# With the underscore, the pattern never finds a host in a part of `shop_db`.
 HOST_NAME = r"[a-z0-9][a-z0-9_-]*+(?>(?:\.[a-z0-9][a-z0-9-]*+)*)"
 # Unlike `https://` and `s3://`, these never start a link or the name of a bucket.
 SERVER_SCHEME = re.compile("|".join(_server_schemes()))

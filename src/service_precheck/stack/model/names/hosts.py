@@ -6,7 +6,6 @@ See "DNS for Services and Pods" in the Kubernetes documentation.
 from __future__ import annotations
 
 import re
-from collections import defaultdict
 from dataclasses import dataclass
 
 from service_precheck.net.addresses import is_address
@@ -48,9 +47,6 @@ class Place:
 @once_per_stack
 def place_of(host: str, namespace: str, stack: Stack) -> Place | None:
     """Return what a host means in a namespace, or None if it is outside the cluster."""
-    if stack.compose_services:
-        name = _compose_names(stack).get(host.lower())
-        return Place(name, namespace) if name else None
     if is_address(host):
         return _by_cluster_ip(stack).get(host)
     labels = host.lower().removesuffix(".").split(".")
@@ -63,21 +59,6 @@ def place_of(host: str, namespace: str, stack: Stack) -> Place | None:
     if len(labels) > 3 or host.endswith("."):
         return None
     return _of_short_name(labels, namespace, stack)
-
-
-@once_per_stack
-def _compose_names(stack: Stack) -> dict[str, str]:
-    """Return the service for each name in a project, except the aliases of several services."""
-    owners = defaultdict(set)
-    for name, service in stack.compose_services.items():
-        for alias in service.compose.aliases:
-            owners[alias.lower()].add(name)
-        for link in service.compose.links:
-            other, _, alias = link.partition(":")
-            if alias:
-                owners[alias.lower()].add(other)
-    unique = {alias: names.pop() for alias, names in owners.items() if len(names) == 1}
-    return unique | {name.lower(): name for name in stack.compose_services}
 
 
 def _of_full_name(labels: list[str], namespace: str) -> Place:

@@ -23,20 +23,13 @@ from service_precheck.stack.model.containers.settings import (
     Meaning,
     candidates,
     in_variables,
-    key_named,
 )
 from service_precheck.stack.model.names.hosts import place_of, service_at, set_with_pod
 from service_precheck.stack.model.names.spelling import is_typo, lookalikes
-from service_precheck.stack.model.objects.compose import ComposeService
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.model.routing.compose import (
-    compose_service_at,
-    is_gate_service,
-    prerequisites,
-)
 from service_precheck.stack.model.routing.selectors import servers
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 
@@ -52,7 +45,6 @@ _Setting = tuple[Candidate, Origin, str]
 MIN_OWNERS = 3
 MIN_USUAL_PORT = 80
 _SHELL_VARIABLE = re.compile(r"\$(?:(\w++)|\{(\w++)(?::?-[^${}]*+)?\})")
-_PORT_SETTING = re.compile(r"(?i)(?:port|port_number|(?<!\S)-p)[= ](\d{2,5})\b")
 _LONG_OPTION = re.compile(r"--|-[\w.-]{4}")
 _NO_SERVER = re.compile(
     r"localhost(\..*)?|(127|0)\.[\d.]+|\d+\.\d+(\.\d+)?|kubernetes(\.default.*)?"
@@ -66,29 +58,6 @@ _DOCUMENTS = (".crt", ".html", ".md", ".pem", ".sql")
 
 
 def addresses(workload: Workload, stack: Stack) -> Iterator[tuple[Candidate, Evidence]]:
-    """Yield the servers in a workload's settings, and the further stores in its `depends_on`."""
-    if is_gate_service(workload):
-        return
-    named = list(_in_settings(workload, stack))
-    yield from named
-    # In Compose, an image often has the name of its store as a default.
-    for other, entry in prerequisites(workload, stack).items():
-        is_named = any(
-            compose_service_at(found.host, workload, stack) == other for found, _ in named
-        )
-        if other.is_store and not is_named and not _may_have_other_port(other, stack):
-            evidence = Evidence(Origin.DEPENDS_ON, workload.name, entry.condition)
-            yield Candidate(key_named(""), other.name, is_sure=False), evidence
-
-
-def _may_have_other_port(store: ComposeService, stack: Stack) -> bool:
-    (container,) = resolved_containers(store, stack)
-    settings = [f"{name}={container.reveal(name)}" for name in container.environment]
-    ports = set(map(int, _PORT_SETTING.findall(" ".join((*container.spec.words, *settings)))))
-    return bool(ports) and store.compose.ports[0] not in ports
-
-
-def _in_settings(workload: Workload, stack: Stack) -> Iterator[tuple[Candidate, Evidence]]:
     """Yield the servers that a workload's variables, arguments and files name."""
     for container in resolved_containers(workload, stack):
         if has_gate_image(container.spec):
@@ -99,7 +68,7 @@ def _in_settings(workload: Workload, stack: Stack) -> Iterator[tuple[Candidate, 
             _in_variables(values, container), _in_arguments(values, container), _in_files(container)
         )
         for server, origin, name in settings:
-            yield server, Evidence(origin, container.name, name, bool(stack.compose_services))
+            yield server, Evidence(origin, container.name, name)
 
 
 def _in_variables(values: dict[str, str], container: ResolvedContainer) -> Iterator[_Setting]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from itertools import chain
 
 from service_precheck.stack.model.containers.resolved import resolved_container
@@ -14,7 +14,6 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.model.routing.compose import gate_services, prerequisites
 from service_precheck.targets.groups import excusable_leaves
 from service_precheck.targets.target import Target
 
@@ -74,21 +73,9 @@ def needs(client: Workload | Release, stack: Stack) -> Iterator[Edge]:
     else:
         yield from wait_edges(client, stack)
         yield from (edge for edge in address_edges(client, stack) if not edge.is_confidential)
-        for other, entry in prerequisites(client, stack).items():
-            service = stack.services[other.namespace, other.name]
-            evidence = Evidence(Origin.DEPENDS_ON, client.name, entry.condition)
-            yield Edge(client, other.name, service, evidence, waits=entry.waits)
 
 
 def wait_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
-    """Yield a workload's own waits, and those of the gates in its `depends_on`."""
-    yield from own_wait_edges(workload, stack)
-    for gate in gate_services(workload, stack):
-        for edge in own_wait_edges(gate, stack):
-            yield replace(edge, client=workload, evidence=Evidence(Origin.GATE, gate.name))
-
-
-def own_wait_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
     """Yield the targets of a workload's gates, wait loops and probes, also the optional ones."""
     for wait in waits(workload, stack):
         without_alternative = set(targets_of(wait.node))

@@ -14,7 +14,6 @@ class Origin(StrEnum):
     LOOP = "wait-loop"
     PROBE = "probe"
     FLUX = "flux"
-    DEPENDS_ON = "depends_on"
     VARIABLE = "variable"
     ARGUMENT = "argument"
     FILE = "file"
@@ -26,18 +25,15 @@ class Evidence:
     """The place that names a dependency. It never contains a value, which may be a secret.
 
     `name` is that of the variable, option, file or annotation, if there is one. With SECRET, a
-    Secret provides this variable or file. If it `is_compose`, `.env` or an `env_file` does.
+    Secret provides this variable or file.
     """
 
     origin: Origin
     container: str = ""
     name: str = ""
-    is_compose: bool = False
 
     def __str__(self) -> str:
         """Return a short phrase, such as `variable DB_HOST` or `wait loop in setup`."""
-        if self.origin is Origin.SECRET and self.is_compose:
-            return f"variable {self.name}"
         if self.origin is Origin.SECRET:
             return f"{self.name} from a Secret"
         if self.origin is Origin.FLUX:

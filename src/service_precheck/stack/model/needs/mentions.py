@@ -116,7 +116,7 @@ class Mentions:
         # A request to the API server is only the means to wait for something else.
         if place is None or place.service == "kubernetes":
             return []
-        if "_" in address.host and not self._stack.compose_services:
+        if "_" in address.host:
             return []
         return targets_at(address)
 

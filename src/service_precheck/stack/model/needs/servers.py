@@ -16,7 +16,6 @@ from service_precheck.catalogue.services import SERVICES
 from service_precheck.stack.model.api.networking import ServicePort
 from service_precheck.stack.model.containers.resolved import resolved_containers
 from service_precheck.stack.model.containers.settings import key_named, port_in
-from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.ports import service_port
@@ -194,8 +193,7 @@ def _store_by_settings(edge: Edge, stack: Stack) -> KnownService | None:
     """Return the store that a client's own words suggest for a server that the stack lacks."""
     if edge.scheme not in ("", "tcp") or edge.wait or not isinstance(edge.client, Workload):
         return None
-    # Unlike a Service, a service of Compose need not declare its ports.
-    if edge.service and not edge.service.is_external and not _hides_ports(edge.service, stack):
+    if edge.service and not edge.service.is_external:
         return None
     setting = edge.evidence.name
     for container in resolved_containers(edge.client, stack):
@@ -207,7 +205,3 @@ def _store_by_settings(edge: Edge, stack: Stack) -> KnownService | None:
         return store
     # At an unusual port, the host `rabbitmq` may serve its web page.
     return None if edge.port else store_in(edge.address.partition(".")[0])
-
-
-def _hides_ports(service: Service, stack: Stack) -> bool:
-    return service.name in stack.compose_services and not service.ports

@@ -10,7 +10,6 @@ from typing import TypeVar, cast
 from service_precheck.stack.model.api.meta import Labels, Reference
 
 from .base import Object
-from .compose import ComposeService
 from .networking import Service
 from .operators.releases import Release
 from .pods import Pod
@@ -30,7 +29,6 @@ class Stack:
     workloads: those that run their own pods. A pod of an operator is a workload of its own.
     written_workloads: the same, without the pods that we only expect from operators.
     pods: all pods.
-    compose_services: the workloads by their names, if the stack is a project of Docker Compose.
     """
 
     def __init__(
@@ -47,7 +45,6 @@ class Stack:
         passive = owned | mere_templates
         self.workloads = [workload for workload in self.all(Workload) if workload not in passive]
         self.written_workloads = [item for item in self.workloads if not item.expected_from]
-        self.compose_services = {item.name: item for item in self.all(ComposeService)}
         self.releases = self.all(Release)
         self.services = {(item.namespace, item.name): item for item in self.all(Service)}
         self.namespaces = {resource.namespace for resource in self.objects}

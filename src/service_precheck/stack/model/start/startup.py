@@ -21,14 +21,12 @@ from service_precheck.stack.model.graphs import components, reachable_from_any
 from service_precheck.stack.model.names.targets import object_of
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.compose import ComposeService
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind_named
 from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.model.producers.creators import may_appear
-from service_precheck.stack.model.routing.compose import prerequisites
 from service_precheck.stack.model.routing.faults import NoSuchPod, OtherServiceName, ServiceFault
 from service_precheck.stack.model.routing.route import Outside, Route, route
 from service_precheck.stack.model.routing.selectors import ALL_NAMESPACES, selected, servers
@@ -188,10 +186,6 @@ class Startup:
             held = _held_back(wait, workload)
             if wait.is_sure and held:
                 needs.append((held, Need([self._to_pass(wait.node, wait, workload)], reason=wait)))
-        for other, entry in prerequisites(workload, self.stack).items():
-            first = stages(other, Milestone.READY if entry.waits else Milestone.ADDRESS)
-            reason = f"{workload.name} depends on {other.name}"
-            needs.append((Milestone.ADDRESS, Need(first, reason=reason)))
         before: Stage | None = None
         for pod in workload.pod_names or ("",):
             address, started, ready = (Stage(workload, milestone, pod) for milestone in Milestone)
@@ -319,8 +313,7 @@ class Startup:
         if is_name and not service.is_headless:
             return self._applied(service)
         milestone = Milestone.READY
-        # Docker's network ignores the health of a container.
-        if service.publishes_early or self.stack.compose_services:
+        if service.publishes_early:
             milestone = Milestone.ADDRESS if is_name else Milestone.STARTED
         by_pod = _stages_by_pod(service, milestone, self.stack)
         # A workload whose pods have unknown names may have this pod, too.
@@ -389,9 +382,6 @@ def _held_back(wait: ContainerWait, workload: Workload) -> Milestone | None:
     container = workload.container(wait.container)
     is_sidecar = workload.containers[container] is Where.SIDECAR
     match wait.where:
-        # A suggested gate is a service of its own, which delays the whole container.
-        case Where.INIT if isinstance(workload, ComposeService):
-            return Milestone.ADDRESS
         case Where.INIT:
             return Milestone.STARTED
         # The other containers wait for a sidecar only if it has a startup probe.

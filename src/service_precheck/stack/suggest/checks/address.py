@@ -8,7 +8,6 @@ from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.model.routing.compose import compose_service_at
 from service_precheck.stack.suggest.settings.client import ClientSettings
 from service_precheck.stack.suggest.settings.variables import port_variable
 
@@ -17,29 +16,10 @@ def gate_address(client: ClientSettings) -> str:
     """Return `HOST:PORT` or a variable in its place, or "" if a part is secret or unknown."""
     if reference := _by_reference(client):
         return reference
-    if _may_have_port_from_dot_env(client):
-        return ""
     host = public_host(client.edge, client.container.stack)
     if not host or _may_have_other_port(client):
         return ""
-    return f"{host}:{_port(client)}"
-
-
-def _port(client: ClientSettings) -> str:
-    """Return the port, or its variable if that comes from Compose's `.env` or an `env_file`."""
-    port = str(client.server.port)
-    name = port_variable(client.address_name, client.container)
-    is_shared = name in client.shared and client.variable(name).value == port
-    return f"env({name})" if is_shared and client.container.stack.compose_services else port
-
-
-def _may_have_port_from_dot_env(client: ClientSettings) -> bool:
-    """Return True if only a text with Compose's variables shows the port."""
-    edge, stack = client.edge, client.container.stack
-    server = compose_service_at(edge.address, client.container.workload, stack)
-    if server is None or edge.port is None or edge.port in server.compose.ports:
-        return False
-    return _has_secret_host(edge, stack) and _port(client).isdigit()
+    return f"{host}:{client.server.port}"
 
 
 def is_renamed(client: ClientSettings) -> bool:
@@ -63,9 +43,6 @@ def _has_secret_host(edge: Edge, stack: Stack) -> bool:
     """Return True if a Secret provides a host, also through `$(NAME)` in a public text."""
     if edge.evidence.origin is Origin.SECRET or edge.is_confidential:
         return True
-    if stack.compose_services and edge.evidence.origin is Origin.ARGUMENT:
-        # Compose may have inserted a value from `.env`.
-        return True
     assert isinstance(edge.client, Workload)
     container = resolved_container(edge.evidence.container, edge.client, stack)
     if any(edge.address in text for text in container.texts):
@@ -80,7 +57,7 @@ def _by_reference(client: ClientSettings) -> str:
     if client.edge.evidence.origin is not Origin.SECRET or name not in client.shared:
         return ""
     if client.address_variable.value == host and not _may_have_other_port(client):
-        return f"env({name}):{_port(client)}"
+        return f"env({name}):{client.server.port}"
     if client.address_variable.value == f"{host}:{port}":
         return f"env({name})"
     return ""

@@ -127,9 +127,6 @@ def login_options(login: ClientLogin, client: ClientSettings) -> str:
     if login.user:
         return f"#user={login.user}{password_option}"
     users = set(USER_OPTION.findall(" ".join(client.container.spec.words)))
-    if users and client.container.stack.compose_services:
-        # Compose may have inserted a value from `.env`.
-        return ""
     if len(users) == 1:
         return f"#user={users.pop()}{password_option}"
     return password_option

@@ -131,8 +131,6 @@ def _why_no_login(conditions: LoginConditions, server: ServerSettings | None) ->
         return f"no login: {conditions.doubt}"
     if server is None and conditions.demands.tls is not Tls.VERIFIED:
         return "no login: the server is outside the input, and TLS does not verify it"
-    if server and server.container.stack.compose_services:
-        return "no login: none in .env, an env_file or a readable secret fits the server"
     return "no login: none that the gate can share and confirm"
 
 

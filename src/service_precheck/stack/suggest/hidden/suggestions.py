@@ -84,7 +84,7 @@ def _is_hidden(variable: EnvVar, container: ResolvedContainer) -> bool:
 def _evidence(variable: EnvVar, container: ResolvedContainer) -> Evidence:
     is_secret = variable.source and variable.source.kind is SourceKind.SECRET
     origin = Origin.SECRET if is_secret else Origin.VARIABLE
-    return Evidence(origin, container.name, variable.name, bool(container.stack.compose_services))
+    return Evidence(origin, container.name, variable.name)
 
 
 def _suggestion(address: HiddenAddress) -> Suggestion:

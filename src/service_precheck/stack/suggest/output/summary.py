@@ -44,7 +44,7 @@ def summary(promise: Promise, inputs: Inputs) -> Iterator[str]:
 
 
 def _totals(promise: Promise, inputs: Inputs) -> str:
-    sentence = f"{counted(len(promise.gates), inputs.noun)} got a gate"
+    sentence = f"{counted(len(promise.gates), 'workload')} got a gate"
     if unseen := sum(map(len, inputs.unseen.values())):
         sentence += f"; {counted(unseen, 'part')} not read (see above)"
     if inputs.broken:

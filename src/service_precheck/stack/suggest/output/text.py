@@ -10,7 +10,6 @@ import msgspec
 import yaml
 
 from service_precheck.core.text import escaped
-from service_precheck.stack.model.objects.compose import ComposeService
 from service_precheck.stack.suggest.delivery import Promise
 from service_precheck.stack.suggest.suggestion import Suggestion
 
@@ -53,6 +52,5 @@ def _paragraph(reason: str, suggestions: list[Suggestion]) -> str:
         servers[suggestion.workload].add(suggestion.name)
     text = "\n" + comment(f"Left out: {reason}")
     for client, names in servers.items():
-        name = client.name if isinstance(client, ComposeService) else f"{client.namespace}/{client}"
-        text += comment(f"  {name} -> {', '.join(sorted(names))}")
+        text += comment(f"  {client.namespace}/{client} -> {', '.join(sorted(names))}")
     return text

@@ -11,7 +11,6 @@ from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.needs.servers import Server
 from service_precheck.stack.model.needs.switches import is_turned_off
-from service_precheck.stack.model.objects.compose import ComposeService
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
@@ -29,7 +28,6 @@ from service_precheck.stack.model.routing.faults import (
 from service_precheck.stack.model.routing.policies import blocking_egress
 from service_precheck.stack.model.routing.route import Outside, Route, route
 
-from .compose import risks_in_project, risks_of_service
 from .lost_fields import LOST_FIELD, partly_read
 from .order import is_created_in_time, may_run_alone, risks_of_order
 from .stores import may_serve_itself, risks_between_stores
@@ -54,10 +52,7 @@ def risks(edge: Edge, server: Server, client: Workload, stack: Stack) -> Iterato
         yield "the port is unknown"
     if edge.address in client.aliases:
         yield "this name in hostAliases may lead to a sidecar"
-    if isinstance(client, ComposeService):
-        yield from risks_in_project(edge.address, server, client, stack)
-    else:
-        yield from _of_destination(edge, server, client, stack)
+    yield from _of_destination(edge, server, client, stack)
 
 
 def risks_of_hidden_server(
@@ -74,8 +69,6 @@ def risks_of_hidden_server(
 
 def _of_client(setting: str, container: ResolvedContainer) -> Iterator[str]:
     client, stack = container.workload, container.stack
-    if isinstance(client, ComposeService):
-        yield from risks_of_service(client)
     if client in partly_read(stack):
         yield LOST_FIELD
     if is_turned_off(setting, container):

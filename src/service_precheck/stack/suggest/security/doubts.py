@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.containers.secrets import revealed
-from service_precheck.stack.model.objects.compose import ComposeService
 from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.suggest.settings.client import ClientSettings
 
@@ -28,11 +27,6 @@ def doubts(client: ClientSettings, understood: Sequence[str]) -> Iterator[str]:
     for name, value in variables_in_scope(client):
         if name not in understood and _may_contain_demand(name, value, client):
             yield f"{name} may contain a security setting for this server"
-    workload = container.workload
-    if isinstance(workload, ComposeService) and any(
-        file.is_unseen for file in workload.compose.env_files
-    ):
-        yield "an env_file that was not read may add security settings"
     for entry in container.spec.env_from:
         source = entry.source
         if source is None or not may_concern(entry.prefix, client):

@@ -19,7 +19,6 @@ from service_precheck.stack.model.containers.resolved import (
 )
 from service_precheck.stack.model.containers.secrets import SecretValue, revealed
 from service_precheck.stack.model.containers.settings import Meaning, key_named
-from service_precheck.stack.model.objects.compose import ComposeService
 from service_precheck.stack.model.objects.stack import Stack, once_per_instance
 from service_precheck.stack.model.objects.workloads import Where, Workload
 
@@ -99,8 +98,6 @@ def has_stable_source(variable: EnvVar, workload: Workload, stack: Stack) -> boo
     source = variable.source
     if source is None:
         return True
-    if isinstance(workload, ComposeService):
-        return variable.name in workload.compose.references
     if MASKED in source.name:
         return False
     if workload.chart is None or workload.chart.installer is Installer.KUSTOMIZE:
