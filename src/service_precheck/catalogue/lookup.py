@@ -1,7 +1,6 @@
 """Find services in the catalogue."""
 
 import re
-from collections.abc import Callable
 
 from .rows import KnownService, LoginRules, Substitute
 from .services import SERVICES
@@ -39,20 +38,6 @@ def login_rules(scheme: str) -> LoginRules:
     if service and service.login:
         return service.login
     return LoginRules()
-
-
-def signs_of_all(pattern_of: Callable[[LoginRules], str]) -> str:
-    """Join one pattern of all login rules, because a server may speak several protocols."""
-    patterns = [pattern_of(service.login) for service in SERVICES if service.login]
-    return f"(?:{'|'.join(filter(None, patterns))})"
-
-
-def scheme_with_tls(scheme: str) -> str:
-    """Return `rediss` for `redis`. A scheme without a variant for TLS stays as it is."""
-    service = service_named(scheme)
-    if service and service.tls:
-        return service.tls.name
-    return scheme
 
 
 def tls_schemes() -> list[str]:

@@ -65,72 +65,14 @@ class NativePorts(NamedTuple):
 class LoginRules(NamedTuple):
     """What the commands of the stack must know to write a target that can become ready.
 
-    is_shared: True if a server's settings can confirm the application's login for the gate.
-    is_optional: True if the probe can be ready without a login, even if the server requires one.
-    signs: a pattern for the settings with which a server requires a login. It applies to all
-        services, so it must be unambiguous.
-    refusing_options: a pattern for further options with which only this server refuses the probe.
-        Case matters.
-    open_signs: if servers require a login by default, a pattern for the settings that end this.
-    open_images: the images that require none despite this default, unless they mount a file.
-    logins_in_config_file: False if a configuration file that we cannot see rarely has a login.
-    password_directive: the option or directive whose value replaces all other passwords.
-    one_session_settings: a pattern for the names of settings that allow each user one session.
-
-    built_in_user: the user that every server has.
-    user_is_optional: True if a password without a user is for the built-in user.
-    users_replace_built_in: True if the usual image removes that user when it creates another.
-    users_belong_to_databases: True if a login must name the database that defines its user.
-
-    built_in_databases: the paths that every server accepts, without the slash.
-    only_database_variable: a server's variable whose value replaces these databases.
-    has_databases: False if the server has neither databases nor virtual hosts.
-    databases_are_numbered: True if nobody needs to create a database.
-    database_defaults_to_user: True if a login without a database uses the one with its name.
+    is_optional: True if the probe can be ready without credentials, even if the server needs some.
+    negotiates_tls: True if the probe needs no option for a server that requires TLS.
     database_needs_login: True if only a probe with a user can check a database.
-    is_sql: True if applications often create their users and databases with SQL.
-
-    tls_on_same_port: True if a server uses the same port with and without TLS.
-    require_is_unverified: True if drivers accept any certificate in the TLS mode `require`.
-
-    reads_libpq_variables: True if variables such as PGSSLMODE apply to its drivers.
-    no_key_retrieval: a pattern for the URLs whose drivers do not encrypt a password with a key
-        that the server sends.
-    cluster_settings: a pattern for the names of settings with which a server is not ready until
-        a client has formed its cluster.
-    cluster_commands: a pattern for the commands that form or repair such a cluster.
     """
 
-    is_shared: bool = False
     is_optional: bool = False
-    signs: str = ""
-    refusing_options: str = ""
-    open_signs: str = ""
-    open_images: tuple[str, ...] = ()
-    logins_in_config_file: bool = True
-    password_directive: str = ""
-    one_session_settings: str = ""
-
-    built_in_user: str | None = None
-    user_is_optional: bool = False
-    users_replace_built_in: bool = False
-    users_belong_to_databases: bool = False
-
-    built_in_databases: tuple[str, ...] = ("",)
-    only_database_variable: str = ""
-    has_databases: bool = True
-    databases_are_numbered: bool = False
-    database_defaults_to_user: bool = False
+    negotiates_tls: bool = False
     database_needs_login: bool = False
-    is_sql: bool = False
-
-    tls_on_same_port: bool = False
-    require_is_unverified: bool = False
-
-    reads_libpq_variables: bool = False
-    no_key_retrieval: str = ""
-    cluster_settings: str = ""
-    cluster_commands: str = ""
 
 
 class KnownService(NamedTuple):
@@ -149,7 +91,7 @@ class KnownService(NamedTuple):
     port_depends_on_driver: True if drivers disagree about the default port.
     has_pages: True if its own port also serves pages over HTTP.
     has_quorum: True if its cluster serves as long as a majority of the members does.
-    login: without these rules, `suggest` checks only the port.
+    login: without these rules, `suggest` checks only a whole URL or the port.
     """
 
     name: str

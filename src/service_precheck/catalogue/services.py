@@ -29,16 +29,7 @@ SERVICES = (
         url_reader=UrlReader("mysql.urls", ("mysql",)),
         aliases=("mysql2", "mysqli", "mariadb", "trilogy"),
         ports=(3306,),
-        login=LoginRules(
-            is_shared=True,
-            is_optional=True,
-            built_in_user="root",
-            database_needs_login=True,
-            is_sql=True,
-            tls_on_same_port=True,
-            require_is_unverified=True,
-            no_key_retrieval="jdbc:(?:mysql|mariadb):(?!.*allowPublicKeyRetrieval=true)",
-        ),
+        login=LoginRules(is_optional=True, negotiates_tls=True, database_needs_login=True),
     ),
     KnownService(
         "postgresql",
@@ -49,18 +40,7 @@ SERVICES = (
         products=("cnpg", "pg", "pgbouncer", "pgvector", "timescaledb"),
         nicknames=("pgsql", "psql"),
         ports=(5432, 6432),
-        login=LoginRules(
-            is_shared=True,
-            is_optional=True,
-            built_in_user="postgres",
-            built_in_databases=("postgres",),
-            database_defaults_to_user=True,
-            database_needs_login=True,
-            is_sql=True,
-            tls_on_same_port=True,
-            require_is_unverified=True,
-            reads_libpq_variables=True,
-        ),
+        login=LoginRules(is_optional=True, negotiates_tls=True, database_needs_login=True),
     ),
     # This row precedes Redis, because `redis+sentinel://` leads to a sentinel.
     KnownService("sentinel", Category.COORDINATION, ports=(26379,), has_quorum=True),
@@ -73,19 +53,7 @@ SERVICES = (
         aliases=("valkey",),
         products=("dragonfly", "keydb"),
         ports=(6379,),
-        login=LoginRules(
-            is_shared=True,
-            signs=r"requirepass|aclfile|\buser default\b",
-            logins_in_config_file=False,
-            password_directive="requirepass",  # noqa: S106
-            built_in_user="default",
-            user_is_optional=True,
-            databases_are_numbered=True,
-            tls_on_same_port=True,
-            cluster_settings="cluster[-_]enabled|(?:redis|valkey)_nodes",
-            cluster_commands=r"--cluster\s++(?:create|add-node|fix)|redis-trib"
-            r"|\bcluster\s++(?:meet|addslots)",
-        ),
+        login=LoginRules(is_optional=True),
     ),
     KnownService(
         "memcached",
@@ -93,11 +61,7 @@ SERVICES = (
         probe="memcached",
         products=("memcache",),
         ports=(11211,),
-        login=LoginRules(
-            # The short options are for SASL, a file of logins, TLS and the choice of a protocol.
-            refusing_options=r"\B-v*[SYZB]|--enable-sasl|--auth-file|--protocol\W+binary",
-            has_databases=False,
-        ),
+        login=LoginRules(),
     ),
     KnownService(
         "mongodb",
@@ -107,15 +71,7 @@ SERVICES = (
         products=("mongo",),
         ports=(27017,),
         has_quorum=True,
-        login=LoginRules(
-            is_shared=True,
-            is_optional=True,
-            users_belong_to_databases=True,
-            database_needs_login=True,
-            tls_on_same_port=True,
-            cluster_settings="repl(?:ica_)?set",
-            cluster_commands=r"\brs\.initiate|replSetInitiate",
-        ),
+        login=LoginRules(is_optional=True, database_needs_login=True),
     ),
     KnownService(
         "zookeeper",
@@ -165,12 +121,7 @@ SERVICES = (
         products=("rabbitmq",),
         nicknames=("rabbit",),
         ports=(5672, 5671),
-        login=LoginRules(
-            is_shared=True,
-            is_optional=True,
-            built_in_databases=("", "%2F"),
-            only_database_variable="RABBITMQ_DEFAULT_VHOST",
-        ),
+        login=LoginRules(is_optional=True),
     ),
     KnownService(
         "nats",
@@ -180,11 +131,7 @@ SERVICES = (
         ports=(4222,),
         has_quorum=True,
         has_other_protocols=True,
-        login=LoginRules(
-            is_shared=True,
-            signs=r"\B-(?:auth|pass)|\b(?:accounts|authorization|operator)\W*[:={]",
-            has_databases=False,
-        ),
+        login=LoginRules(),
     ),
     KnownService(
         "mqtt",
@@ -194,15 +141,7 @@ SERVICES = (
         products=("emqx", "mosquitto", "vernemq"),
         ports=(1883, 8883),
         has_other_protocols=True,
-        login=LoginRules(
-            is_shared=True,
-            signs=r"allow_anonymous\W+(?:false|off)|password_file|plugin\s"
-            r"|authentication(?:__|\s*=)",
-            open_signs=r"allow_anonymous\W+(?:true|on)|mosquitto-no-auth",
-            open_images=("eclipse-mosquitto",),
-            one_session_settings="use_username_as_client_?id",
-            has_databases=False,
-        ),
+        login=LoginRules(),
     ),
     KnownService(
         "elasticsearch",
@@ -239,15 +178,7 @@ SERVICES = (
         has_other_protocols=True,
         port_depends_on_driver=True,
         has_pages=True,
-        login=LoginRules(
-            is_shared=True,
-            signs=r"<password|<users|\busers:",
-            built_in_user="default",
-            user_is_optional=True,
-            users_replace_built_in=True,
-            built_in_databases=("", "default"),
-            is_sql=True,
-        ),
+        login=LoginRules(is_optional=True, negotiates_tls=True),
     ),
     KnownService("grpc", probe="grpc.probe", tls=TlsScheme("grpcs")),
     KnownService("temporal", probe="grpc.temporal", shared_ports=(7233,)),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import gc
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -13,12 +13,22 @@ from service_precheck.command_line import Arguments
 from service_precheck.core.errors import Masked, Mistake, OperatorError
 from service_precheck.core.project import documentation
 from service_precheck.core.text import escaped
+from service_precheck.stack.inputs.boundary import read_named
 from service_precheck.stack.inputs.flaws import WrongField, wrong_fields
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.helm.downloads import Downloads
+from service_precheck.stack.inputs.manifests import CHART_FILE, decoded
 from service_precheck.stack.inputs.reader import Reader
 from service_precheck.stack.inputs.renderer import Renderer
-from service_precheck.stack.inputs.repository import Inputs
+from service_precheck.stack.inputs.repository import Inputs, boundary_for
+from service_precheck.stack.inputs.settings import (
+    FILE_NAME,
+    RELEASE_ADVICE,
+    RELEASE_NAME,
+    ChartSettings,
+    Settings,
+    read_settings,
+)
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import Option
@@ -28,6 +38,8 @@ from .printing import print_error
 
 INPUT_OPTIONS = (
     Option("namespace", TEXT, "the namespace of objects that do not name one"),
+    Option("values", PATH, "a file of values, if PATH is a single chart", many=True),
+    Option("release", TEXT, "the name of the release, if PATH is a single chart"),
     Option("charts", PATH, "take Helm charts from this folder, by name"),
     Option("download", FLAG, "download Helm charts and kustomize's remote resources", False),
 )
@@ -80,10 +92,30 @@ def reader_for(program: str, parsed: Arguments) -> Reader:
     return Reader(
         paths,
         namespace=options["namespace"] or "default",
+        settings=_settings(paths, options["values"], options["release"] or ""),
         charts=options["charts"],
         renderer=Renderer(partial(_show_progress, program)),
         downloads=Downloads(may_download=options["download"]),
     )
+
+
+def _settings(paths: list[str], values: Sequence[str], release: str) -> Settings:
+    """Return the repository's settings. The options replace those of a chart."""
+    boundary = boundary_for(paths)
+    folder = boundary.operands[0]
+    settings = read_settings(folder)
+    if not values and not release:
+        return settings
+    option = Masked("--values" if values else "--release")
+    if len(paths) > 1 or not boundary.is_file(folder / CHART_FILE):
+        advice = f"name only the chart's folder, or list your charts in {FILE_NAME}"
+        raise OperatorError((Mistake(option, "this option needs a single chart", advice),))
+    if release and not RELEASE_NAME.fullmatch(release):
+        raise OperatorError((Mistake(mask(release), "this is not a release name", RELEASE_ADVICE),))
+    own = settings.charts.get(folder, ChartSettings())
+    texts = tuple(decoded(read_named(path)) for path in values)
+    chart = ChartSettings(texts or own.values, release or own.release)
+    return replace(settings, charts={**settings.charts, folder: chart})
 
 
 def report_gaps(program: str, inputs: Inputs) -> None:
@@ -139,6 +171,7 @@ def _notes(program: str, inputs: Inputs) -> Iterator[str]:
             yield from (f"  {place}" for place in distinct[:MAX_PLACES])
             if more := distinct[MAX_PLACES:]:
                 yield f"  and {len(more)} more"
+    yield from inputs.warnings
     for unused in inputs.unused:
         yield f"{unused.source}: warning: {unused.problem}; nothing applies this file"
     for broken in inputs.broken:

@@ -9,51 +9,46 @@ from functools import partial
 from service_precheck.command_line import Arguments
 from service_precheck.core.errors import Masked, Mistake, OperatorError
 from service_precheck.core.project import IMAGE, IS_PUBLISHED, VERSION
-from service_precheck.core.text import escaped
+from service_precheck.core.text import counted, escaped
 from service_precheck.stack.inputs.reader import Reader
 from service_precheck.stack.inputs.repository import Inputs
+from service_precheck.stack.inputs.settings import FILE_NAME
+from service_precheck.stack.suggest.decisions import unmatched_names
 from service_precheck.stack.suggest.delivery import Promise
 from service_precheck.stack.suggest.output.component import component, promise_of_component
 from service_precheck.stack.suggest.output.helm import init_containers
 from service_precheck.stack.suggest.output.policy import policies, promise_of_policies
 from service_precheck.stack.suggest.output.report import as_json
-from service_precheck.stack.suggest.output.summary import summary
+from service_precheck.stack.suggest.output.summary import note, summary
 from service_precheck.stack.suggest.plan import plan
 from service_precheck.stack.suggest.suggestion import share_cpu
-from service_precheck.stack.suggest.timing import DEFAULT_TIME_LIMIT
 from service_precheck.stack.suggest.writing.notes import notes
-from service_precheck.stack.suggest.writing.write import Planner, draft
+from service_precheck.stack.suggest.writing.write import Planner, draft, without_generated_gates
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import DURATION, FLAG, TEXT, ValueKind, choice, write_duration
+from service_precheck.targets.values import DURATION, FLAG, TEXT, choice
 
 from .printing import print_error
 from .stacks import INPUT_OPTIONS, reader_for, report_gaps, require_objects, warn_about_fields
 from .syntax import Syntax
 
-
-def _read_time_limit(text: str) -> object:
-    return None if text == "none" else DURATION.read(text)
-
-
 DEFAULT_IMAGE = f"{IMAGE}:{VERSION}" if IS_PUBLISHED else IMAGE
 FORMATS = ("component", "helm", "json", "policy")
 OPTIONS = (
     Option("output", choice(*FORMATS), "what to print", "component"),
-    Option("write", FLAG, "add the gates to the files", False),
-    Option("image", TEXT, "the image of the gates (default: ours, if it is published)"),
+    Option("write", FLAG, "generate the gates in each kustomize overlay", False),
+    Option("check", FLAG, "change nothing, but exit with 1 if --write would", False),
+    Option("image", TEXT, f"the image of the gates, in place of the one in {FILE_NAME}"),
     Option("services", FLAG, "also wait for the other services that a workload calls", False),
     Option(
-        "time-limit",
-        ValueKind("DURATION|none", _read_time_limit, write_duration),
-        "how long a workload waits for any server but its own database",
-        DEFAULT_TIME_LIMIT,
+        "time-limit", DURATION, "the timeout of each guess (default: 4m for databases, or else 2m)"
     ),
     *INPUT_OPTIONS,
 )
 DESCRIPTION = """\
 Print a kustomize Component that makes each workload wait for its databases,
 queues, caches and coordination services. Comments give the evidence, and list
-the dependencies without a gate. Files change only with --write.
+the dependencies without a gate. Files change only with --write. To require,
+ignore or add a dependency, use .precheck.yaml at the root of the repository.
 
 Each PATH is a file or a folder. - means standard input:
 
@@ -66,17 +61,23 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print or write the gates, and return the exit status."""
     parsed = SYNTAX.read(arguments)
     options = parsed.options
-    planner = partial(plan, with_services=options["services"], time_limit=options["time-limit"])
-    if options["write"]:
-        return _write(parsed, planner)
-    return _print(parsed, planner)
-
-
-def _print(parsed: Arguments, planner: Planner) -> int:
     reader = reader_for(SYNTAX.program, parsed)
-    inputs = require_objects(SYNTAX.program, reader.paths, reader.read())
+    planner = partial(
+        plan,
+        settings=reader.settings,
+        with_services=options["services"],
+        timeout=options["time-limit"],
+    )
+    image = options["image"] or reader.settings.image
+    if options["write"] or options["check"]:
+        _check_usage_of_write(parsed, reader, image)
+        return _write(parsed, reader, planner, image or DEFAULT_IMAGE)
+    return _print(parsed, reader, planner, image or DEFAULT_IMAGE)
+
+
+def _print(parsed: Arguments, reader: Reader, planner: Planner, image: str) -> int:
+    inputs = require_objects(SYNTAX.program, reader.paths, without_generated_gates(reader))
     plans = {stack: planner(stack) for stack in inputs.stacks}
-    image = parsed.options["image"] or DEFAULT_IMAGE
     promise = Promise(plans, {})
     match parsed.options["output"]:
         case "json":
@@ -91,43 +92,50 @@ def _print(parsed: Arguments, planner: Planner) -> int:
             share_cpu(plans)
             promise = promise_of_component(plans, image)
             text = component(plans, image)
-    _report(text, inputs, summary(promise, inputs))
+    _report(text, inputs, [*unmatched_names(reader.settings, plans), *summary(promise, inputs)])
     return OperatorError.exit_status if inputs.broken else 0
 
 
-def _write(parsed: Arguments, planner: Planner) -> int:
-    reader = reader_for(SYNTAX.program, parsed)
-    _check_usage_of_write(parsed, reader)
-    result = draft(reader, planner, parsed.options["image"] or DEFAULT_IMAGE)
+def _write(parsed: Arguments, reader: Reader, planner: Planner, image: str) -> int:
+    result = draft(reader, planner, image)
     # The new files may fix an error, such as a failed test in an earlier patch.
     inputs = require_objects(SYNTAX.program, reader.paths, reader.read(result.files))
-    reader.boundary.write(result.files)
-
-    written = sorted(os.path.relpath(file) for file in result.files)
-    if parsed.options["output"] == "json":
-        text = as_json(result.promise, inputs, written)
+    files = counted(len(result.files), "file")
+    if parsed.options["check"]:
+        outcome = f"--write would change {files}"
     else:
-        text = "".join(f"{escaped(name)}\n" for name in written)
-    _report(text, inputs, [*notes(result), *summary(result.promise, inputs)])
+        reader.boundary.write(result.files)
+        outcome = f"changed {files}"
+
+    names = sorted(os.path.relpath(file) for file in result.files)
+    if parsed.options["output"] == "json":
+        text = as_json(result.promise, inputs, names)
+    else:
+        text = "".join(f"{escaped(name)}\n" for name in names)
+    lines = [*unmatched_names(reader.settings, result.promise.plans), *notes(result)]
+    _report(text, inputs, [*lines, *note(outcome), *summary(result.promise, inputs)])
     if inputs.broken:
         return OperatorError.exit_status
-    return 1 if result.has_failed else 0
+    return 1 if result.has_failed or (parsed.options["check"] and result.files) else 0
 
 
-def _check_usage_of_write(parsed: Arguments, reader: Reader) -> None:
+def _check_usage_of_write(parsed: Arguments, reader: Reader, image: str) -> None:
     output = parsed.options["output"]
-    if not parsed.options["image"] and not IS_PUBLISHED:
+    option = "--check" if parsed.options["check"] else "--write"
+    if parsed.options["check"] and parsed.options["write"]:
+        problem, remedy = "it does not work with --write", "remove one of them"
+    elif not image and not IS_PUBLISHED:
         problem = "the gates need an image, and none is published yet"
-        remedy = "build one, and add --image REGISTRY/service-precheck:TAG"
+        remedy = f"build one, and add `image: REGISTRY/service-precheck:TAG` to {FILE_NAME}"
     elif output not in ("component", "json"):
-        problem = f"it cannot write --output {output}"
-        remedy = "remove --write, and save the output yourself"
+        problem = f"it does not work with --output {output}"
+        remedy = f"remove {option}, and save the output yourself"
     elif reader.boundary.has_streams:
         problem = "it cannot change standard input or a pipe"
         remedy = "name a file or a folder"
     else:
         return
-    raise OperatorError((Mistake(Masked("--write"), problem, remedy),))
+    raise OperatorError((Mistake(Masked(option), problem, remedy),))
 
 
 def _report(result: str, inputs: Inputs, lines: Iterable[str]) -> None:

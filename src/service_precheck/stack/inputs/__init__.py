@@ -2,6 +2,7 @@
 
 | module | what it knows |
 |---|---|
+| `settings` | the user's decisions in `.precheck.yaml` |
 | `repository`, `environments` | which files and folders form a stack |
 | `roots`, `follow` | where Flux and Argo CD start, and how one applier leads to the next |
 | `usage` | which files nothing applies |

@@ -172,6 +172,13 @@ def _replace(file: Path, data: bytes) -> None:
         new.replace(file)
 
 
+def read_named(given: str) -> bytes:
+    """Return the content of a file that the user has named. Raises OperatorError."""
+    boundary = Boundary([given])
+    with _as_mistake(given, "read"):
+        return boundary.read(boundary.operands[0])
+
+
 def write_named(given: str, data: bytes) -> None:
     """Write a file that the user has named, unless it is a link. Raises OperatorError."""
     with _as_mistake(given, "write"):

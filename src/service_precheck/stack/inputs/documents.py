@@ -58,18 +58,6 @@ def load_first(text: str) -> object:
     return next(filter(None, load_values(text)), None)
 
 
-def load_with_lines(text: str) -> tuple[object, dict[int, int]]:
-    """Return the only document, and the line of each mapping by its `id`. Raises InvalidYaml."""
-    with _as_invalid_yaml(text):
-        builder = _Builder(_with_emojis(text))
-        values = list(filter(None, builder.values()))
-    if builder.rejections:
-        raise builder.rejections[0]
-    if len(values) > 1:
-        raise InvalidYaml("the file has several documents", builder.lines.get(id(values[1]), 1))
-    return next(iter(values), None), builder.lines
-
-
 @contextmanager
 def _as_invalid_yaml(text: str) -> Iterator[None]:
     try:

@@ -1,4 +1,4 @@
-"""Add items to a list in a YAML file, and keep every other character.
+"""Add a folder to a kustomization, and keep every other character.
 
 The parser's marks show where the new text goes. See decision 26.
 """
@@ -6,7 +6,7 @@ The parser's marks show where the new text goes. See decision 26.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from textwrap import indent
 
@@ -14,9 +14,6 @@ import yaml
 
 from .documents import InvalidYaml, load_values
 
-# The start of a comment that belongs to the lines above it. No insertion separates them.
-END_MARKER = "# precheck: end"
-_CLOSING_LINE = re.compile(rf" *{END_MARKER}.*\n")
 # The parser ends a line at these characters too, but our patterns do not.
 _RARE_LINE_BREAK = re.compile(r"\r(?!\n)|[\x85\u2028\u2029]")
 
@@ -56,48 +53,34 @@ class _Node:
         return {key.text: (key, value) for key, value in pairs}
 
 
-def document_at(text: str, line: int) -> int:
-    """Return the index of the document that starts in a line, from 1. Raises NotEditable."""
-    for index, root in enumerate(_documents(text)):
-        if text.count("\n", 0, root.start) + 1 == line:
-            return index
-    raise NotEditable
-
-
-def with_items(
-    text: str, path: Sequence[str], items: str, *, document: int = 0, position: int | None = None
-) -> str:
-    """Return a text with more lines in the list at a path, by default last. Raises NotEditable.
+def _with_item(text: str, name: str, item: str, document: int) -> str:
+    """Return a text with another line in a document's list. Raises NotEditable.
 
     This creates the list if it is absent. It must not be in brackets, or an alias.
     """
     if not text.endswith("\n"):
-        ended = text + line_break(text)
-        new = with_items(ended, path, items, document=document, position=position)
+        ended = text + _line_break(text)
+        new = _with_item(ended, name, item, document)
         # A needless line break would change the value of a block scalar at the end.
-        return new if new.startswith(ended) else new.removesuffix(line_break(text))
+        return new if new.startswith(ended) else new.removesuffix(_line_break(text))
     if _RARE_LINE_BREAK.search(text):
         raise NotEditable
     mapping = _documents(text)[document]
-    for name in path[:-1]:
-        if name not in mapping.entries:
-            raise NotEditable
-        mapping = mapping.entries[name][1]
     if mapping.is_flow or not mapping.entries:
         raise NotEditable
     column = mapping.children[0].column
 
-    if path[-1] not in mapping.entries:
-        entry = f"{path[-1]}:\n" + indent(items, _list_indentation(text))
+    if name not in mapping.entries:
+        entry = f"{name}:\n" + indent(item, _list_indentation(text))
         return _inserted(text, _after_comments(text, mapping.end, column), entry, column)
-    key, value = mapping.entries[path[-1]]
+    key, value = mapping.entries[name]
     if value.start == value.end:
-        items = indent(items, _list_indentation(text))
-        return _inserted(text, _next_line(text, key.end), items, column)
+        item = indent(item, _list_indentation(text))
+        return _inserted(text, _next_line(text, key.end), item, column)
     if not value.is_list or value.is_flow:
         raise NotEditable
-    previous = [key, *value.children[:position]][-1]
-    return _inserted(text, _next_line(text, previous.end), items, _dash_column(text, key))
+    previous = [key, *value.children][-1]
+    return _inserted(text, _next_line(text, previous.end), item, _dash_column(text, key))
 
 
 def with_folder(text: str, name: str, folder: str) -> str:
@@ -117,10 +100,10 @@ def with_folder(text: str, name: str, folder: str) -> str:
             return _in_brackets(text, value, spelling)
     elif root.is_flow:
         return _in_brackets(text, root, f'"{name}": ["{spelling}"]')
-    return _valid(with_items(text, [name], f"- {spelling}\n", document=index))
+    return _valid(_with_item(text, name, f"- {spelling}\n", index))
 
 
-def line_break(text: str) -> str:
+def _line_break(text: str) -> str:
     """Return the characters that end the lines of a file."""
     return "\r\n" if "\r\n" in text else "\n"
 
@@ -142,14 +125,14 @@ def _valid(text: str) -> str:
 
 
 def _inserted(text: str, index: int, lines: str, column: int) -> str:
-    return text[:index] + indent(lines, " " * column).replace("\n", line_break(text)) + text[index:]
+    return (
+        text[:index] + indent(lines, " " * column).replace("\n", _line_break(text)) + text[index:]
+    )
 
 
 def _next_line(text: str, end: int) -> int:
     """Return the start of the line after a value. A block scalar includes its line break."""
-    index = text.index("\n", end - 1) + 1
-    closing = _CLOSING_LINE.match(text, index)
-    return closing.end() if closing else index
+    return text.index("\n", end - 1) + 1
 
 
 def _after_comments(text: str, end: int, column: int) -> int:

@@ -13,6 +13,7 @@ from service_precheck.stack.inputs.helm.downloads import Downloads
 from .boundary import Boundary
 from .renderer import Renderer
 from .repository import Inputs, boundary_for, read_stacks
+from .settings import Settings
 
 
 @dataclass(frozen=True)
@@ -21,6 +22,7 @@ class Reader:
 
     paths: list[str]
     namespace: str
+    settings: Settings
     charts: str | None
     renderer: Renderer
     downloads: Downloads
@@ -39,6 +41,7 @@ class Reader:
             self._readings[key] = read_stacks(
                 self.paths,
                 self.namespace,
+                settings=self.settings,
                 charts=self.charts,
                 renderer=self.renderer,
                 downloads=self.downloads,

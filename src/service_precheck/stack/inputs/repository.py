@@ -47,6 +47,7 @@ from .manifests import (
 )
 from .renderer import Renderer
 from .roots import GitOps, by_cluster, may_render_appliers
+from .settings import Settings
 from .usage import Usage
 
 
@@ -56,6 +57,7 @@ class Inputs:
 
     unused: the broken files that nothing applies. They are not among `broken`.
     entries: the files and folders at which each stack starts, with the paths that they apply.
+    warnings: a line for each entry of the settings that matches nothing.
     """
 
     stacks: list[Stack]
@@ -63,12 +65,14 @@ class Inputs:
     unseen: dict[Unseen, list[str]]
     unused: Sequence[BrokenFile] = ()
     entries: dict[Stack, dict[Path, set[Path]]] = dataclasses.field(default_factory=dict)
+    warnings: Sequence[str] = ()
 
 
 def read_stacks(
     paths: list[str],
     namespace: str = "default",
     *,
+    settings: Settings | None = None,
     charts: str | None = None,
     renderer: Renderer | None = None,
     downloads: Downloads | None = None,
@@ -86,7 +90,8 @@ def read_stacks(
     downloads = downloads or Downloads(may_download=False)
     finder = ChartFinder(boundary, library, downloads)
     renderer = renderer or Renderer()
-    repository = _Repository(files, finder, renderer, may_download=downloads.may_download)
+    settings = settings or Settings()
+    repository = _Repository(files, settings, finder, renderer, may_download=downloads.may_download)
     stacks = sorted(repository.stacks(), key=lambda stack: stack.name)
     wrong = repository.wrong_fields()
     broken = [field.as_broken_file() for field in wrong if field.is_error]
@@ -99,7 +104,9 @@ def read_stacks(
     unseen = {kind: sorted(places[kind]) for kind in Unseen if kind in places}
     unused = set(filter(repository.usage.is_unused, broken))
     errors = sorted(set(broken) - unused)
-    return Inputs(_relevant(stacks), errors, unseen, sorted(unused), repository.entries)
+    workloads = [workload for stack in stacks for workload in stack.workloads]
+    warnings = list(settings.unmatched(workloads, {file.parent for file in repository.charts}))
+    return Inputs(_relevant(stacks), errors, unseen, sorted(unused), repository.entries, warnings)
 
 
 def boundary_for(paths: list[str], pending: Mapping[Path, bytes] | None = None) -> Boundary:
@@ -163,9 +170,16 @@ class _Repository:
     """The input. An entry is a file or a kustomize folder that nothing else includes."""
 
     def __init__(
-        self, files: ManifestFiles, finder: ChartFinder, renderer: Renderer, *, may_download: bool
+        self,
+        files: ManifestFiles,
+        settings: Settings,
+        finder: ChartFinder,
+        renderer: Renderer,
+        *,
+        may_download: bool,
     ) -> None:
         self._files = files
+        self._settings = settings
         self._boundary = files.boundary
         self._layers = Layers(files, may_download=may_download)
         self._finder = finder
@@ -176,7 +190,7 @@ class _Repository:
         self._helm_controller = HelmController(self._layers, self._kustomize, self._helm)
         self._gitops = GitOps(self._layers, self._kustomize, self._helm)
         # The Chart.yaml of each chart in the input.
-        self._charts: list[Path] = []
+        self.charts: list[Path] = []
         # The content of each file and each kustomize folder, before rendering.
         self._raw: dict[Path, Content] = {}
         self._overlays: dict[Path, Layer] = {}
@@ -192,8 +206,9 @@ class _Repository:
             self._add_named_file(file)
         for folder in folders:
             self._add_folder(folder)
-        named_charts = [file for file in self._charts if file.parent in folders]
-        self._raw |= render_plain(named_charts, files, self._helm)
+        installed = {*folders, *settings.charts}
+        named_charts = [file for file in self.charts if file.parent in installed]
+        self._raw |= render_plain(named_charts, self._settings, files, self._helm)
         for content in self._raw.values():
             self.gaps |= content.gaps
 
@@ -216,7 +231,7 @@ class _Repository:
             elif path.name != CHART_FILE:
                 self._raw.setdefault(path, self._files.read(path))
             elif path.parent == top or not self._finder.is_library(path.parent.parent):
-                self._charts.append(path)
+                self.charts.append(path)
 
     @cached_property
     def _managed(self) -> set[Path]:
@@ -247,8 +262,8 @@ class _Repository:
 
     def _unused_charts(self) -> Iterator[Stack]:
         """Yield a stack for each chart that neither a stack nor another chart has used."""
-        unused = [file for file in self._charts if file not in self._helm.used]
-        contents = render_plain(unused, self._files, self._helm)
+        unused = [file for file in self.charts if file not in self._helm.used]
+        contents = render_plain(unused, self._settings, self._files, self._helm)
         self._raw |= contents
         uses = Counter(path for content in contents.values() for path in content.paths)
         for file in contents:
@@ -297,9 +312,9 @@ class _Repository:
 
     def _charts_of_applications(self) -> dict[Path, Content]:
         """Return the unused charts that may be an app of apps, which people install by hand."""
-        unused = [file for file in self._charts if file not in self._helm.used]
+        unused = [file for file in self.charts if file not in self._helm.used]
         likely = [file for file in unused if may_render_appliers(file.parent, self._files)]
-        contents = render_plain(likely, self._files, self._helm)
+        contents = render_plain(likely, self._settings, self._files, self._helm)
         self.gaps.update(*(content.gaps for content in contents.values()))
         return contents
 

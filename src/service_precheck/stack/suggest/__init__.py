@@ -1,4 +1,4 @@
-"""Write the gates that a stack lacks. A gate that can never open is worse than none.
+"""Write the gates that a stack lacks. We guess, and the user decides in `.precheck.yaml`.
 
 | part | what it decides |
 |---|---|
@@ -6,14 +6,13 @@
 | `output/` | the gate's container, and the patch that adds it |
 | `plan` | which dependencies get a target; start here |
 | `hidden/` | the targets for addresses that only the running pod knows |
-| `timing`, `migrations` | when a wait begins and ends; which Job migrates its database |
+| `position`, `migrations` | where a gate runs; which Job migrates its database |
 | `risks/`, `deadlocks` | why a gate might never reach a server |
 | `delivery` | how a gate reaches a workload, and which gates a run promises |
+| `decisions` | what `.precheck.yaml` means for one workload |
 | `suggestion` | the result for one dependency |
-| `resources` | the gate's CPU and memory |
-| `checks/` | the strongest target that the manifests justify |
-| `security/` | what the application demands before it sends a password |
-| `settings/` | which variables and files belong to a connection, and which a gate can share |
+| `targets/`, `resources` | the text of a target and its variables; the gate's CPU and memory |
+| `reasons` | the reasons why a dependency gets no target |
 
 A part imports only those below it.
 """

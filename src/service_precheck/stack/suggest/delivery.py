@@ -12,15 +12,10 @@ from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.replacement import is_immutable
-from service_precheck.stack.suggest.settings.variables import has_stable_source
+from service_precheck.stack.suggest.reasons import Reason
+from service_precheck.stack.suggest.targets.sharing import has_stable_source
 
 from .suggestion import Plans, Suggestion, gates_in
-
-HOOKS_NOT_GATED = "Helm's hooks are not gated"
-IMMUTABLE = (
-    "Jobs and Pods are immutable, so the next sync would fail; let Argo CD or Flux replace them"
-    " with a hook or force annotation, or paste the gate from --output helm"
-)
 
 
 class Delivery(StrEnum):
@@ -32,30 +27,7 @@ class Delivery(StrEnum):
     NONE = "none"
 
 
-class Refusal(StrEnum):
-    """Why a run does not deliver a gate that it has planned, and what would help."""
-
-    NEEDS_POLICY = "no patch can reach these pods; use --output policy or --output helm"
-    NEEDS_PATCH = "a patch can reach these pods, so they need no policy; use --write"
-    DIFFERS = "the gate differs between the stacks or overlays; use --write, or name only one"
-    POLICY_DIFFERS = "the policy differs between the stacks; name only one of them"
-    UNKNOWN_NAME = "a policy needs a fixed and valid name of the workload; use --output helm"
-    SHARED = "the gate would also change another cluster or overlay; give each its own overlay"
-    IN_BASE = "an overlay includes these files; name that overlay"
-    OTHER_VERSION = "the chart was rendered from another version; use --download"
-    UNREAD = "the gate may depend on a chart or file that was not read; try --download"
-    ENCRYPTED = "SOPS has encrypted the file; list it in a kustomization.yaml"
-    FOREIGN = "a file or folder named precheck is in the way; rename or remove it"
-    LINKED = "the file is a link, or belongs to another repository; add an overlay"
-    NOT_EDITABLE = "the file would need reformatting; use YAML's block style, or add an overlay"
-    WITHHELD = "another gate failed its trial; fix that, or name only the other folders"
-    FAILED_TRIAL = (
-        "in a trial, the gate did not arrive or changed something else; look for a later patch of"
-        " initContainers or postRenderers, or paste the gate from --output helm"
-    )
-
-
-Refusals = Mapping[tuple[Stack, Workload], Refusal]
+Refusals = Mapping[tuple[Stack, Workload], Reason]
 
 
 @dataclass(frozen=True)
@@ -76,7 +48,7 @@ class Promise:
         return delivered
 
     @property
-    def left_out(self) -> list[tuple[Stack, Suggestion, str]]:
+    def left_out(self) -> list[tuple[Stack, Suggestion, Reason]]:
         """The other suggestions, each with the reason."""
         omitted = []
         for stack, suggestions in self.plans.items():
@@ -85,7 +57,7 @@ class Promise:
                 if suggestion.reason:
                     omitted.append((stack, suggestion, suggestion.reason))
                 elif refusal:
-                    omitted.append((stack, suggestion, refusal.value))
+                    omitted.append((stack, suggestion, refusal))
         return omitted
 
 
@@ -120,15 +92,13 @@ def rejects_patch(workload: Workload, stack: Stack) -> bool:
     return carrier_of(workload, stack) is not None and is_immutable(workload, stack)
 
 
-def why_undeliverable(suggestion: Suggestion, stack: Stack) -> str:
-    """Return the reason why no output can contain a suggestion, or ""."""
-    delivery = delivery_of(suggestion.workload.template_owner, stack)
-    if delivery is Delivery.NONE:
-        return HOOKS_NOT_GATED
-    if MASKED in suggestion.workload.name:
-        return "the chart gives the workload a random name"
-    if not all(
-        has_stable_source(item, suggestion.workload, stack) for item in suggestion.variables
-    ):
-        return "the gate would need a Secret or ConfigMap whose name changes, or is unknown"
-    return ""
+def why_undeliverable(suggestion: Suggestion, stack: Stack) -> Reason | None:
+    """Return the reason why no output can contain a suggestion, or None."""
+    workload = suggestion.workload
+    if delivery_of(workload.template_owner, stack) is Delivery.NONE:
+        return Reason.HELM_HOOK
+    if MASKED in workload.name:
+        return Reason.RANDOM_NAME
+    if not all(has_stable_source(item, workload, stack) for item in suggestion.variables):
+        return Reason.UNSTABLE_SOURCE
+    return None

@@ -8,9 +8,9 @@ from service_precheck.stack.model.needs.migrations import is_migration
 from service_precheck.stack.model.objects.base import HOOK
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.orders import ARGO_HOOK
-from service_precheck.stack.suggest.checks.check import Strength
+from service_precheck.stack.suggest.targets.check import Strength
 
-from .suggestion import Suggestion
+from .suggestion import Decision, Suggestion
 
 _WITH_MIGRATION_OPTION = ("mysql", "postgresql")
 
@@ -24,7 +24,9 @@ def note_migrations(suggestions: list[Suggestion]) -> None:
             jobs[job.namespace, suggestion.name].append(job)
     for suggestion in suggestions:
         client = suggestion.workload
-        if not _may_have_migrations(suggestion) or is_migration(client):
+        if suggestion.decision is Decision.WRITE or is_migration(client):
+            continue
+        if not _may_have_migrations(suggestion):
             continue
         for job in jobs[client.namespace, suggestion.name]:
             if _is_same_application(job, suggestion):
@@ -47,4 +49,4 @@ def _runs_after_pods(job: Workload) -> bool:
 def _may_have_migrations(suggestion: Suggestion) -> bool:
     if suggestion.scheme:
         return suggestion.scheme in _WITH_MIGRATION_OPTION
-    return Strength.DATABASE in suggestion.strengths
+    return Strength.URL in suggestion.strengths

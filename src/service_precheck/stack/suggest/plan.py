@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 
 from service_precheck.catalogue.rows import MIN_QUORUM_SIZE, Category
 from service_precheck.command_line import before_command
+from service_precheck.stack.inputs.settings import Settings
 from service_precheck.stack.model.containers.gates import is_gate
 from service_precheck.stack.model.containers.resolved import resolved_container
 from service_precheck.stack.model.names.hosts import MEMBER, place_of
@@ -20,23 +21,27 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import servers
-from service_precheck.stack.suggest.checks.address import public_host
-from service_precheck.stack.suggest.checks.strongest import strongest
 from service_precheck.stack.suggest.hidden.suggestions import for_hidden_addresses
-from service_precheck.stack.suggest.risks.lost_fields import LOST_FIELD, partly_read
+from service_precheck.stack.suggest.risks.lost_fields import partly_read
 from service_precheck.stack.suggest.risks.reasons import risks
-from service_precheck.stack.suggest.settings.client import ClientSettings
-from service_precheck.stack.suggest.settings.neighbors import far_end, named_servers
+from service_precheck.stack.suggest.targets.address import named_servers, public_host
+from service_precheck.stack.suggest.targets.choice import choose
+from service_precheck.stack.suggest.targets.connection import Connection
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 from service_precheck.targets.parsing.variables import REFERENCE
 
 from .deadlocks import TrialStart
+from .decisions import Decisions
 from .delivery import why_undeliverable
 from .migrations import note_migrations
-from .resources import TOO_LITTLE_MEMORY, gate_resources
+from .position import earliest_position
+from .reasons import Reason
+from .resources import gate_resources
 from .suggestion import Suggestion
-from .timing import DEFAULT_TIME_LIMIT, earliest_position, unlimited_waits
 
+# In seconds. Helm and Flux wait five minutes for a release by default.
+DATABASE_TIMEOUT_SECONDS = 240.0
+TIMEOUT_SECONDS = 120.0
 _ADDRESS_VARIABLE = re.compile(r"^(?:\w+://)?(?:[\w.-]+:)?env\(([\w.-]+)\)")
 
 
@@ -54,49 +59,52 @@ class _Alternatives:
 
 
 def plan(
-    stack: Stack, *, with_services: bool = False, time_limit: float | None = DEFAULT_TIME_LIMIT
+    stack: Stack, settings: Settings, *, with_services: bool = False, timeout: float | None = None
 ) -> list[Suggestion]:
-    """Return a suggestion for each server that a workload names.
+    """Return a suggestion for each server that a workload names, and for each item of `wait-for`.
 
-    `time_limit` is in seconds. It applies to all targets except a workload's own database.
+    `timeout` replaces the usual timeouts, in seconds. Raises OperatorError for an unusable item.
     """
     suggestions: list[Suggestion] = []
     for workload, *_ in stack.template_users.values():
-        suggestions += _for_workload(workload, stack, with_services=with_services)
+        decisions = Decisions(workload, settings)
+        suggestions += _guesses(workload, decisions, stack, with_services=with_services)
+        suggestions += decisions.written(stack)
     for suggestion in suggestions:
         suggestion.resources = gate_resources(suggestion.workload, stack)
         if not suggestion.reason and not suggestion.resources.has_enough_memory:
-            suggestion.reason = TOO_LITTLE_MEMORY
-        if obstacle := why_undeliverable(suggestion, stack):
-            suggestion.reason = obstacle
+            suggestion.reason = Reason.TOO_LITTLE_MEMORY
+        suggestion.reason = why_undeliverable(suggestion, stack) or suggestion.reason
     trial = TrialStart(suggestions, stack)
     for suggestion in trial.waiting_for(partly_read(stack)):
-        suggestion.reason = LOST_FIELD
+        suggestion.reason = Reason.INVALID_FIELD
     for suggestion in trial.on_cycles():
-        suggestion.reason = "waiting for it could cause a deadlock"
-    unlimited = unlimited_waits(suggestions, stack)
+        suggestion.reason = Reason.DEADLOCK
     for suggestion in suggestions:
-        if suggestion not in unlimited:
-            suggestion.time_limit = time_limit
+        if not suggestion.decision.is_wanted:
+            is_database = suggestion.category is Category.DATABASE
+            usual = DATABASE_TIMEOUT_SECONDS if is_database else TIMEOUT_SECONDS
+            suggestion.time_limit = timeout or usual
         suggestion.earliest_position = earliest_position(suggestion, stack)
     note_migrations(suggestions)
     return suggestions
 
 
-def _for_workload(workload: Workload, stack: Stack, *, with_services: bool) -> list[Suggestion]:
-    known = list(_for_known_addresses(workload, stack, with_services=with_services))
-    incomplete = {found.evidence for found in known if found.is_incomplete}
-    hidden = for_hidden_addresses(workload, incomplete, stack)
+def _guesses(
+    workload: Workload, decisions: Decisions, stack: Stack, *, with_services: bool
+) -> list[Suggestion]:
+    known = list(_for_known_addresses(workload, decisions, stack, with_services=with_services))
+    incomplete = {found.evidence for found in known if found.reason is Reason.UNKNOWN_ADDRESS}
+    hidden = for_hidden_addresses(workload, incomplete, decisions, stack)
     replaced = {found.evidence.name for found in hidden}
     suggestions = [found for found in known if found.evidence.name not in replaced] + hidden
-    for suggestion in suggestions:
-        if gate := _gate_with_same_variable(suggestion):
-            suggestion.reason = f"the {gate} already checks it"
+    for suggestion in filter(_is_variable_in_gate, suggestions):
+        suggestion.reason = Reason.ALREADY_CHECKED
     return suggestions
 
 
-def _gate_with_same_variable(suggestion: Suggestion) -> Evidence | None:
-    """Return a gate that has the variable with the address. The model may not know its server."""
+def _is_variable_in_gate(suggestion: Suggestion) -> bool:
+    """Return True if a gate has the variable with the address. We may not know its server."""
     names = {suggestion.evidence.name}
     for check in suggestion.checks.values():
         names.update(_ADDRESS_VARIABLE.findall(check.target))
@@ -104,26 +112,36 @@ def _gate_with_same_variable(suggestion: Suggestion) -> Evidence | None:
         texts = list(before_command(container.words))
         texts += (item.value or "" for item in container.env if item.name == TARGETS_VARIABLE)
         if names.intersection(REFERENCE.findall(" ".join(texts))):
-            return Evidence(Origin.GATE, container.name)
-    return None
+            return True
+    return False
 
 
 def _for_known_addresses(
-    workload: Workload, stack: Stack, *, with_services: bool
+    workload: Workload, decisions: Decisions, stack: Stack, *, with_services: bool
 ) -> Iterator[Suggestion]:
     """Yield the strongest suggestion for each server. Several settings may name the same one."""
-    rivals = defaultdict(list)
+    by_server = defaultdict(list)
     for listed in _with_joined_quorums(list(_alternatives(workload, stack))):
-        suggestion = Suggestion(
-            workload, _name(listed, stack), listed.evidence, listed.server.scheme
-        )
-        suggestion.reason = _why_needless(listed, workload, stack, with_services=with_services)
-        if not suggestion.reason:
-            _add_checks(suggestion, listed, stack)
         hosts = frozenset(_full_host(edge, stack) for edge in listed.edges)
-        rivals[hosts, listed.server.port].append(suggestion)
-    for group in rivals.values():
-        yield max(group, key=lambda rival: (rival.is_own_database, rival.strengths))
+        by_server[hosts, listed.server.port].append(listed)
+    for settings in by_server.values():
+        names = {name for listed in settings for name in _names(listed, stack)}
+        decision = decisions.about(names)
+        suggestions = []
+        for listed in settings:
+            name, server = _name(listed, stack), listed.server
+            found = Suggestion(
+                workload, name, listed.evidence, server.scheme, server.category, names, decision
+            )
+            found.reason = decision.reason
+            if not found.reason and _is_awaited(listed, workload, stack):
+                found.reason = Reason.ALREADY_CHECKED
+            if not found.reason and not decision.is_wanted:
+                found.reason = _why_needless(server, with_services=with_services)
+            if not found.reason:
+                _add_checks(found, listed, stack)
+            suggestions.append(found)
+        yield max(suggestions, key=lambda suggestion: suggestion.strengths)
 
 
 def _alternatives(workload: Workload, stack: Stack) -> Iterator[_Alternatives]:
@@ -133,7 +151,7 @@ def _alternatives(workload: Workload, stack: Stack) -> Iterator[_Alternatives]:
             # The unknown hosts in one variable are members of one cluster.
             groups[edge.server, server, edge.evidence].append(edge)
         else:
-            groups[far_end(edge), server, edge.evidence].append(edge)
+            groups[_peer(edge), server, edge.evidence].append(edge)
     for (_, server, evidence), edges in groups.items():
         yield _Alternatives(server, evidence, edges)
 
@@ -164,67 +182,66 @@ def _name(listed: _Alternatives, stack: Stack) -> str:
     return str(listed.evidence)
 
 
+def _names(listed: _Alternatives, stack: Stack) -> set[str]:
+    """Return the names by which `.precheck.yaml` can refer to a setting or its servers."""
+    hosts = (public_host(edge, stack) for edge in listed.edges)
+    return {_name(listed, stack), listed.evidence.name, *hosts} - {""}
+
+
+def _peer(edge: Edge) -> Object | str:
+    """Return the object that an edge leads to, or its address if the stack lacks it."""
+    return edge.server or edge.address
+
+
 def _full_host(edge: Edge, stack: Stack) -> str:
     """Return the same name for `db` and `db.shop.svc`."""
     place = place_of(edge.address, edge.client.namespace, stack)
     return place.host if place else edge.address
 
 
-def _why_needless(
-    listed: _Alternatives, workload: Workload, stack: Stack, *, with_services: bool
-) -> str:
-    """Return the reason why a server needs no new target, or ""."""
-    awaited = _awaited(workload, stack)
-    ends = [far_end(edge) for edge in listed.edges]
-    if listed.service:
-        ends += servers(listed.service, stack)
-    for end in ends:
-        if end in awaited:
-            return f"the {awaited[end]} already checks it"
-
-    server = listed.server
+def _why_needless(server: Server, *, with_services: bool) -> Reason | None:
     if server.category is Category.TELEMETRY:
-        return "telemetry must not block a start"
+        return Reason.TELEMETRY
     if server.category.is_store or with_services:
-        return ""
-    if not server.port:
-        return "the port is unknown"
-    return "not a store; see --services"
+        return None
+    return Reason.NOT_BACKING_SERVICE if server.port else Reason.UNKNOWN_ADDRESS
+
+
+def _is_awaited(listed: _Alternatives, workload: Workload, stack: Stack) -> bool:
+    peers = [_peer(edge) for edge in listed.edges]
+    if listed.service:
+        peers += servers(listed.service, stack)
+    return not _awaited(workload, stack).isdisjoint(peers)
 
 
 @once_per_stack
-def _awaited(workload: Workload, stack: Stack) -> dict[Object | str, Evidence]:
+def _awaited(workload: Workload, stack: Stack) -> set[Object | str]:
     """Return the objects and hosts for which a workload already waits before it starts."""
-    awaited = {}
-    for edge in wait_edges(workload, stack):
-        if edge.is_sure and edge.scheme != "dns" and edge.evidence.origin is not Origin.PROBE:
-            awaited[far_end(edge)] = edge.evidence
-    return awaited
+    return {
+        _peer(edge)
+        for edge in wait_edges(workload, stack)
+        if edge.is_sure and edge.scheme != "dns" and edge.evidence.origin is not Origin.PROBE
+    }
 
 
 def _add_checks(suggestion: Suggestion, listed: _Alternatives, stack: Stack) -> None:
     """Add a check for each address without a risk. If there is none, add the last reason."""
     workload, server = suggestion.workload, listed.server
     container = resolved_container(listed.evidence.container, workload, stack)
-    risk = ""
+    connection = Connection(listed.evidence.name, server, container)
+    risk = None
     for edge in listed.edges:
-        risk = _first_risk(edge, server, workload, stack)
-        if risk or not server.port:
-            continue
-        if check := strongest(ClientSettings(edge, server, container)):
+        if not suggestion.decision.is_wanted:
+            risk = _first_risk(edge, server, workload, stack)
+        if not risk and server.port and (check := choose(edge, connection)):
             suggestion.checks[f"{edge.address}:{server.port}"] = check
-    if suggestion.checks:
-        return
-    if risk:
-        suggestion.reason = risk
-    else:
-        suggestion.reason = "the host is secret, or the port is unknown"
-        suggestion.is_incomplete = True
+    if not suggestion.checks:
+        suggestion.reason = risk or Reason.UNKNOWN_ADDRESS
 
 
-def _first_risk(edge: Edge, server: Server, workload: Workload, stack: Stack) -> str:
-    """Return the clearest risk for any workload that would get the same gate, or ""."""
+def _first_risk(edge: Edge, server: Server, workload: Workload, stack: Stack) -> Reason | None:
+    """Return the clearest risk for any workload that would get the same gate, or None."""
     for client in stack.template_users[workload.template_owner]:
         for risk in risks(edge, server, client, stack):
             return risk
-    return ""
+    return None

@@ -24,7 +24,6 @@ MIN_FAST_CPU = "500m"
 FALLBACK_CPU = "100m"
 MEMORY = "64Mi"
 MIN_MEMORY = "48Mi"
-TOO_LITTLE_MEMORY = f"a LimitRange allows less than the {MIN_MEMORY} that a gate needs"
 
 
 @dataclass(frozen=True)

@@ -5,15 +5,40 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from enum import Enum, auto
 
+from service_precheck.catalogue.rows import Category
 from service_precheck.stack.model.api.sources import EnvVar
 from service_precheck.stack.model.needs.evidence import Evidence
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.suggest.checks.check import Strength, TargetCheck
+from service_precheck.stack.suggest.reasons import Reason
+from service_precheck.stack.suggest.targets.check import Strength, TargetCheck
 from service_precheck.targets.values import write_duration
 
 from .resources import GateResources, smallest
+
+
+class Decision(Enum):
+    """What `.precheck.yaml` says about a dependency."""
+
+    NONE = auto()
+    REQUIRE = auto()
+    IGNORE = auto()
+    # A target in `wait-for` checks the same server.
+    REPLACE = auto()
+    # This is a target from `wait-for`.
+    WRITE = auto()
+
+    @property
+    def is_wanted(self) -> bool:
+        """True if the user wants this target. It then gets no timeout, and no guess removes it."""
+        return self in (Decision.REQUIRE, Decision.WRITE)
+
+    @property
+    def reason(self) -> Reason | None:
+        """Why the user wants no suggested target, or None."""
+        return {Decision.IGNORE: Reason.IGNORED, Decision.REPLACE: Reason.ALREADY_CHECKED}.get(self)
 
 
 @dataclass(eq=False)
@@ -23,8 +48,8 @@ class Suggestion:
     workload: the first of those that run one pod template, and so get the same gate.
     name: what the output calls the server. It contains no part of a Secret.
     scheme: the server's scheme, even if the gate checks only its port; or "" if it is unknown.
+    names: all hosts and variables by which `.precheck.yaml` can refer to it.
     checks: one for each `HOST:PORT` that the setting lists for this Service. Any one is enough.
-    is_incomplete: True if the only `reason` is a secret or unknown part of the address.
     is_hidden: True if only the running pod knows the address. The keys of `checks` are targets.
     time_limit: the seconds after which the workload starts anyway, or None to wait for ever.
     earliest_position: the number of init containers that must run before the check.
@@ -36,9 +61,11 @@ class Suggestion:
     name: str
     evidence: Evidence
     scheme: str = ""
+    category: Category = Category.SERVICE
+    names: set[str] = field(default_factory=set)
+    decision: Decision = Decision.NONE
     checks: dict[str, TargetCheck] = field(default_factory=dict)
-    reason: str = ""
-    is_incomplete: bool = False
+    reason: Reason | None = None
     is_hidden: bool = False
     time_limit: float | None = None
     earliest_position: int = 0
@@ -57,11 +84,6 @@ class Suggestion:
     def is_limited(self) -> bool:
         """True if the target can only delay the start."""
         return self.time_limit is not None
-
-    @property
-    def is_own_database(self) -> bool:
-        """True if the input has the server, and creates the workload's login for it."""
-        return any(check.is_own_database for check in self.checks.values())
 
     @property
     def variables(self) -> list[EnvVar]:

@@ -1,4 +1,4 @@
-"""Install a chart folder with its own values, as `helm install NAME FOLDER` does."""
+"""Install a chart folder as `helm install NAME FOLDER --values FILE` does."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from pathlib import Path
 
 from service_precheck.kubernetes.objects import text
 from service_precheck.stack.inputs.manifests import Content, ManifestFiles
+from service_precheck.stack.inputs.settings import ChartSettings, Settings
 from service_precheck.stack.model.api.charts import ChartOrigin, Installer
 
 from .chart import fields_in
@@ -14,13 +15,15 @@ from .render import Helm
 from .requests import MAX_RELEASE_NAME, ChartRequest
 
 
-def render_plain(charts: list[Path], files: ManifestFiles, helm: Helm) -> dict[Path, Content]:
+def render_plain(
+    charts: list[Path], settings: Settings, files: ManifestFiles, helm: Helm
+) -> dict[Path, Content]:
     """Return the content for each Chart.yaml, except those of library charts."""
-    requests = {file: request for file in charts if (request := _request(file, files))}
+    requests = {file: request for file in charts if (request := _request(file, settings, files))}
     return dict(zip(requests, helm.render(list(requests.values())), strict=True))
 
 
-def _request(file: Path, files: ManifestFiles) -> ChartRequest | None:
+def _request(file: Path, settings: Settings, files: ManifestFiles) -> ChartRequest | None:
     try:
         metadata = fields_in(file.name, files.boundary.read(file))
     except OSError:
@@ -29,7 +32,11 @@ def _request(file: Path, files: ManifestFiles) -> ChartRequest | None:
     if text(metadata, "type") == "library":
         return None
     words = re.findall("[a-z0-9]+", text(metadata, "name").lower()[:MAX_RELEASE_NAME])
-    origin = ChartOrigin(Installer.HELM, None, "-".join(words) or "release-name")
+    own = settings.charts.get(file.parent, ChartSettings())
+    release = own.release or "-".join(words) or "release-name"
+    origin = ChartOrigin(Installer.HELM, None, release, is_release_guessed=not own.release)
     source = f"{files.name(file)}:1"
-    is_named = file.parent in files.boundary.operands
-    return ChartRequest(file.parent, origin, files.namespace, source, is_applied=is_named)
+    is_named = file.parent in files.boundary.operands or file.parent in settings.charts
+    return ChartRequest(
+        file.parent, origin, files.namespace, source, own.values, is_applied=is_named
+    )

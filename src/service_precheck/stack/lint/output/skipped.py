@@ -27,7 +27,8 @@ def skip_notes(stacks: list[Stack]) -> Iterator[str]:
     for namespace, names in sorted(skipped_targets(stacks).items()):
         yield f"skipped {_listing(names)}: {_why_outside(namespace)}"
 
-    variables, workloads = set(), set()
+    variables: set[str] = set()
+    workloads = set()
     for container in _containers(stacks):
         if is_gate(container.spec):
             variables.update(f"env({name})" for name in gate(container).unknown)

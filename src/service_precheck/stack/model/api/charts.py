@@ -26,6 +26,7 @@ class ChartOrigin:
     is_other_version: True if the cluster gets another version of the chart or of a dependency.
     lacks_values: True if a whole file of values is unknown, so that any default may be wrong.
     lacks_subcharts: True if we have rendered it without a dependency that it uses.
+    is_release_guessed: True if `release_name` is merely the name of the chart.
     """
 
     installer: Installer
@@ -36,6 +37,7 @@ class ChartOrigin:
     is_other_version: bool = False
     lacks_values: bool = False
     lacks_subcharts: bool = False
+    is_release_guessed: bool = False
 
     @property
     def is_exact(self) -> bool:

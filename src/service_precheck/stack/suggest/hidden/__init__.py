@@ -6,7 +6,6 @@ variable. If its value turns out to be unusable, `#on-timeout=start` excuses the
 | module | what it knows |
 |---|---|
 | `suggestions` | which variables get a target; start here |
-| `urls` | whether the gate may log in with a whole URL |
 | `hosts` | how to check a host without a login |
 | `addresses` | which variables hide the address of a store, and of which one |
 """

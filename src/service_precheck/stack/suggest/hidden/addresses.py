@@ -13,8 +13,8 @@ from service_precheck.stack.model.api.sources import EnvVar
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.containers.settings import Meaning, key_named, port_in
 from service_precheck.stack.model.needs.store_names import drivers_of
-from service_precheck.stack.suggest.settings.names import words_in
-from service_precheck.stack.suggest.settings.variables import application_containers, port_variable
+from service_precheck.stack.suggest.targets.connection import port_variable, words_in
+from service_precheck.stack.suggest.targets.sharing import application_containers
 
 
 class Shape(Enum):

@@ -13,9 +13,8 @@ from service_precheck.stack.model.containers.settings import port_in
 from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.start.membership import lineage
-from service_precheck.stack.suggest.checks.check import Strength, TargetCheck
-from service_precheck.stack.suggest.settings.names import words_in
-from service_precheck.stack.suggest.settings.variables import port_variable
+from service_precheck.stack.suggest.targets.check import Strength, TargetCheck
+from service_precheck.stack.suggest.targets.connection import port_variable, words_in
 from service_precheck.targets.parsing.variables import is_secret
 
 from .addresses import HiddenAddress, Shape, shared_reference
@@ -33,7 +32,6 @@ _USUAL_STORES = {
     Category.DATABASE: ("postgresql", "mysql", "mongodb", "mssql"),
     Category.CACHE: ("redis", "memcached"),
 }
-_NO_LOGIN = "no login: the input does not show the server"
 
 
 def host_checks(address: HiddenAddress) -> list[TargetCheck]:
@@ -78,18 +76,21 @@ def _port_setting(address: HiddenAddress) -> str:
 def _with_default_ports(host: str, scheme: str | None, address: HiddenAddress) -> list[str]:
     store = address.store
     if scheme:
-        if store and store.login and store.login.is_sql and not store.port_depends_on_driver:
+        if store and store.login and store.login.negotiates_tls:
             # The scheme may name a driver, as `postgresql+psycopg` does.
             scheme = store.name
         port = default_port(scheme)
         return [f"{host}:{port}"] if port else []
     if store is None:
         return [f"{host}:{default_port(name)}" for name in _USUAL_STORES.get(address.category, ())]
-    if store.login and store.login.is_optional and store.login.is_sql:
+    if store.login and store.login.negotiates_tls:
         # This form also works if the value has a port. These protocols negotiate TLS.
         return [f"{store.name}://{host}"]
     if store.port_depends_on_driver:
         return []
+    if address.shape is Shape.ADDRESS and store.has_pages:
+        # A managed service has an endpoint such as `https://HOST`, with another port.
+        return [f"{host}#status=200-499", f"tcp://{host}", f"{host}:{store.default_port}"]
     if address.shape is Shape.ADDRESS:
         return [f"tcp://{host}", f"{host}:{store.default_port}"]
     return [f"{host}:{store.default_port}"]
@@ -105,7 +106,7 @@ def _check(target: str, address: HiddenAddress) -> TargetCheck | None:
     if None in variables:
         return None
     text = VARIABLE.sub(r"env(\1)", target)
-    return TargetCheck(text, Strength.PORT, _NO_LOGIN, list(filter(None, variables)))
+    return TargetCheck(text, Strength.PORT, "", list(filter(None, variables)))
 
 
 def _through_flux(target: str, address: HiddenAddress) -> TargetCheck | None:
@@ -120,4 +121,4 @@ def _through_flux(target: str, address: HiddenAddress) -> TargetCheck | None:
     if "://" not in target:
         target = f"tcp://{target}"
     # Flux parses the YAML again. With the slash, it is still a text if a variable is empty.
-    return TargetCheck(f"env({name})", Strength.PORT, _NO_LOGIN, [EnvVar(name, f"{target}/")])
+    return TargetCheck(f"env({name})", Strength.PORT, "", [EnvVar(name, f"{target}/")])

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from service_precheck.catalogue.lookup import default_port
+from service_precheck.catalogue.rows import Category
 from service_precheck.core.errors import OperatorError
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind
 from service_precheck.stack.model.api.unknown import UNKNOWN
@@ -16,21 +18,22 @@ from service_precheck.stack.model.needs.evidence import Evidence, Origin
 from service_precheck.stack.model.needs.servers import Server
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
+from service_precheck.stack.suggest.decisions import Decisions
+from service_precheck.stack.suggest.reasons import Reason
 from service_precheck.stack.suggest.risks.reasons import risks_of_hidden_server
-from service_precheck.stack.suggest.settings.neighbors import named_servers
 from service_precheck.stack.suggest.suggestion import Suggestion
+from service_precheck.stack.suggest.targets.address import named_servers
+from service_precheck.stack.suggest.targets.check import TargetCheck
+from service_precheck.stack.suggest.targets.choice import url_check
+from service_precheck.stack.suggest.targets.connection import Connection
 from service_precheck.targets.parsing.grammar import parse_all
 
 from .addresses import HiddenAddress, Shape, store_address
 from .hosts import host_checks
-from .urls import url_check, url_obstacles
-
-_UNKNOWN_KIND = "the address is hidden, and its name does not suggest a store"
-_NOT_SHARED = "the gate cannot get the host, or the port is unknown"
 
 
 def for_hidden_addresses(
-    workload: Workload, incomplete: set[Evidence], stack: Stack
+    workload: Workload, incomplete: set[Evidence], decisions: Decisions, stack: Stack
 ) -> list[Suggestion]:
     """Return the suggestions for the variables whose addresses are unknown, or `incomplete`."""
     suggestions = []
@@ -38,17 +41,22 @@ def for_hidden_addresses(
     for variable, container in _hidden_variables(workload, incomplete, stack):
         if address := store_address(variable, container):
             addresses.setdefault(variable.source or variable.name, address)
+        elif variable.source and decisions.about({variable.name}).is_wanted:
+            address = HiddenAddress(variable, container, Shape.URL, Category.SERVICE, None)
+            addresses.setdefault(variable.source, address)
         elif variable.source and key_named(variable.name).meaning is Meaning.HOST:
-            evidence = _evidence(variable, container)
-            suggestions.append(Suggestion(workload, variable.name, evidence, reason=_UNKNOWN_KIND))
+            name, evidence = variable.name, _evidence(variable, container)
+            reason = decisions.about({name}).reason or Reason.UNKNOWN_KIND
+            suggestions.append(Suggestion(workload, name, evidence, names={name}, reason=reason))
 
     # A host besides a URL of the same kind most likely names the same server.
     with_url = set()
     for address in sorted(addresses.values(), key=lambda address: address.shape is not Shape.URL):
         kind = address.category, address.scheme
-        if address.shape is not Shape.URL and kind in with_url:
-            continue
-        suggestion = _suggestion(address)
+        suggestion = _suggestion(address, decisions)
+        is_repeated = address.shape is not Shape.URL and kind in with_url
+        if is_repeated and not suggestion.decision.is_wanted:
+            suggestion.reason = suggestion.reason or Reason.ALREADY_CHECKED
         suggestions.append(suggestion)
         if address.shape is Shape.URL and not suggestion.reason:
             with_url.add(kind)
@@ -87,26 +95,47 @@ def _evidence(variable: EnvVar, container: ResolvedContainer) -> Evidence:
     return Evidence(origin, container.name, variable.name)
 
 
-def _suggestion(address: HiddenAddress) -> Suggestion:
-    container = address.container
-    evidence = _evidence(address.variable, container)
-    suggestion = Suggestion(
-        container.workload, address.name, evidence, address.scheme, is_hidden=True
-    )
+def _suggestion(address: HiddenAddress, decisions: Decisions) -> Suggestion:
+    name, container = address.name, address.container
     server = Server(address.category, address.scheme, default_port(address.scheme))
-    reasons = list(risks_of_hidden_server(address.name, server, container))
-    is_whole_url = address.shape is Shape.URL and address.variable.source is not None
-    if is_whole_url:
-        reasons += url_obstacles(address)
-    if reasons:
-        suggestion.reason = reasons[0]
+    suggestion = Suggestion(
+        container.workload,
+        name,
+        _evidence(address.variable, container),
+        server.scheme,
+        server.category,
+        {name},
+        decisions.about({name}),
+        is_hidden=True,
+    )
+    if not suggestion.decision.is_wanted:
+        risk = next(risks_of_hidden_server(name, server, container), None)
+        suggestion.reason = suggestion.decision.reason or risk
+    if suggestion.reason:
         return suggestion
-
-    checks = [url_check(address)] if is_whole_url else host_checks(address)
+    checks = _checks(address, server)
+    if isinstance(checks, Reason):
+        suggestion.reason = checks
+        return suggestion
     suggestion.checks = {check.target: check for check in checks if _is_excusable(check.target)}
     if not suggestion.checks:
-        suggestion.reason = _NOT_SHARED
+        suggestion.reason = Reason.UNKNOWN_ADDRESS
     return suggestion
+
+
+def _checks(address: HiddenAddress, server: Server) -> list[TargetCheck] | Reason:
+    """Return the check of a whole URL, or else alternative checks of its host."""
+    if address.shape is not Shape.URL:
+        return host_checks(address)
+    # Without a `store`, the scheme is a mere guess.
+    known = server if address.store else replace(server, scheme="")
+    check = url_check(Connection(address.name, known, address.container))
+    if isinstance(check, Reason):
+        return host_checks(address) or check
+    if address.store and address.store.has_pages:
+        # The application may have its token in another variable.
+        return [replace(check, target=f"{check.target}#status=200-499")]
+    return [check]
 
 
 def _is_excusable(target: str) -> bool:

@@ -9,13 +9,14 @@ from dataclasses import replace
 import yaml
 
 from service_precheck.core.project import documentation
+from service_precheck.stack.inputs.settings import FILE_NAME
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import EnvVar, VolumeMount
 from service_precheck.stack.model.containers.gates import has_gate_image
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.suggest.checks.check import Strength, TargetCheck
 from service_precheck.stack.suggest.resources import GateResources
 from service_precheck.stack.suggest.suggestion import Suggestion
+from service_precheck.stack.suggest.targets.check import TargetCheck
 
 from .text import as_yaml, comment, nested
 
@@ -32,16 +33,26 @@ securityContext:
 
 def gate_container(gate: list[Suggestion], image: str, variables: list[EnvVar]) -> str:
     """Return the fields of the container that waits for the suggestions of one workload."""
-    text = f"name: {_free_name(gate[0].workload)}\n"
+    workload = gate[0].workload
+    text = f"name: {_free_name(workload)}\n"
+    if workload.chart and workload.chart.is_release_guessed:
+        text += comment(guessed_release(workload.chart.release_name))
     text += yaml.safe_dump({"image": image, "imagePullPolicy": "IfNotPresent"})
     if not has_gate_image(Container(image=image)):
         text += "command: [service-precheck]\n"
     text += nested("args", "".join(map(_argument, gate)))
     if variables:
         text += nested("env", as_yaml(variables))
+    if env_from := dict.fromkeys(item for check in _checks(gate) for item in check.env_from):
+        text += nested("envFrom", as_yaml(list(env_from)))
     if mounts := gate_mounts(gate):
         text += nested("volumeMounts", as_yaml(mounts))
     return text + _resources(gate[0].resources) + _HARDENING
+
+
+def guessed_release(name: str) -> str:
+    """Return the warning that hosts and Secrets may contain a wrong release name."""
+    return f"This assumes the release name {name}; set yours with --release or in {FILE_NAME}."
 
 
 def _resources(resources: GateResources) -> str:
@@ -109,7 +120,7 @@ def explanation(suggestion: Suggestion) -> str:
     if checks[0].limit:
         text += comment(checks[0].limit)
     if suggestion.migration:
-        text += comment(_migration_advice(suggestion.migration, checks[0].strength))
+        text += comment(_migration_advice(suggestion.migration))
     return text
 
 
@@ -120,9 +131,8 @@ def _origin(suggestion: Suggestion) -> str:
     return f"{suggestion.name}: {evidence}"
 
 
-def _migration_advice(job: Workload, strength: Strength) -> str:
-    missing = "#migration=VERSION"
-    if strength < Strength.DATABASE:
-        missing = f"a login, the database and {missing}"
-    page = documentation("guides/migrations")
-    return f"{job} migrates it. To wait for that, add {missing}; see {page}"
+def _migration_advice(job: Workload) -> str:
+    advice = f"add a target with #migration=VERSION to wait-for in {FILE_NAME}"
+    return (
+        f"{job} migrates it. To wait for that, {advice}; see {documentation('guides/migrations')}"
+    )

@@ -16,10 +16,10 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.replacement import ends_with_revision
 from service_precheck.stack.suggest.delivery import carrier_of
+from service_precheck.stack.suggest.position import gate_position
 from service_precheck.stack.suggest.suggestion import Suggestion, gates_in
 
 from .container import gate_container, gate_variables
-from .position import gate_position
 from .text import as_yaml, comment, list_item, nested
 
 # The versions in kustomize's built-in schema.

@@ -18,13 +18,14 @@ from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.containers.policy_gates import GATE_ANNOTATION, policy_name
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.suggest.delivery import Delivery, Promise, Refusal, delivery_of
+from service_precheck.stack.suggest.delivery import Delivery, Promise, delivery_of
+from service_precheck.stack.suggest.position import gate_position
+from service_precheck.stack.suggest.reasons import Reason
 from service_precheck.stack.suggest.suggestion import Plans, Suggestion, gates_in
 
 from . import cel
 from .container import explanation, gate_container, gate_variables
 from .policy_conditions import INIT_CONTAINERS, match_conditions
-from .position import gate_position
 from .text import list_item, omissions
 
 _HEADER = """\
@@ -102,11 +103,11 @@ def promise_of_policies(plans: Plans, image: str) -> Promise:
     for stack, suggestions in plans.items():
         for workload in gates_in(suggestions):
             if delivery_of(workload, stack) is not Delivery.POLICY:
-                refusals[stack, workload] = Refusal.NEEDS_PATCH
+                refusals[stack, workload] = Reason.NEEDS_PATCH
             elif not _VALID_NAME.fullmatch(policy_name(workload)):
-                refusals[stack, workload] = Refusal.UNKNOWN_NAME
+                refusals[stack, workload] = Reason.UNKNOWN_NAME
             elif len(variants[workload]) > 1:
-                refusals[stack, workload] = Refusal.POLICY_DIFFERS
+                refusals[stack, workload] = Reason.POLICY_DIFFERS
     return Promise(plans, refusals)
 
 

@@ -20,7 +20,8 @@ def as_json(promise: Promise, inputs: Inputs, written: list[str]) -> str:
         details = {"delivery": delivery_of(workload, stack), "targets": targets}
         gates.append(_identity(workload, stack) | details)
     left_out = [
-        _identity(item.workload, stack) | {"server": item.name, "reason": reason}
+        _identity(item.workload, stack)
+        | {"server": item.name, "reason": reason.code, "message": reason.value}
         for stack, item, reason in promise.left_out
     ]
     broken = [

@@ -10,11 +10,12 @@ from service_precheck.core.text import counted, escaped
 from service_precheck.stack.inputs.repository import Inputs
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.suggest.delivery import (
-    HOOKS_NOT_GATED,
-    IMMUTABLE,
     Promise,
     rejects_patch,
 )
+from service_precheck.stack.suggest.reasons import Reason
+
+from .container import guessed_release
 
 MAX_NAMES = 3
 WIDTH = 80
@@ -22,22 +23,25 @@ WIDTH = 80
 
 def summary(promise: Promise, inputs: Inputs) -> Iterator[str]:
     """Yield the lines that name the workloads without their gate, and then the totals."""
-    refused = defaultdict[str, list[Object]](list)
+    refused = defaultdict[Reason, list[Object]](list)
     for (_, workload), refusal in promise.refusals.items():
         refused[refusal].append(workload)
     others = 0
     for _, suggestion, reason in promise.left_out:
-        if reason in (HOOKS_NOT_GATED, IMMUTABLE):
+        if reason in (Reason.HELM_HOOK, Reason.IMMUTABLE) or suggestion.decision.is_wanted:
             refused[reason].append(suggestion.workload)
         elif suggestion.reason:
             others += 1
     for reason, workloads in refused.items():
         count = counted(len(set(workloads)), "workload")
-        yield from note(f"skipped {count}: {reason}", map(full_name, workloads))
+        yield from note(f"skipped {count}: {reason.value}", map(full_name, workloads))
     immutable = [workload for stack, workload in promise.gates if rejects_patch(workload, stack)]
     if immutable:
         warning = "Jobs and Pods are immutable; if these exist, recreate them to add their gates"
         yield from note(warning, map(full_name, immutable))
+    charts = [workload.chart for _, workload in promise.gates if workload.chart]
+    for name in dict.fromkeys(chart.release_name for chart in charts if chart.is_release_guessed):
+        yield from note(guessed_release(name))
     if others:
         yield from note(f"left out {counted(others, 'target')}; --output json gives the reasons")
     yield from note(_totals(promise, inputs))

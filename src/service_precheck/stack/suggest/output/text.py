@@ -11,6 +11,7 @@ import yaml
 
 from service_precheck.core.text import escaped
 from service_precheck.stack.suggest.delivery import Promise
+from service_precheck.stack.suggest.reasons import Reason
 from service_precheck.stack.suggest.suggestion import Suggestion
 
 
@@ -46,11 +47,11 @@ def omissions(promise: Promise) -> str:
     return "".join(_paragraph(reason, group) for reason, group in by_reason.items())
 
 
-def _paragraph(reason: str, suggestions: list[Suggestion]) -> str:
+def _paragraph(reason: Reason, suggestions: list[Suggestion]) -> str:
     servers = defaultdict(set)
     for suggestion in suggestions:
         servers[suggestion.workload].add(suggestion.name)
-    text = "\n" + comment(f"Left out: {reason}")
+    text = "\n" + comment(f"Left out: {reason.value}")
     for client, names in servers.items():
         text += comment(f"  {client.namespace}/{client} -> {', '.join(sorted(names))}")
     return text

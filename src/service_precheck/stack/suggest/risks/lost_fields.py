@@ -11,8 +11,6 @@ from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import services_of
 
-LOST_FIELD = "a field of the wrong type may hide a wait or a setting"
-
 
 @once_per_stack
 def partly_read(stack: Stack) -> set[Object]:

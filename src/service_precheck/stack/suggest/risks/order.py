@@ -9,8 +9,9 @@ from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.creators import creators_of
-from service_precheck.stack.model.start.membership import holds_up, hooks_of, lineage, release_of
+from service_precheck.stack.model.start.membership import holds_up, hooks_of, lineage
 from service_precheck.stack.model.start.orders import ARGO_HOOK, is_in_earlier_wave
+from service_precheck.stack.suggest.reasons import Reason
 
 # During other hooks, a server may not exist yet, or no longer.
 _LATE_HOOKS = frozenset(("post-install", "post-upgrade", "post-rollback", "PostSync", "Sync"))
@@ -21,12 +22,12 @@ def may_run_alone(client: Workload) -> bool:
     return not _LATE_HOOKS.issuperset(_hooks(client))
 
 
-def risks_of_order(backend: Workload, client: Workload, stack: Stack) -> Iterator[str]:
+def risks_of_order(backend: Workload, client: Workload, stack: Stack) -> Iterator[Reason]:
     """Yield the reasons why a server in the stack may not exist when its client starts."""
     if _hooks(backend):
-        yield "the server is a hook, which may be deleted"
+        yield Reason.SERVER_IS_HOOK
     if holds_up(client, backend, stack):
-        yield f"Flux applies the server later, with {release_of(backend, stack)}"
+        yield Reason.APPLIED_LATER
 
 
 def is_created_in_time(place: Place, client: Workload, stack: Stack) -> bool:

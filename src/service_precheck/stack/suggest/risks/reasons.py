@@ -27,56 +27,49 @@ from service_precheck.stack.model.routing.faults import (
 )
 from service_precheck.stack.model.routing.policies import blocking_egress
 from service_precheck.stack.model.routing.route import Outside, Route, route
+from service_precheck.stack.suggest.reasons import Reason
 
-from .lost_fields import LOST_FIELD, partly_read
+from .lost_fields import partly_read
+from .mesh import has_late_proxy
 from .order import is_created_in_time, may_run_alone, risks_of_order
 from .stores import may_serve_itself, risks_between_stores
 
-_MESH_SWITCHES = ("istio-injection", "linkerd.io/inject", "sidecar.istio.io/inject")
 
-_BLOCKED = "a NetworkPolicy may block the connection"
-_NO_PODS = "the input has no running pods for this Service"
-_NO_SUCH_POD = "no pod has this name"
-_NO_TCP_PORT = "the Service has no TCP port {}"
-_UNDECLARED_PORT = "port {} leads to no port that the server declares"
-_UNSEEN = "the input does not show this server, or when it starts"
-
-
-def risks(edge: Edge, server: Server, client: Workload, stack: Stack) -> Iterator[str]:
+def risks(edge: Edge, server: Server, client: Workload, stack: Stack) -> Iterator[Reason]:
     """Yield the reasons not to wait for a server, the clearest first."""
     container = resolved_container(edge.evidence.container, client, stack)
     yield from _of_client(edge.evidence.name, container)
     if not edge.is_sure and not _is_likely_store(edge, server):
-        yield "the workload may not use this address"
+        yield Reason.MAY_BE_UNUSED
     if not server.port and edge.service and not edge.service.is_external:
-        yield "the port is unknown"
+        yield Reason.UNKNOWN_ADDRESS
     if edge.address in client.aliases:
-        yield "this name in hostAliases may lead to a sidecar"
+        yield Reason.HOST_ALIAS
     yield from _of_destination(edge, server, client, stack)
 
 
 def risks_of_hidden_server(
     setting: str, server: Server, container: ResolvedContainer
-) -> Iterator[str]:
+) -> Iterator[Reason]:
     """Yield the reasons not to wait for a server whose host is unknown, the clearest first."""
     client, stack = container.workload, container.stack
     yield from _of_client(setting, container)
     if may_serve_itself(server, client, stack):
-        yield "the hidden address may lead to the workload itself"
+        yield Reason.OWN_PODS
     if blocking_egress(client, "", server.port, stack):
-        yield _BLOCKED
+        yield Reason.NETWORK_POLICY
 
 
-def _of_client(setting: str, container: ResolvedContainer) -> Iterator[str]:
+def _of_client(setting: str, container: ResolvedContainer) -> Iterator[Reason]:
     client, stack = container.workload, container.stack
     if client in partly_read(stack):
-        yield LOST_FIELD
+        yield Reason.INVALID_FIELD
     if is_turned_off(setting, container):
-        yield "another setting turns this store off"
+        yield Reason.TURNED_OFF
     if may_run_alone(client):
-        yield "this hook may run while the server does not exist"
-    if _is_in_mesh(client, stack):
-        yield "the proxy of a service mesh may start only after the gate"
+        yield Reason.EARLY_HOOK
+    if has_late_proxy(client, stack):
+        yield Reason.MESH
 
 
 def _is_likely_store(edge: Edge, server: Server) -> bool:
@@ -86,40 +79,40 @@ def _is_likely_store(edge: Edge, server: Server) -> bool:
     return edge.service is not None or edge.evidence.origin is Origin.FILE
 
 
-def _of_destination(edge: Edge, server: Server, client: Workload, stack: Stack) -> Iterator[str]:
+def _of_destination(edge: Edge, server: Server, client: Workload, stack: Stack) -> Iterator[Reason]:
     match route(client, edge.address, server.port, stack):
         case Route() as found if found.service == edge.service:
             yield from _of_pods(found, server, client, stack)
             yield from _of_port(found)
         case Route():
             # `server_of` has judged the Service with the externalName, not these pods.
-            yield _UNSEEN
-        case NoPort(port=port):
-            yield _NO_TCP_PORT.format(port)
-        case UnknownPortName(port=port):
-            yield _UNDECLARED_PORT.format(port)
+            yield Reason.UNSEEN_SERVER
+        case NoPort():
+            yield Reason.NO_TCP_PORT
+        case UnknownPortName():
+            yield Reason.UNDECLARED_PORT
         case NoSuchPod() | OtherServiceName() | OldSubdomain():
-            yield _NO_SUCH_POD
+            yield Reason.NO_SUCH_POD
         case Outside(Service() as service) if _has_endpoints(service, stack):
             if blocking_egress(client, "", server.port, stack):
-                yield _BLOCKED
+                yield Reason.NETWORK_POLICY
         case NoPods() | Outside(Service(external_name="")):
-            yield _NO_PODS
+            yield Reason.NO_PODS
         case Outside(Service() as alias) | NoService(alias=Service() as alias):
             yield from _of_unseen_server(alias.external_name, server, client, stack)
         case Outside() | NoService():
             yield from _of_unseen_server(edge.address, server, client, stack)
         case _:
-            yield _UNSEEN
+            yield Reason.UNSEEN_SERVER
 
 
-def _of_pods(found: Route, server: Server, client: Workload, stack: Stack) -> Iterator[str]:
+def _of_pods(found: Route, server: Server, client: Workload, stack: Stack) -> Iterator[Reason]:
     if client in found.servers:
-        yield "these are the workload's own pods"
+        yield Reason.OWN_PODS
     if not any(map(_keeps_running, found.servers)):
-        yield _NO_PODS
+        yield Reason.NO_PODS
     if found.pod and not found.has_stable_pod_name:
-        yield _NO_SUCH_POD
+        yield Reason.NO_SUCH_POD
     for backend in found.servers:
         yield from risks_between_stores(backend, server, client, stack)
         yield from risks_of_order(backend, client, stack)
@@ -131,24 +124,26 @@ def _keeps_running(workload: Workload) -> bool:
     return workload.lifetime not in (Lifetime.TASK, Lifetime.SCHEDULE)
 
 
-def _of_port(found: Route) -> Iterator[str]:
+def _of_port(found: Route) -> Iterator[Reason]:
     if not found.carries_tcp:
-        yield _NO_TCP_PORT.format(found.port)
+        yield Reason.NO_TCP_PORT
     # The ports of a sidecar prove nothing about a server that declares none.
     declares_ports = any(backend.container.ports for backend in found.backends)
     is_unknown = not any(backend.port for backend in found.backends)
     if is_unknown or (declares_ports and found.undeclared_port):
-        yield _UNDECLARED_PORT.format(found.port)
+        yield Reason.UNDECLARED_PORT
     if found.blocking_policies:
-        yield _BLOCKED
+        yield Reason.NETWORK_POLICY
 
 
-def _of_unseen_server(host: str, server: Server, client: Workload, stack: Stack) -> Iterator[str]:
+def _of_unseen_server(
+    host: str, server: Server, client: Workload, stack: Stack
+) -> Iterator[Reason]:
     place = intended_place(host, client.namespace, stack)
     if lacking_svc(host) or (place and not _may_appear(place, server, client, stack)):
-        yield _UNSEEN
+        yield Reason.UNSEEN_SERVER
     if blocking_egress(client, host, server.port, stack):
-        yield _BLOCKED
+        yield Reason.NETWORK_POLICY
 
 
 def _may_appear(place: Place, server: Server, client: Workload, stack: Stack) -> bool:
@@ -170,12 +165,3 @@ def _has_endpoints(service: Service, stack: Stack) -> bool:
         for item in stack.objects
         if item.kind == "EndpointSlice" and item.namespace == service.namespace
     )
-
-
-def _is_in_mesh(client: Workload, stack: Stack) -> bool:
-    marks = {
-        **stack.namespace_labels(client.namespace),
-        **client.labels,
-        **client.template.metadata.annotations,
-    }
-    return any(marks.get(switch) in ("enabled", "true") for switch in _MESH_SWITCHES)

@@ -13,13 +13,14 @@ from service_precheck.stack.model.needs.servers import Server, server_of
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import services_of
+from service_precheck.stack.suggest.reasons import Reason
 
 _DATABASE_PROXY = re.compile("(?:sql|gce|db-auth)-?proxy|proxysql|bouncer|pgpool|pgcat")
 
 
 def risks_between_stores(
     backend: Workload, server: Server, client: Workload, stack: Stack
-) -> Iterator[str]:
+) -> Iterator[Reason]:
     """Yield the reasons not to wait that arise if the client is a store itself."""
     wanted = (server.category, server.scheme)
     provided = set(_stores_of(client, stack))
@@ -27,11 +28,11 @@ def risks_between_stores(
     has_same_port = not _ports(backend).isdisjoint(_ports(client))
     has_same_role = has_same_port or wanted in provided
     if server.category.is_store and has_same_image and has_same_role:
-        yield "the server is a peer, which may need this workload"
+        yield Reason.PEER
     # Kafka needs ZooKeeper, and a pooler its database. Other stores only share their settings.
     other_stores = provided - {wanted}
     if other_stores and server.category is not Category.COORDINATION:
-        yield "the workload is a store itself, and may not use this address"
+        yield Reason.SHARED_SETTINGS
 
 
 def may_serve_itself(server: Server, client: Workload, stack: Stack) -> bool:

@@ -1,6 +1,7 @@
 """Add the gates to a repository, or update those of an earlier run.
 
-A run plans on the repository without its earlier gates, so the same input gives the same files.
+A run plans on the repository without its earlier gates, and writes each Component whole. So the
+same manifests and settings give the same files.
 
 | module | what it decides |
 |---|---|
@@ -10,5 +11,4 @@ A run plans on the repository without its earlier gates, so the same input gives
 | `edits` | the new text of each file |
 | `slots` | where the gates of each object go, and which must stay as they are |
 | `scope` | which objects the user has named, and what else uses their files |
-| `blocks` | which lines of a file are ours |
 """

@@ -11,13 +11,10 @@ from .write import Draft
 
 
 def notes(draft: Draft) -> Iterator[str]:
-    """Yield the lines about earlier gates and about the files."""
-    if draft.edited:
-        yield from note(f"kept {counted(len(draft.edited), 'block')} with your edits", draft.edited)
+    """Yield the lines about earlier gates."""
     for refusal in dict.fromkeys(slot.refusal for slot in draft.earlier if slot.refusal):
         kept = [slot.key for slot in draft.earlier if slot.refusal is refusal]
-        yield from note(f"did not update {counted(len(kept), 'block')}: {refusal}", kept)
+        yield from note(f"cannot update {counted(len(kept), 'gate')}: {refusal.value}", kept)
     removed = [slot.key for slot in draft.earlier if not slot.refusal and not slot.lines]
     if removed:
-        yield from note(f"removed {counted(len(removed), 'block')} without targets", removed)
-    yield from note(f"changed {counted(len(draft.files), 'file')}")
+        yield from note(f"{counted(len(removed), 'gate')} had no targets left", removed)

@@ -41,6 +41,10 @@ class Scope:
         """Return True if the user has named a path, or a folder above it."""
         return any(map(path.is_relative_to, self._operands))
 
+    def is_operand(self, path: Path) -> bool:
+        """Return True if the user has named exactly this path."""
+        return path in self._operands
+
     def surroundings(self, named: Inputs) -> list[Path]:
         """Return the further folders in which other clusters may use the same files."""
         tops = set(filter(None, map(git_root, self._operands)))

@@ -1,12 +1,11 @@
 """Choose the place for the gates of each workload and HelmRelease.
 
-They go into a Component of the outermost overlay, which the fewest clusters share. Without a
-kustomization they go into the manifest: a new kustomization would change how Flux, Argo CD and
-kubectl read the folder, and would hide each file that somebody adds later.
+They go into a Component of the outermost overlay, which the fewest clusters share.
 """
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -16,37 +15,37 @@ from urllib.parse import quote
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import Inputs
 from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.suggest.delivery import Refusal, carrier_of
+from service_precheck.stack.suggest.delivery import carrier_of
 from service_precheck.stack.suggest.output.patches import (
     Gates,
-    addition,
     can_merge,
     gates_by_carrier,
     patch_item,
     patch_key,
 )
-from service_precheck.stack.suggest.output.text import list_item
+from service_precheck.stack.suggest.reasons import Reason
 from service_precheck.stack.suggest.suggestion import Plans, gates_in
 
-from .blocks import marked
 from .scope import Scope, file_of, home_of
 
 COMPONENT = Path("precheck", "kustomization.yaml")
+# In a Component, this comment precedes the patch for each object, and ends with its key.
+_HEADING = "# Gate for "
 # An earlier run may have seen these parts, with other options or with a network.
 _PASSING_GAPS = {Unseen.CHART, Unseen.UNAVAILABLE, Unseen.OTHER_VERSION, Unseen.REMOTE}
 
 
 @dataclass(frozen=True)
 class Use:
-    """A carrier as one stack sees it. `lines` is the block that it needs there, or ""."""
+    """A carrier as one stack sees it. `lines` is the patch that it needs there, or ""."""
 
     stack: Stack
     carrier: Object
     gates: Gates
     lines: str
-    position: int | None = None
 
     @property
     def members(self) -> list[Object]:
@@ -57,19 +56,16 @@ class Use:
 
 @dataclass(eq=False)
 class Slot:
-    """The place for one block. It has no `uses` if its object is gone.
-
-    With a `refusal`, it stays as it is.
-    """
+    """The place for one patch. It has no `uses` if its object is gone."""
 
     file: Path
     key: str
     uses: list[Use] = field(default_factory=list)
-    refusal: Refusal | None = None
+    refusal: Reason | None = None
 
     @property
     def is_in_component(self) -> bool:
-        """False if the block is a part of its object's manifest."""
+        """False if no kustomization has the object. `file` is then its manifest."""
         return self.file.parts[-2:] == COMPONENT.parts
 
     @property
@@ -79,12 +75,17 @@ class Slot:
 
     @property
     def lines(self) -> str:
-        """The new block, or "" to remove the old one."""
+        """The new patch, or "" to remove the old one."""
         return self.uses[0].lines if self.uses else ""
 
 
+def keys_in(component: str) -> list[str]:
+    """Return the keys of the slots in the text of an earlier Component."""
+    return re.findall(rf"(?m)^ *{_HEADING}(\S+)", component)
+
+
 def find_slots(plans: Plans, image: str, earlier: list[tuple[Path, str]]) -> list[Slot]:
-    """Return a slot for each carrier with a gate, and for the file and key of each old block."""
+    """Return a slot for each carrier with a gate, and for the file and key of each old patch."""
     slots = {place: Slot(*place) for place in earlier}
     wanted = set(earlier)
     for stack in plans:
@@ -105,20 +106,16 @@ def _uses(plans: Plans, image: str, stack: Stack) -> Iterator[tuple[tuple[Path, 
         name = "/".join(patch_key(carrier)).lower()
         key = quote(name if is_unique else f"{carrier.namespace}/{name}")
         file = carrier.overlay / COMPONENT if carrier.overlay else file_of(carrier)
-        if not gates:
-            use = Use(stack, carrier, gates, "")
-        elif carrier.overlay:
+        lines = ""
+        if gates:
             item = patch_item(carrier, gates, image, stack, is_unique=is_unique)
-            use = Use(stack, carrier, gates, marked(key, item))
-        else:
-            new = addition(carrier, gates, image, stack)
-            use = Use(stack, carrier, gates, marked(key, list_item(new.item)), new.position)
-        yield (file, key), use
+            lines = f"{_HEADING}{key}\n{item}"
+        yield (file, key), Use(stack, carrier, gates, lines)
 
 
 @dataclass(frozen=True)
 class Survey:
-    """The repository as it is on the disk (`current`), and without our blocks (`bare`)."""
+    """The repository as it is on the disk (`current`), and without our patches (`bare`)."""
 
     scope: Scope
     current: Inputs
@@ -131,19 +128,21 @@ class Survey:
             return True
         return any(self.scope.includes(use.carrier, use.stack, self.bare) for use in slot.uses)
 
-    def refusal(self, slot: Slot) -> Refusal | None:
+    def refusal(self, slot: Slot) -> Reason | None:
         """Return the reason to leave a slot alone, or None."""
         if not slot.uses:
-            return Refusal.UNREAD if self._may_hide_carrier(slot) else None
+            return Reason.UNREAD if self._may_hide_carrier(slot) else None
+        if not slot.is_in_component:
+            return Reason.NO_KUSTOMIZATION
+        if slot.lines and self._is_unapplied(slot):
+            return Reason.NOT_APPLIED
         for use in slot.uses:
             charts = [member.chart for member in use.members if member.chart]
             if any(chart.is_other_version for chart in charts):
-                return Refusal.OTHER_VERSION
+                return Reason.OTHER_VERSION
             if not charts and not isinstance(use.carrier, Workload):
-                return Refusal.UNREAD
-            if self._lacks_objects and self._loses_target(use):
-                return Refusal.UNREAD
-        return Refusal.SHARED if self._affects_others(slot) else None
+                return Reason.UNREAD
+        return Reason.SHARED if self._affects_others(slot) else None
 
     @property
     def _lacks_objects(self) -> bool:
@@ -158,16 +157,11 @@ class Survey:
                 return self._lacks_objects
         return False
 
-    def _loses_target(self, use: Use) -> bool:
-        """Return True if a gate would shrink, although its workload still names as many servers."""
-        for workload in use.members:
-            gated = counterpart(workload, use.stack, self.current)
-            if isinstance(workload, Workload) and isinstance(gated, Workload):
-                old = _argument_count(gated) - _argument_count(workload)
-                servers = [item for item in self.plans[use.stack] if item.workload == workload]
-                if len(use.gates.get(workload, ())) < old <= len(servers):
-                    return True
-        return False
+    def _is_unapplied(self, slot: Slot) -> bool:
+        """Return True if Flux or Argo CD deploys this repository, but not a slot's folder."""
+        if self.scope.is_operand(slot.home) or not any(map(_is_cluster, self.bare.stacks)):
+            return False
+        return not any(_is_cluster(use.stack) for use in slot.uses)
 
     def _affects_others(self, slot: Slot) -> bool:
         for use in slot.uses:
@@ -215,5 +209,5 @@ def counterpart(resource: Object, stack: Stack, reading: Inputs) -> Object | Non
     return None
 
 
-def _argument_count(workload: Workload) -> int:
-    return sum(len(container.args) for container in workload.pod.init_containers)
+def _is_cluster(stack: Stack) -> bool:
+    return bool(stack.all(Application)) or any(r.kind == "Kustomization" for r in stack.releases)

@@ -11,7 +11,7 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.suggest.output.container import gate_variables
 from service_precheck.stack.suggest.output.patches import gate_list
-from service_precheck.stack.suggest.output.position import gate_position
+from service_precheck.stack.suggest.position import gate_position
 from service_precheck.stack.suggest.suggestion import Suggestion
 
 from .scope import home_of

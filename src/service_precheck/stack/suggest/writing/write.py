@@ -13,18 +13,17 @@ from service_precheck.stack.inputs.repository import Inputs
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.suggest.delivery import (
-    IMMUTABLE,
     Promise,
-    Refusal,
     carrier_of,
     rejects_patch,
 )
+from service_precheck.stack.suggest.output.component import SIGNATURE, component_with
+from service_precheck.stack.suggest.reasons import Reason
 from service_precheck.stack.suggest.suggestion import Suggestion, gates_in, share_cpu
 
-from .blocks import BEGIN_MARKER, blocks_in, own_blocks, without_blocks
 from .edits import edited_files
 from .scope import Scope, file_of, home_of, used_paths
-from .slots import COMPONENT, Slot, Survey, find_slots
+from .slots import COMPONENT, Slot, Survey, find_slots, keys_in
 from .trial import Surprise, surprises
 
 Planner = Callable[[Stack], list[Suggestion]]
@@ -34,15 +33,13 @@ Planner = Callable[[Stack], list[Suggestion]]
 class Draft:
     """The new content of some files, and the gates that have arrived in a trial with it.
 
-    earlier: the slots that already had a block.
-    edited: the keys of the blocks that the user has taken over.
+    earlier: the slots that already had a patch.
     has_failed: True if a gate has failed its trial. `files` is then empty.
     """
 
     files: dict[Path, bytes]
     promise: Promise
     earlier: list[Slot]
-    edited: list[str]
     has_failed: bool
 
 
@@ -50,28 +47,42 @@ def draft(reader: Reader, planner: Planner, image: str) -> Draft:
     """Return the edits for the paths of a reader. Raises OperatorError."""
     scope = Scope(reader.boundary)
     reader = _with_other_users(reader, scope)
-    current = reader.read()
-    texts = _files_with_blocks(current, reader.boundary)
-    bare = reader.read({file: without_blocks(text).encode() for file, text in texts.items()})
+    current, bare = reader.read(), without_generated_gates(reader)
     survey = Survey(scope, current, bare, {stack: _plan(planner, stack) for stack in bare.stacks})
     share_cpu(survey.plans, _home_of_gate)
 
-    places = [(file, key) for file, text in texts.items() for key in own_blocks(text)]
-    slots = list(filter(survey.is_named, find_slots(survey.plans, image, places)))
+    components = _own_components(current, reader.boundary)
+    places = [(file, key) for file, text in components.items() for key in keys_in(text)]
+    everywhere = find_slots(survey.plans, image, places)
+    slots = list(filter(survey.is_named, everywhere))
     for slot in slots:
         slot.refusal = survey.refusal(slot)
+    # A run without some chart, or for only one of two clusters, must not remove their gates.
+    kept = {
+        slot.file
+        for slot in everywhere
+        if (slot.file, slot.key) in places and (slot.refusal or slot not in slots)
+    }
+    for slot in slots:
+        if slot.file in kept and not slot.refusal:
+            slot.refusal = Reason.COMPONENT_KEPT
     while found := _try(slots, survey, reader):
         for slot in _culprits(found, survey, reader):
-            slot.refusal = Refusal.FAILED_TRIAL
-    has_failed = any(slot.refusal is Refusal.FAILED_TRIAL for slot in slots)
+            slot.refusal = Reason.FAILED_TRIAL
+    has_failed = any(slot.refusal is Reason.FAILED_TRIAL for slot in slots)
     for slot in slots:
         if has_failed and not slot.refusal:
-            slot.refusal = Refusal.WITHHELD
+            slot.refusal = Reason.WITHHELD
 
     earlier = [slot for slot in slots if (slot.file, slot.key) in places]
-    edited = [block.key for text in texts.values() for block in blocks_in(text) if block.is_edited]
     files = edited_files(slots, reader.boundary)
-    return Draft(files, _promise(slots, survey), earlier, edited, has_failed)
+    return Draft(files, _promise(slots, survey), earlier, has_failed)
+
+
+def without_generated_gates(reader: Reader) -> Inputs:
+    """Return the stacks as if our Components had no patches. Raises OperatorError."""
+    components = _own_components(reader.read(), reader.boundary)
+    return reader.read(dict.fromkeys(components, component_with("").encode()))
 
 
 def _home_of_gate(workload: Workload, stack: Stack) -> Path:
@@ -84,7 +95,7 @@ def _plan(planner: Planner, stack: Stack) -> list[Suggestion]:
     for workload, gate in gates_in(suggestions).items():
         if rejects_patch(workload, stack):
             for suggestion in gate:
-                suggestion.reason = IMMUTABLE
+                suggestion.reason = Reason.IMMUTABLE
     return suggestions
 
 
@@ -98,16 +109,15 @@ def _with_other_users(reader: Reader, scope: Scope) -> Reader:
     return wider if scope.is_used_elsewhere(named, wider.read()) else reader
 
 
-def _files_with_blocks(inputs: Inputs, boundary: Boundary) -> dict[Path, str]:
+def _own_components(inputs: Inputs, boundary: Boundary) -> dict[Path, str]:
     texts = {}
-    for path in sorted(used_paths(inputs)):
-        file = path / COMPONENT if boundary.is_folder(path) else path
+    for folder in filter(boundary.is_folder, sorted(used_paths(inputs))):
         try:
-            text = boundary.read(file).decode()
+            text = boundary.read(folder / COMPONENT).decode()
         except (OSError, UnicodeDecodeError):
             continue
-        if BEGIN_MARKER in text:
-            texts[file] = text
+        if SIGNATURE in text:
+            texts[folder / COMPONENT] = text
     return texts
 
 
@@ -146,14 +156,14 @@ def _promise(slots: list[Slot], survey: Survey) -> Promise:
     """Return the outcome for the workloads that the user has named."""
     outcomes = {(use.stack, use.carrier): slot.refusal for slot in slots for use in slot.uses}
     plans = {}
-    refusals: dict[tuple[Stack, Workload], Refusal] = {}
+    refusals: dict[tuple[Stack, Workload], Reason] = {}
     for stack, suggestions in survey.plans.items():
         plans[stack] = [item for item in suggestions if _is_of_interest(item, stack, survey)]
         for workload in gates_in(plans[stack]):
             carrier = carrier_of(workload, stack)
             if carrier is None:
-                refusals[stack, workload] = Refusal.NEEDS_POLICY
-            elif refusal := outcomes.get((stack, carrier), Refusal.IN_BASE):
+                refusals[stack, workload] = Reason.NEEDS_POLICY
+            elif refusal := outcomes.get((stack, carrier), Reason.IN_BASE):
                 refusals[stack, workload] = refusal
     return Promise(plans, refusals)
 

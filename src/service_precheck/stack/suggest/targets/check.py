@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import IntEnum, auto
 
-from service_precheck.stack.model.api.sources import EnvVar, VolumeMount
+from service_precheck.stack.model.api.sources import EnvFrom, EnvVar, VolumeMount
 
 
 class Strength(IntEnum):
@@ -14,21 +14,16 @@ class Strength(IntEnum):
 
     PORT = auto()
     PROTOCOL = auto()
-    LOGIN = auto()
-    DATABASE = auto()
+    URL = auto()
 
 
 @dataclass(frozen=True)
 class TargetCheck:
-    """The text of a target, and what it needs.
-
-    limit: the reason why it is not stronger, or "".
-    is_own_database: True if the input has the server, and creates the workload's login for it.
-    """
+    """The text of a target, and what it needs. `limit` says why it is not stronger, or is ""."""
 
     target: str
     strength: Strength
     limit: str = ""
     variables: Sequence[EnvVar] = ()
     mounts: Sequence[VolumeMount] = ()
-    is_own_database: bool = False
+    env_from: Sequence[EnvFrom] = ()
