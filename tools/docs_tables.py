@@ -188,8 +188,8 @@ def verbs() -> str:
 
 def operators() -> str:
     by_operator: dict[str, list[str]] = {}
-    for row in OPERATOR_KINDS.values():
-        by_operator.setdefault(row.operator, []).append(code(row.kind))
+    for known in OPERATOR_KINDS.values():
+        by_operator.setdefault(known.operator, []).append(code(known.kind))
     lines = ((operator, ", ".join(names)) for operator, names in by_operator.items())
     return table(("operator", "kinds"), lines)
 

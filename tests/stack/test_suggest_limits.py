@@ -70,7 +70,7 @@ def run_gate(targets: list[str], values: dict[str, str]) -> str:
         (LOGIN | {"TRUST_PROXY": "true"}, FULL),
         (LOGIN | {"DB_PASSWORD": PASSWORD}, ANONYMOUS),
         ({"DSN": "postgres://app:hunter2@db/shop"}, ANONYMOUS),
-        ({"DB_URL": key("uri", "pg-app")}, "env(DB_URL)"),
+        ({"DB_URL": key("uri", "pg-app")}, "env(DB_URL)" + LIMIT),
         (LOGIN | {"DB_USER": "reporter"}, ANONYMOUS + LIMIT),
         (LOGIN | {"DB_USER": "${USER}"}, ANONYMOUS + LIMIT),
         ({"DB_HOST": "db"}, ANONYMOUS + LIMIT),
@@ -145,7 +145,8 @@ def test_pooler_without_login(tmp_path: Path) -> None:
     spec = {"cluster": {"name": "pg"}}
     pooler = new("Pooler", "front", apiVersion=CLUSTER["apiVersion"], spec=spec)
     shop = pod("shop", {"DB_HOST": "front", "DB_USER": "app"})
-    assert gates(suggested(tmp_path, [CLUSTER, pooler, shop]))["shop"]["args"] == ["front:5432"]
+    gate = gates(suggested(tmp_path, [CLUSTER, pooler, shop]))["shop"]
+    assert gate["args"] == ["front:5432" + LIMIT]
 
 
 @pytest.mark.parametrize(

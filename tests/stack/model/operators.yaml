@@ -1,4 +1,4 @@
-# An object for each row in the table of operators.
+# An object for each kind in the table of operators.
 ---
 apiVersion: postgresql.cnpg.io/v1
 kind: Cluster
@@ -6,10 +6,6 @@ metadata: {name: pg}
 spec:
   bootstrap: {initdb: {database: shop}}
   managed:
-    roles:
-      - {name: blog, login: true, passwordSecret: {name: blog-login}}
-      - {name: readers}
-      - {name: former, login: true, ensure: absent}
     services:
       disabledDefaultServices: [r]
       additional: [{selectorType: rw, serviceTemplate: {metadata: {name: pg-lb}}}]
@@ -19,13 +15,6 @@ kind: Pooler
 metadata: {name: pool}
 spec:
   cluster: {name: pg}
----
-apiVersion: postgresql.cnpg.io/v1
-kind: Database
-metadata: {name: posts}
-spec:
-  cluster: {name: pg}
-  name: posts
 ---
 apiVersion: postgres-operator.crunchydata.com/v1beta1
 kind: PostgresCluster
@@ -59,18 +48,6 @@ metadata: {name: maria}
 spec:
   galera: {enabled: true}
 ---
-apiVersion: k8s.mariadb.com/v1alpha1
-kind: User
-metadata: {name: clerk}
-spec:
-  mariaDbRef: {name: maria}
----
-apiVersion: k8s.mariadb.com/v1alpha1
-kind: Database
-metadata: {name: books}
-spec:
-  mariaDbRef: {name: maria}
----
 apiVersion: pxc.percona.com/v1
 kind: PerconaXtraDBCluster
 metadata: {name: xtra}
@@ -88,12 +65,6 @@ kind: Dragonfly
 metadata: {name: fly}
 spec:
   args: [--maxmemory=1G]
----
-apiVersion: dragonflydb.io/v1alpha1
-kind: Dragonfly
-metadata: {name: locked}
-spec:
-  env: [{name: DFLY_requirepass, value: hunter2}]
 ---
 apiVersion: redis.redis.opstreelabs.in/v1beta2
 kind: Redis

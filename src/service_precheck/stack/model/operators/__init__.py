@@ -1,9 +1,8 @@
-"""The table of what operators create.
+"""What operators create. Each kind has a typed spec, and a function that returns its products.
 
 | module | what it knows |
 |---|---|
-| `table` | all rows |
-| `postgresql`, `mysql`, `redis`, `queues`, `other_stores` | the rows for each kind of server |
-| `rows` | what a row means |
-| `patterns` | how the fields of an object fill in its row |
+| `table` | all kinds |
+| `postgresql`, `mysql`, `redis`, `queues`, `other_stores` | the kinds for each type of server |
+| `products` | the types that these modules share |
 """

@@ -2,169 +2,304 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
+from typing import Any
 
-from .rows import ALWAYS, Database, Login, OperatorKind, Parent, Pods, Secret, Service, app_labels
+import msgspec
+
+from service_precheck.stack.model.api.conversion import Fields
+from service_precheck.stack.model.api.meta import ObjectMeta
+from service_precheck.stack.model.api.templates import rendered
+
+from .products import (
+    Named,
+    Number,
+    OperatorKind,
+    OperatorKinds,
+    Pods,
+    Products,
+    Secret,
+    Service,
+    Switch,
+    Template,
+    app_labels,
+    generated,
+    valid_name,
+)
 
 
-def _urls(prefix: str, user: str, password: str, place: str) -> dict[str, str]:
+def _urls(prefix: str, user: str, password: str, address: str, database: str) -> dict[str, str]:
     return {
-        f"{prefix}uri": f"postgresql://{user}:{password}@{place}",
-        f"{prefix}jdbc-uri": f"jdbc:postgresql://{place}?password={password}&user={user}",
+        f"{prefix}uri": f"postgresql://{user}:{password}@{address}/{database}",
+        f"{prefix}jdbc-uri": (
+            f"jdbc:postgresql://{address}/{database}?password={password}&user={user}"
+        ),
     }
 
 
-def _cnpg_login(user: str, password: str, database: str) -> dict[str, str]:
-    return {
+# CloudNativePG. See pkg/specs in github.com/cloudnative-pg/cloudnative-pg.
+
+
+class _BootstrapMethod(Fields, frozen=True):
+    database: str = ""
+    owner: str = ""
+    secret: Named = Named()
+
+
+class _Bootstrap(Fields, frozen=True):
+    initdb: _BootstrapMethod | None = None
+    recovery: _BootstrapMethod | None = None
+    pg_basebackup: _BootstrapMethod | None = msgspec.field(default=None, name="pg_basebackup")
+
+    @property
+    def method(self) -> _BootstrapMethod:
+        return self.initdb or self.recovery or self.pg_basebackup or _BootstrapMethod()
+
+
+class _AdditionalService(Fields, frozen=True):
+    selector_type: str = ""
+    service_template: Template = Template()
+
+
+class _ManagedServices(Fields, frozen=True):
+    disabled_default_services: tuple[str, ...] = ()
+    additional: tuple[_AdditionalService, ...] = ()
+
+
+class _Managed(Fields, frozen=True):
+    services: _ManagedServices = _ManagedServices()
+
+
+class _CnpgSpec(Fields, frozen=True):
+    bootstrap: _Bootstrap = _Bootstrap()
+    replica: Switch = Switch()
+    enable_superuser_access: bool = False
+    superuser_secret: Fields | None = None
+    managed: _Managed = _Managed()
+    inherited_metadata: ObjectMeta = ObjectMeta()
+
+
+def _cnpg(meta: ObjectMeta, spec: _CnpgSpec) -> Products:
+    labels = {
+        **spec.inherited_metadata.labels,
+        "cnpg.io/cluster": meta.name,
+        "cnpg.io/podRole": "instance",
+        "cnpg.io/instanceRole": "primary",
+        "role": "primary",
+        **app_labels(
+            name="postgresql", instance=meta.name, component="database", managed_by="cloudnative-pg"
+        ),
+    }
+    pods = Pods(meta.name, labels, {"postgresql": 5432})
+    return Products(
+        [pods],
+        _cnpg_services(pods, spec.managed.services),
+        _cnpg_secrets(meta, spec),
+        is_stopped=meta.annotations.get("cnpg.io/hibernation") == "on",
+    )
+
+
+def _cnpg_services(pods: Pods, managed: _ManagedServices) -> list[Service]:
+    services = [Service(f"{pods.name}-rw", pods, is_complete=True)]
+    if "r" not in managed.disabled_default_services:
+        services.append(Service(f"{pods.name}-r", pods, is_complete=True))
+    if "ro" not in managed.disabled_default_services:
+        services.append(Service(f"{pods.name}-ro", None))
+    for additional in managed.additional:
+        if name := additional.service_template.metadata.name:
+            services.append(Service(name, None if additional.selector_type == "ro" else pods))
+    return services
+
+
+def _cnpg_secrets(meta: ObjectMeta, spec: _CnpgSpec) -> list[Secret]:
+    secrets = []
+    bootstrap = spec.bootstrap.method
+    if not bootstrap.secret.name and not spec.replica.enabled:
+        database = bootstrap.database or "app"
+        secrets.append(_cnpg_credentials(meta, "app", bootstrap.owner or database, database))
+    if not spec.superuser_secret:
+        if spec.enable_superuser_access:
+            secrets.append(_cnpg_credentials(meta, "superuser", "postgres", "*"))
+        else:
+            # Older versions create it by default.
+            secrets.append(Secret(f"{meta.name}-superuser"))
+    secrets += [Secret(f"{meta.name}-{suffix}") for suffix in ("ca", "server", "replication")]
+    return secrets
+
+
+def _cnpg_credentials(meta: ObjectMeta, suffix: str, user: str, database: str) -> Secret:
+    host = f"{meta.name}-rw"
+    password = generated(meta, user, "password")
+    values = {
         "username": user,
         "user": user,
         "password": password,
         "dbname": database,
-        "host": "{name}-rw",
+        "host": host,
         "port": "5432",
-        "pgpass": "{?pgpass}",
-        **_urls("", user, password, "{name}-rw.{namespace}:5432/" + database),
+        "pgpass": generated(meta, user, "pgpass"),
+        **_urls("", user, password, f"{host}.{meta.namespace}:5432", database),
         **_urls(
-            "fqdn-", user, password, "{name}-rw.{namespace}.svc.cluster.local:5432/" + database
+            "fqdn-", user, password, f"{host}.{meta.namespace}.svc.cluster.local:5432", database
         ),
     }
+    return Secret(f"{meta.name}-{suffix}", values, is_complete=True)
 
 
-def _bootstrap(field: str) -> tuple[str, ...]:
-    methods = ("initdb", "recovery", "pg_basebackup")
-    return tuple(f"{{spec.bootstrap.{method}.{field}}}" for method in methods)
+class _PoolerSpec(Fields, frozen=True):
+    cluster: Named = Named()
+    type: str = "rw"
+    instances: int = 1
+    template: Template = Template()
 
 
-# See pkg/specs in github.com/cloudnative-pg/cloudnative-pg.
-_CNPG_ADDITIONAL = Service(
-    "{item.serviceTemplate.metadata.name}", each="spec.managed.services.additional"
-)
-_CNPG_CLUSTER = OperatorKind(
-    operator="CloudNativePG",
-    kind="Cluster",
-    plural="clusters",
-    group="postgresql.cnpg.io",
-    scheme="postgresql",
-    terms={
-        "database": (*_bootstrap("database"), "app"),
-        "owner": (*_bootstrap("owner"), "{database}"),
-        "given_secret": _bootstrap("secret.name"),
-        "owner_secret": ("{given_secret}", "{name}-app"),
-        "root_secret": ("{spec.superuserSecret.name}", "{name}-superuser"),
-    },
-    is_stopped=("metadata.annotations.cnpg.io/hibernation=on",),
-    products=(
-        Pods(
-            "{name}",
-            labels={
-                "cnpg.io/cluster": "{name}",
-                "cnpg.io/podRole": "instance",
-                "cnpg.io/instanceRole": "primary",
-                "role": "primary",
-                **app_labels(
-                    name="postgresql",
-                    instance="{name}",
-                    component="database",
-                    managed_by="cloudnative-pg",
-                ),
-            },
-            ports={"postgresql": "5432"},
-            more_labels="spec.inheritedMetadata.labels",
-        ),
-        Service("{name}-rw", is_complete=True),
-        Service(
-            "{name}-r", is_complete=True, when=("!spec.managed.services.disabledDefaultServices=r",)
-        ),
-        Service("{name}-ro", pods="", when=("!spec.managed.services.disabledDefaultServices=ro",)),
-        replace(_CNPG_ADDITIONAL, when=("!item.selectorType=ro",)),
-        replace(_CNPG_ADDITIONAL, pods="", when=("item.selectorType=ro",)),
-        Secret(
-            "{name}-app",
-            _cnpg_login("{owner}", "{?password}", "{database}"),
-            is_complete=True,
-            when=("!given_secret", "!spec.replica.enabled"),
-        ),
-        Secret(
-            "{name}-superuser",
-            _cnpg_login("postgres", "{?root}", "*"),
-            is_complete=True,
-            when=("spec.enableSuperuserAccess", "!spec.superuserSecret"),
-        ),
-        # Older versions create it by default.
-        Secret("{name}-superuser", when=("!spec.enableSuperuserAccess", "!spec.superuserSecret")),
-        Secret("{name}-ca"),
-        Secret("{name}-server"),
-        Secret("{name}-replication"),
-        Login("{owner}", "{owner_secret}", when=("!spec.replica.enabled",)),
-        Login("postgres", "{root_secret}", when=("spec.enableSuperuserAccess",)),
-        Login(
-            "{item.name}",
-            "{item.passwordSecret.name}",
-            each="spec.managed.roles",
-            when=("item.login", "!item.ensure=absent"),
-        ),
-        Database("{database}"),
-    ),
-)
-_CNPG_POOLER = OperatorKind(
-    operator="CloudNativePG",
-    kind="Pooler",
-    plural="poolers",
-    group="postgresql.cnpg.io",
-    scheme="postgresql",
-    parent=Parent("Cluster", "{spec.cluster.name}"),
-    is_stopped=("spec.instances=0",),
-    products=(
-        Pods(
-            "{name}",
-            labels={
-                "cnpg.io/cluster": "{spec.cluster.name}",
-                "cnpg.io/poolerName": "{name}",
-                "cnpg.io/podRole": "pooler",
-            },
-            ports={"pgbouncer": "5432"},
-            more_labels="spec.template.metadata.labels",
-        ),
-        Service("{name}", when=("!spec.type=ro",)),
-        Service("{name}", pods="", when=("spec.type=ro",)),
-    ),
-)
-_CNPG_DATABASE = OperatorKind(
-    operator="CloudNativePG",
-    kind="Database",
-    plural="databases",
-    group="postgresql.cnpg.io",
-    scheme="postgresql",
-    parent=Parent("Cluster", "{spec.cluster.name}"),
-    products=(Database("{spec.name}", when=("!spec.ensure=absent",)),),
-)
+def _cnpg_pooler(meta: ObjectMeta, spec: _PoolerSpec) -> Products:
+    labels = {
+        **spec.template.metadata.labels,
+        "cnpg.io/cluster": spec.cluster.name,
+        "cnpg.io/poolerName": meta.name,
+        "cnpg.io/podRole": "pooler",
+    }
+    pods = Pods(meta.name, labels, {"pgbouncer": 5432})
+    service = Service(meta.name, None if spec.type == "ro" else pods)
+    return Products([pods], [service], is_stopped=spec.instances == 0)
 
-# See internal/naming and internal/controller in github.com/CrunchyData/postgres-operator.
+
+# Crunchy PGO, and Percona's fork of it. See internal/naming and internal/controller in
+# github.com/CrunchyData/postgres-operator.
+
 _PGO = "postgres-operator.crunchydata.com"
 
 
-def _pgo_user(
-    user: str, database: str, each: str = "", when: tuple[str, ...] = ALWAYS
-) -> tuple[Secret, Secret, Login]:
-    direct = {
-        "user": user,
-        "password": "{?password}",
-        "verifier": "{?verifier}",
-        "dbname": database,
-        "host": "{host}",
-        "port": "{port}",
-        **_urls("", user, "{?password}", "{host}:{port}/" + database),
+class _PgBouncer(Fields, frozen=True):
+    port: Number = 5432
+    replicas: int = 1
+
+
+class _PgoProxy(Fields, frozen=True):
+    pg_bouncer: _PgBouncer | None = None
+
+
+class _PgoUser(Fields, frozen=True):
+    name: str = ""
+    databases: tuple[str, ...] = ()
+    secret_name: str = ""
+
+
+class _PgoSpec(Fields, frozen=True):
+    """Only a spec without `users` gets the default user. Percona calls `shutdown` `pause`."""
+
+    port: Number = 5432
+    users: tuple[_PgoUser, ...] | None = None
+    proxy: _PgoProxy = _PgoProxy()
+    metadata: ObjectMeta = ObjectMeta()
+    shutdown: bool = False
+    pause: bool = False
+
+
+def _pgo(meta: ObjectMeta, spec: _PgoSpec) -> Products:
+    labels = {**spec.metadata.labels, f"{_PGO}/cluster": meta.name}
+    primary_labels = labels | {f"{_PGO}/role": "master", f"{_PGO}/data": "postgres"}
+    primary = Pods(meta.name, primary_labels, {"postgres": spec.port})
+    pods = [primary]
+    services = [
+        Service(f"{meta.name}-primary", primary),
+        Service(f"{meta.name}-ha", primary),
+        Service(f"{meta.name}-replicas", None),
+    ]
+    if bouncer := spec.proxy.pg_bouncer:
+        name = f"{meta.name}-pgbouncer"
+        pooler = None
+        if bouncer.replicas:
+            pooler = Pods(name, labels | {f"{_PGO}/role": "pgbouncer"}, {"pgbouncer": bouncer.port})
+            pods.append(pooler)
+        services.append(Service(name, pooler))
+    users = [_PgoUser(meta.name, (meta.name,))] if spec.users is None else spec.users
+    secrets = [_pgo_credentials(meta, spec, user) for user in users]
+    is_stopped = spec.shutdown or spec.pause
+    return Products(pods, services, secrets, demands_tls=True, is_stopped=is_stopped)
+
+
+def _pgo_credentials(meta: ObjectMeta, spec: _PgoSpec, user: _PgoUser) -> Secret:
+    password = generated(meta, user.name, "password")
+    values = {
+        "user": user.name,
+        "password": password,
+        "verifier": generated(meta, user.name, "verifier"),
     }
-    pooled = {
-        "pgbouncer-host": "{pooler}",
-        "pgbouncer-port": "{pooler_port}",
-        **_urls("pgbouncer-", user, "{?password}", "{pooler}:{pooler_port}/" + database),
+    servers = [("", f"{meta.name}-primary.{meta.namespace}.svc", spec.port)]
+    if bouncer := spec.proxy.pg_bouncer:
+        servers.append(("pgbouncer-", f"{meta.name}-pgbouncer.{meta.namespace}.svc", bouncer.port))
+    for prefix, host, port in servers:
+        values |= {f"{prefix}host": host, f"{prefix}port": str(port)}
+        if user.databases:
+            values["dbname"] = user.databases[0]
+            values |= _urls(prefix, user.name, password, f"{host}:{port}", user.databases[0])
+    return Secret(user.secret_name or valid_name(f"{meta.name}-pguser-{user.name}"), values)
+
+
+# Zalando. See pkg/cluster and pkg/util/config in github.com/zalando/postgres-operator.
+
+
+class _ZalandoSpec(Fields, frozen=True):
+    number_of_instances: int = 1
+    enable_connection_pooler: bool = False
+    users: Mapping[str, Any] = {}
+
+
+def _zalando(meta: ObjectMeta, spec: _ZalandoSpec) -> Products:
+    labels = {"application": "spilo", "cluster-name": meta.name, "spilo-role": "master"}
+    primary = Pods(meta.name, labels, {"postgresql": 5432})
+    pods = [primary]
+    services = [Service(meta.name, primary), Service(f"{meta.name}-repl", None)]
+    if spec.enable_connection_pooler:
+        name = f"{meta.name}-pooler"
+        pooler_labels = {
+            "application": "db-connection-pooler",
+            "cluster-name": meta.name,
+            "connection-pooler": name,
+        }
+        pooler = Pods(name, pooler_labels, {"postgresql": 5432})
+        pods.append(pooler)
+        services.append(Service(name, pooler))
+    secrets = [
+        Secret(
+            valid_name(f"{user}.{meta.name}.credentials.postgresql.acid.zalan.do"),
+            {"username": user, "password": generated(meta, user, "password")},
+        )
+        for user in ("postgres", *spec.users)
+    ]
+    is_stopped = spec.number_of_instances == 0
+    return Products(pods, services, secrets, demands_tls=True, is_stopped=is_stopped)
+
+
+# See github.com/movetokube/postgres-operator. Only the operator's own settings name the server.
+
+
+class _PostgresUserSpec(Fields, frozen=True):
+    secret_name: str = ""
+    secret_template: Mapping[str, str] = {}
+
+
+def _postgres_user(meta: ObjectMeta, spec: _PostgresUserSpec) -> Products:
+    if not spec.secret_name:
+        return Products()
+    name = f"{spec.secret_name}-{meta.name}"
+    host, database = generated(meta, "host"), generated(meta, "database")
+    role, password = generated(meta, "role"), generated(meta, "password")
+    values = {
+        "POSTGRES_URL": f"postgresql://{role}:{password}@{host}/{database}",
+        "POSTGRES_JDBC_URL": f"jdbc:postgresql://{host}/{database}",
+        "HOST": host,
+        "DATABASE_NAME": database,
+        "ROLE": role,
+        "LOGIN": generated(meta, "login"),
+        "PASSWORD": password,
     }
-    return (
-        Secret("{secret}", direct, each=each, when=when),
-        Secret("{secret}", pooled, each=each, when=(*when, "spec.proxy.pgBouncer")),
-        Login(user, "{secret}", each=each, when=when),
-    )
+    for key, template in spec.secret_template.items():
+        values[key] = rendered(template, {}, origin=name)
+    return Products(secrets=[Secret(name, values)])
 
 
 _CRUNCHY = OperatorKind(
@@ -173,116 +308,60 @@ _CRUNCHY = OperatorKind(
     plural="postgresclusters",
     group=_PGO,
     scheme="postgresql",
-    terms={
-        "host": ("{name}-primary.{namespace}.svc",),
-        "port": ("{spec.port}", "5432"),
-        "pooler": ("{name}-pgbouncer.{namespace}.svc",),
-        "pooler_port": ("{spec.proxy.pgBouncer.port}", "5432"),
-        "secret": ("{item.secretName}", "{name}-pguser-{item.name}", "{name}-pguser-{name}"),
-    },
-    demands_tls=ALWAYS,
-    is_stopped=("spec.shutdown",),
-    products=(
-        Pods(
-            "{name}",
-            labels={
-                f"{_PGO}/cluster": "{name}",
-                f"{_PGO}/role": "master",
-                f"{_PGO}/data": "postgres",
-            },
-            ports={"postgres": "{port}"},
-            more_labels="spec.metadata.labels",
-        ),
-        Pods(
-            "{name}-pgbouncer",
-            labels={f"{_PGO}/cluster": "{name}", f"{_PGO}/role": "pgbouncer"},
-            ports={"pgbouncer": "{pooler_port}"},
-            more_labels="spec.metadata.labels",
-            when=("spec.proxy.pgBouncer", "!spec.proxy.pgBouncer.replicas=0"),
-        ),
-        Service("{name}-primary"),
-        Service("{name}-ha"),
-        Service("{name}-replicas", pods=""),
-        Service("{name}-pgbouncer", pods="{name}-pgbouncer", when=("spec.proxy.pgBouncer",)),
-        *_pgo_user("{item.name}", "{item.databases.0}", each="spec.users"),
-        *_pgo_user("{name}", "{name}", when=("!spec.users",)),
-        Database("{item}", each="spec.users.*.databases"),
-        Database("{name}", when=("!spec.users",)),
-    ),
+    spec=_PgoSpec,
+    products=_pgo,
+    service_names=("*-primary", "*-ha", "*-replicas", "*-pgbouncer"),
+    secret_names=("*-pguser-*",),
 )
-# This operator is a fork of Crunchy's.
-_PERCONA = replace(
+KINDS: OperatorKinds = (
+    OperatorKind(
+        operator="CloudNativePG",
+        kind="Cluster",
+        plural="clusters",
+        group="postgresql.cnpg.io",
+        scheme="postgresql",
+        spec=_CnpgSpec,
+        products=_cnpg,
+        service_names=("*-rw", "*-r", "*-ro"),
+        secret_names=("*-app", "*-superuser", "*-ca", "*-server", "*-replication"),
+    ),
+    OperatorKind(
+        operator="CloudNativePG",
+        kind="Pooler",
+        plural="poolers",
+        group="postgresql.cnpg.io",
+        scheme="postgresql",
+        spec=_PoolerSpec,
+        products=_cnpg_pooler,
+        service_names=("*",),
+    ),
     _CRUNCHY,
-    operator="Percona",
-    kind="PerconaPGCluster",
-    plural="perconapgclusters",
-    group="pgv2.percona.com",
-    is_stopped=("spec.pause",),
-)
-
-# See pkg/cluster and pkg/util/config in github.com/zalando/postgres-operator.
-_ZALANDO = OperatorKind(
-    operator="Zalando",
-    kind="postgresql",
-    plural="postgresqls",
-    group="acid.zalan.do",
-    scheme="postgresql",
-    terms={
-        "user": ("{key}", "postgres"),
-        "secret": ("{user}.{name}.credentials.postgresql.acid.zalan.do",),
-    },
-    demands_tls=ALWAYS,
-    is_stopped=("spec.numberOfInstances=0",),
-    products=(
-        Pods(
-            "{name}",
-            labels={"application": "spilo", "cluster-name": "{name}", "spilo-role": "master"},
-            ports={"postgresql": "5432"},
-        ),
-        Pods(
-            "{name}-pooler",
-            labels={
-                "application": "db-connection-pooler",
-                "cluster-name": "{name}",
-                "connection-pooler": "{name}-pooler",
-            },
-            ports={"postgresql": "5432"},
-            when=("spec.enableConnectionPooler",),
-        ),
-        Service("{name}"),
-        Service("{name}-repl", pods=""),
-        Service("{name}-pooler", pods="{name}-pooler", when=("spec.enableConnectionPooler",)),
-        Secret("{secret}", {"username": "{user}", "password": "{?password}"}),
-        Secret("{secret}", {"username": "{user}", "password": "{?password}"}, each="spec.users"),
-        Login("{user}", "{secret}"),
-        Login("{user}", "{secret}", each="spec.users", when=("!item=nologin",)),
-        Database("{key}", each="spec.databases"),
-        Database("{key}", each="spec.preparedDatabases"),
+    replace(
+        _CRUNCHY,
+        operator="Percona",
+        kind="PerconaPGCluster",
+        plural="perconapgclusters",
+        group="pgv2.percona.com",
+    ),
+    OperatorKind(
+        operator="Zalando",
+        kind="postgresql",
+        plural="postgresqls",
+        group="acid.zalan.do",
+        scheme="postgresql",
+        spec=_ZalandoSpec,
+        products=_zalando,
+        service_names=("*",),
+        secret_names=("*.*.credentials.postgresql.acid.zalan.do",),
+    ),
+    OperatorKind(
+        operator="movetokube",
+        kind="PostgresUser",
+        plural="postgresusers",
+        group="db.movetokube.com",
+        scheme="postgresql",
+        spec=_PostgresUserSpec,
+        products=_postgres_user,
+        secret_names=("*-*",),
     ),
 )
-
-# See github.com/movetokube/postgres-operator. Only the operator's own settings name the server.
-_MOVETOKUBE = OperatorKind(
-    operator="movetokube",
-    kind="PostgresUser",
-    plural="postgresusers",
-    group="db.movetokube.com",
-    scheme="postgresql",
-    products=(
-        Secret(
-            "{spec.secretName}-{name}",
-            {
-                "POSTGRES_URL": "postgresql://{?role}:{?password}@{?host}/{?database}",
-                "POSTGRES_JDBC_URL": "jdbc:postgresql://{?host}/{?database}",
-                "HOST": "{?host}",
-                "DATABASE_NAME": "{?database}",
-                "ROLE": "{?role}",
-                "LOGIN": "{?login}",
-                "PASSWORD": "{?password}",
-            },
-            templates="spec.secretTemplate",
-        ),
-    ),
-)
-
-ROWS = (_CNPG_CLUSTER, _CNPG_POOLER, _CNPG_DATABASE, _CRUNCHY, _PERCONA, _ZALANDO, _MOVETOKUBE)

@@ -2,109 +2,184 @@
 
 from __future__ import annotations
 
-from .rows import Login, OperatorKind, Parent, Pods, Secret, Service, app_labels
+import msgspec
 
-_RABBITMQ_LABELS = app_labels(name="{name}", component="rabbitmq", part_of="rabbitmq")
+from service_precheck.stack.model.api.conversion import Fields
+from service_precheck.stack.model.api.meta import ObjectMeta
 
-
-def _rabbitmq_login(scheme: str, port: str) -> dict[str, str]:
-    return {
-        "username": "{?user}",
-        "password": "{?password}",
-        "host": "{name}.{namespace}.svc",
-        "port": port,
-        "connection_string": scheme + "://{?user}:{?password}@{name}.{namespace}.svc:" + port + "/",
-    }
-
+from .products import (
+    Number,
+    OperatorKind,
+    OperatorKinds,
+    Pods,
+    Products,
+    Secret,
+    Service,
+    Template,
+    app_labels,
+    generated,
+)
 
 # See internal/resource in github.com/rabbitmq/cluster-operator.
-_RABBITMQ = OperatorKind(
-    operator="RabbitMQ",
-    kind="RabbitmqCluster",
-    plural="rabbitmqclusters",
-    group="rabbitmq.com",
-    scheme="amqp",
-    demands_tls=("spec.tls.disableNonTLSListeners",),
-    is_stopped=("spec.replicas=0",),
-    products=(
-        Pods(
-            "{name}",
-            _RABBITMQ_LABELS,
-            ports={"amqp": "5672", "management": "15672"},
-            when=("!spec.tls.disableNonTLSListeners",),
-        ),
-        Pods("{name}", _RABBITMQ_LABELS, ports={"amqps": "5671"}, when=("spec.tls.secretName",)),
-        Service("{name}"),
-        Secret(
-            "{name}-default-user",
-            _rabbitmq_login("amqp", "5672"),
-            when=("!spec.secretBackend", "!spec.tls.secretName"),
-        ),
-        Secret(
-            "{name}-default-user",
-            _rabbitmq_login("amqps", "5671"),
-            when=("!spec.secretBackend", "spec.tls.secretName"),
-        ),
-        Login("{?user}", "{name}-default-user"),
-    ),
-)
+
+
+class _RabbitMqTls(Fields, frozen=True):
+    secret_name: str = ""
+    is_required: bool = msgspec.field(default=False, name="disableNonTLSListeners")
+
+
+class _RabbitMqSpec(Fields, frozen=True):
+    replicas: int = 1
+    tls: _RabbitMqTls = _RabbitMqTls()
+    secret_backend: Fields | None = None
+
+
+def _rabbitmq(meta: ObjectMeta, spec: _RabbitMqSpec) -> Products:
+    ports = {} if spec.tls.is_required else {"amqp": 5672, "management": 15672}
+    if spec.tls.secret_name:
+        ports["amqps"] = 5671
+    labels = app_labels(name=meta.name, component="rabbitmq", part_of="rabbitmq")
+    pods = Pods(meta.name, labels, ports)
+    return Products(
+        [pods],
+        [Service(meta.name, pods)],
+        [] if spec.secret_backend else [_rabbitmq_credentials(meta, spec.tls)],
+        demands_tls=spec.tls.is_required,
+        is_stopped=spec.replicas == 0,
+    )
+
+
+def _rabbitmq_credentials(meta: ObjectMeta, tls: _RabbitMqTls) -> Secret:
+    scheme, port = ("amqps", "5671") if tls.secret_name else ("amqp", "5672")
+    host = f"{meta.name}.{meta.namespace}.svc"
+    user, password = generated(meta, "user"), generated(meta, "password")
+    values = {
+        "username": user,
+        "password": password,
+        "host": host,
+        "port": port,
+        "connection_string": f"{scheme}://{user}:{password}@{host}:{port}/",
+    }
+    return Secret(f"{meta.name}-default-user", values)
+
 
 # See "List of Kafka cluster resources" in the documentation of Strimzi.
-_KAFKA = OperatorKind(
-    operator="Strimzi",
-    kind="Kafka",
-    plural="kafkas",
-    group="kafka.strimzi.io",
-    scheme="kafka",
-    demands_tls=('spec.kafka.listeners~"tls": true',),
-    is_open=("!spec.kafka.listeners~authentication",),
-    products=(
-        Pods(
-            "{name}",
-            labels={
-                "strimzi.io/cluster": "{name}",
-                "strimzi.io/kind": "Kafka",
-                "strimzi.io/name": "{name}-kafka",
-            },
-            ports={"tcp-{item.name}": "{item.port}"},
-            more_labels="spec.kafka.template.pod.metadata.labels",
-            each="spec.kafka.listeners",
-            when=("item.type=internal",),
-        ),
-        Service("{name}-kafka-bootstrap"),
-        Secret("{name}-cluster-ca-cert"),
-    ),
-)
-_KAFKA_USER = OperatorKind(
-    operator="Strimzi",
-    kind="KafkaUser",
-    plural="kafkausers",
-    group="kafka.strimzi.io",
-    scheme="kafka",
-    parent=Parent("Kafka", "{metadata.labels.strimzi.io/cluster}"),
-    products=(Secret("{name}", when=("spec.authentication",)), Login("{name}", "{name}")),
-)
+
+
+class _Listener(Fields, frozen=True):
+    name: str = ""
+    port: Number = 0
+    type: str = ""
+    tls: bool = False
+    authentication: Fields | None = None
+
+
+class _BrokerTemplates(Fields, frozen=True):
+    pod: Template = Template()
+
+
+class _Brokers(Fields, frozen=True):
+    listeners: tuple[_Listener, ...] = ()
+    template: _BrokerTemplates = _BrokerTemplates()
+
+
+class _KafkaSpec(Fields, frozen=True):
+    kafka: _Brokers = _Brokers()
+
+
+def _kafka(meta: ObjectMeta, spec: _KafkaSpec) -> Products:
+    labels = {
+        **spec.kafka.template.pod.metadata.labels,
+        "strimzi.io/cluster": meta.name,
+        "strimzi.io/kind": "Kafka",
+        "strimzi.io/name": f"{meta.name}-kafka",
+    }
+    listeners = spec.kafka.listeners
+    ports = {f"tcp-{item.name}": item.port for item in listeners if item.type == "internal"}
+    pods = Pods(meta.name, labels, ports) if ports else None
+    return Products(
+        [pods] if pods else [],
+        [Service(f"{meta.name}-kafka-bootstrap", pods)],
+        [Secret(f"{meta.name}-cluster-ca-cert")],
+        demands_tls=any(listener.tls for listener in listeners),
+        is_open=not any(listener.authentication for listener in listeners),
+    )
+
+
+class _KafkaUserSpec(Fields, frozen=True):
+    authentication: Fields | None = None
+
+
+def _kafka_user(meta: ObjectMeta, spec: _KafkaUserSpec) -> Products:
+    return Products(secrets=[Secret(meta.name)] if spec.authentication else [])
+
 
 # See the API types in github.com/emqx/emqx-operator.
-_EMQX = OperatorKind(
-    operator="EMQX",
-    kind="EMQX",
-    plural="emqxes",
-    group="apps.emqx.io",
-    scheme="mqtt",
-    products=(
-        Pods(
-            "{name}",
-            labels={
-                "apps.emqx.io/instance": "{name}",
-                "apps.emqx.io/managed-by": "emqx-operator",
-                "apps.emqx.io/db-role": "core",
-            },
-            ports={"tcp-default": "1883", "ssl-default": "8883"},
-            more_labels="spec.coreTemplate.metadata.labels",
-        ),
-        Service("{name}-listeners", when=("!spec.listenersServiceTemplate.enabled=false",)),
+
+
+class _EmqxService(Fields, frozen=True):
+    enabled: bool = True
+
+
+class _EmqxSpec(Fields, frozen=True):
+    core_template: Template = Template()
+    listeners_service_template: _EmqxService = _EmqxService()
+
+
+def _emqx(meta: ObjectMeta, spec: _EmqxSpec) -> Products:
+    labels = {
+        **spec.core_template.metadata.labels,
+        "apps.emqx.io/instance": meta.name,
+        "apps.emqx.io/managed-by": "emqx-operator",
+        "apps.emqx.io/db-role": "core",
+    }
+    pods = Pods(meta.name, labels, {"tcp-default": 1883, "ssl-default": 8883})
+    if not spec.listeners_service_template.enabled:
+        return Products([pods])
+    return Products([pods], [Service(f"{meta.name}-listeners", pods)])
+
+
+KINDS: OperatorKinds = (
+    OperatorKind(
+        operator="RabbitMQ",
+        kind="RabbitmqCluster",
+        plural="rabbitmqclusters",
+        group="rabbitmq.com",
+        scheme="amqp",
+        spec=_RabbitMqSpec,
+        products=_rabbitmq,
+        service_names=("*",),
+        secret_names=("*-default-user",),
+    ),
+    OperatorKind(
+        operator="Strimzi",
+        kind="Kafka",
+        plural="kafkas",
+        group="kafka.strimzi.io",
+        scheme="kafka",
+        spec=_KafkaSpec,
+        products=_kafka,
+        service_names=("*-kafka-bootstrap",),
+        secret_names=("*-cluster-ca-cert",),
+    ),
+    OperatorKind(
+        operator="Strimzi",
+        kind="KafkaUser",
+        plural="kafkausers",
+        group="kafka.strimzi.io",
+        scheme="kafka",
+        spec=_KafkaUserSpec,
+        products=_kafka_user,
+        secret_names=("*",),
+    ),
+    OperatorKind(
+        operator="EMQX",
+        kind="EMQX",
+        plural="emqxes",
+        group="apps.emqx.io",
+        scheme="mqtt",
+        spec=_EmqxSpec,
+        products=_emqx,
+        service_names=("*-listeners",),
     ),
 )
-
-ROWS = (_RABBITMQ, _KAFKA, _KAFKA_USER, _EMQX)

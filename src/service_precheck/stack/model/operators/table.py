@@ -1,9 +1,9 @@
-"""All rows of the table of operators."""
+"""The kinds of all operators that we know."""
 
 from __future__ import annotations
 
 from . import mysql, other_stores, postgresql, queues, redis
 
-_ROWS = (*postgresql.ROWS, *mysql.ROWS, *redis.ROWS, *queues.ROWS, *other_stores.ROWS)
+_KINDS = (*postgresql.KINDS, *mysql.KINDS, *redis.KINDS, *queues.KINDS, *other_stores.KINDS)
 # The keys are KIND.GROUP in lower case.
-OPERATOR_KINDS = {f"{row.kind.lower()}.{row.group}": row for row in _ROWS}
+OPERATOR_KINDS = {f"{known.kind.lower()}.{known.group}": known for known in _KINDS}

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
+from fnmatch import fnmatchcase
+
 from service_precheck.stack.model.api.meta import Reference, plural
 from service_precheck.stack.model.objects.parsing import SECRET_PRODUCERS
-from service_precheck.stack.model.operators.patterns import may_be_named
-from service_precheck.stack.model.operators.rows import OBJECTS
 from service_precheck.stack.model.operators.table import OPERATOR_KINDS
 
 # The argument of `kubectl get` for each KIND.GROUP that creates Secrets or Services.
 PRODUCER_KINDS = {kind: plural(kind) for kind in SECRET_PRODUCERS} | {
-    kind: f"{row.plural}.{row.group}" for kind, row in OPERATOR_KINDS.items() if row.creates_objects
+    kind: f"{known.plural}.{known.group}" for kind, known in OPERATOR_KINDS.items()
 }
 
 
@@ -22,6 +22,6 @@ def kinds_for(product: Reference) -> list[str]:
 def _may_produce(kind: str, wanted: Reference) -> bool:
     if kind in SECRET_PRODUCERS:
         return wanted.kind == "secret"
-    row = OPERATOR_KINDS[kind]
-    patterns = [item.name for item in row.products if type(item) is OBJECTS.get(wanted.kind)]
-    return any(may_be_named(pattern, wanted.name, row) for pattern in patterns)
+    known = OPERATOR_KINDS[kind]
+    patterns = {"secret": known.secret_names, "service": known.service_names}.get(wanted.kind, ())
+    return any(fnmatchcase(wanted.name, pattern) for pattern in patterns)

@@ -60,7 +60,7 @@ def state_of(resource: Object, verdict: Verdict) -> str:
 
 
 def _is_hibernated(resource: Object) -> bool:
-    is_stopped = isinstance(resource, StoreResource) and resource.is_stopped
+    is_stopped = isinstance(resource, StoreResource) and resource.creates.is_stopped
     return is_stopped and "cnpg.io/hibernation" in resource.annotations
 
 

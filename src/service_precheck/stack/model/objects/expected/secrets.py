@@ -27,7 +27,6 @@ from service_precheck.stack.model.objects.operators.secret_producers import (
 )
 from service_precheck.stack.model.objects.operators.stores import StoreResource
 from service_precheck.stack.model.objects.stack import Stack
-from service_precheck.stack.model.operators import rows
 
 
 @dataclass
@@ -47,7 +46,7 @@ def expected_secrets(written: Stack) -> Iterator[Secret]:
     """Yield the Secrets with known keys that the files lack, or leave empty."""
     forecast = _Forecast(written)
     for store in written.all(StoreResource):
-        for secret in store.creates(rows.Secret):
+        for secret in store.creates.secrets:
             content = _Content(dict(secret.values), secret.is_complete)
             forecast.add(store, store.namespace, secret.name, content)
     for sealed in written.all(SealedSecret):

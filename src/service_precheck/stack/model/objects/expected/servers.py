@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from service_precheck.kubernetes.objects import Json
 from service_precheck.stack.model.objects.base import Object
@@ -11,7 +10,7 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.stores import StoreResource
 from service_precheck.stack.model.objects.workload_kinds import WorkloadKind
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.model.operators import rows
+from service_precheck.stack.model.operators import products
 
 
 class OperatedPods(Workload):
@@ -24,41 +23,33 @@ class OperatedPods(Workload):
 
 def expected_servers(store: StoreResource) -> Iterator[Object]:
     """Yield the pods of an operator's object, and the Services that are known to lead to them."""
-    for pods in _merged(store.creates(rows.Pods)):
-        services = [item for item in store.creates(rows.Service) if item.pods == pods.name]
-        yield _workload(pods, services, store)
-        for service in services:
-            yield _service(service, pods, store)
+    for pods in store.creates.pods:
+        yield _workload(pods, store)
+    for service in store.creates.services:
+        if service.pods:
+            yield _service(service, service.pods, store)
 
 
-def _merged(parts: list[rows.Pods]) -> list[rows.Pods]:
-    by_name: dict[str, rows.Pods] = {}
-    for pods in parts:
-        earlier = by_name.get(pods.name, pods)
-        by_name[pods.name] = replace(pods, ports={**earlier.ports, **pods.ports})
-    return list(by_name.values())
-
-
-def _workload(pods: rows.Pods, services: list[rows.Service], store: StoreResource) -> Workload:
+def _workload(pods: products.Pods, store: StoreResource) -> Workload:
     ports = [{"name": name, "containerPort": port} for name, port in pods.ports.items()]
-    container = {"name": store.row.scheme, "image": store.row.scheme, "ports": ports}
+    container = {"name": store.scheme, "image": store.scheme, "ports": ports}
     spec: Json = {
         "template": {"metadata": {"labels": pods.labels}, "spec": {"containers": [container]}}
     }
-    if pods.numbered and services:
-        spec["replicas"] = pods.numbered
-        spec["serviceName"] = services[0].name
-    if store.is_stopped:
+    if pods.replicas:
+        spec["replicas"] = pods.replicas
+        spec["serviceName"] = pods.headless_service
+    if store.creates.is_stopped:
         spec["replicas"] = 0
     # An API group of their own keeps the pods apart from the operator's object.
     manifest: Json = {"apiVersion": f"pods.{store.api_version}", "kind": store.kind, "spec": spec}
     return OperatedPods(store.expects(manifest, store.namespace, pods.name, is_complete=False))
 
 
-def _service(service: rows.Service, pods: rows.Pods, store: StoreResource) -> Service:
+def _service(service: products.Service, pods: products.Pods, store: StoreResource) -> Service:
     ports = [{"name": name, "port": port} for name, port in pods.ports.items()]
     spec: Json = {"selector": pods.labels, "ports": ports}
-    if service.is_headless:
+    if service.name == pods.headless_service:
         spec["clusterIP"] = "None"
     manifest: Json = {"apiVersion": "v1", "kind": "Service", "spec": spec}
     return Service(
