@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+from service_precheck.stack.inputs.settings import Settings
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.shell.suggestions import suggest
@@ -274,7 +275,7 @@ def test_suggest_does_not_wait_for_every_member(variables: dict[str, str]) -> No
     """lint accepts the suggested gate, even if each member has its own variable."""
     client = with_pod(workload("shop"), containers=[shell("serve", **variables)])
     targets = []
-    for suggestion in plan(graph_of(*SERVERS, client).stack):
+    for suggestion in plan(graph_of(*SERVERS, client).stack, Settings()):
         targets.append(any_of(check.target for check in suggestion.checks.values()))
     assert all(name in "".join(targets) for name in NAMES)
     assert found(workload("shop", *targets)) == []

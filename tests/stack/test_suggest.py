@@ -19,9 +19,10 @@ Object = dict[str, Any]
 PASSWORD = "hunter2#@/ $x"
 FROM_SECRET = {"secretKeyRef": {"name": "keys", "key": "password"}}
 LOGIN: Object = {"DB_HOST": "db", "DB_USER": "app", "DB_NAME": "shop", "DB_PASSWORD": FROM_SECRET}
-FULL = "postgresql://db:5432/shop#user=app#password-env=DB_PASSWORD"
+WITH_URL: Object = {"DB_PASSWORD": FROM_SECRET, "DSN": "postgres://app:$(DB_PASSWORD)@db/shop"}
 ANONYMOUS = "postgresql://db:5432"
 LIMIT = "#timeout=2m#on-timeout=start"
+DATABASE_LIMIT = "#timeout=4m#on-timeout=start"
 API_VERSIONS = {
     "ExternalSecret": "external-secrets.io/v1",
     "NetworkPolicy": "networking.k8s.io/v1",
@@ -57,9 +58,7 @@ SERVERS = [
     *server("secure", "redis", 6379, REDIS_TLS_ENABLED="yes"),
     *server("docs", "mongo", 27017, MONGODB_REPLICA_SET_NAME="rs0"),
     *server("bus", "nats", 4222, SERVER_NAME="bus-0"),
-    *server("verne", "vernemq", 1883),
     *server("open", "vernemq", 1883, DOCKER_VERNEMQ_ALLOW_ANONYMOUS="on"),
-    *server("renamed", "clickhouse-server", 8123, CLICKHOUSE_USER="app"),
     *server("broker", "eclipse-mosquitto", 1883),
     *server("facts", "clickhouse-server", 8123, CLICKHOUSE_DB="shop", PASSWORD=FROM_SECRET),
     *server("owned", "clickhouse-server", 8123, CLICKHOUSE_USER="app", PASSWORD=FROM_SECRET),
@@ -93,53 +92,50 @@ def gates(component: str) -> dict[str, Object]:
 
 def checks(gate: Object) -> list[str]:
     """Return the targets of a gate without their time limits, which have tests of their own."""
-    return [target.removesuffix(LIMIT) for target in gate["args"]]
+    return [target.removesuffix(LIMIT).removesuffix(DATABASE_LIMIT) for target in gate["args"]]
 
 
 @pytest.mark.parametrize(
     ("env", "target"),
     [
-        (LOGIN, FULL),
-        ({"DB_PASSWORD": FROM_SECRET, "DSN": "postgres://app:$(DB_PASSWORD)@db/shop"}, FULL),
+        (WITH_URL, "env(DSN)"),
+        (WITH_URL | {"DB_SSLMODE": "verify-full"}, ANONYMOUS),
+        ({"DB_URL": "postgres://app@db/shop", "DB_PASSWORD": FROM_SECRET}, ANONYMOUS),
+        (LOGIN, ANONYMOUS),
         (LOGIN | {"DB_PASSWORD": PASSWORD}, ANONYMOUS),
-        (LOGIN | {"DB_USER": "later"}, ANONYMOUS),
-        (LOGIN | {"DB_NAME": "later"}, ANONYMOUS),
-        (LOGIN | {"DB_PASSWORD": {"secretKeyRef": {"name": "other", "key": "a"}}}, FULL),
-        (LOGIN | {"DB_SSLMODE": "verify-full"}, "db:5432"),
-        (LOGIN | {"DB_SSLMODE": "disable"}, FULL),
         ({"DSN": "postgres://app:hunter2@db/shop"}, ANONYMOUS),
-        ({"DSN": "postgres://app:hunter2@db.example.org/shop"}, "db.example.org:5432"),
-        ({"A_HOST": "cache", "B_URL": "redis://cache.default.svc/1"}, "redis://cache:6379"),
+        ({"DSN": "postgres://app:hunter2@db.example.org/shop"}, "postgresql://db.example.org:5432"),
+        ({"A_HOST": "cache", "B_URL": "redis://cache.default.svc/1"}, "env(B_URL)"),
         ({"A_HOST": "locked"}, "locked:6379"),
-        ({"A_HOST": "locked", "A_PASS": FROM_SECRET}, "redis://locked:6379#password-env=A_PASS"),
-        ({"P": FROM_SECRET, "DSN": "mysql://u:$(P)@a.example.org/a_${B}"}, "a.example.org:3306"),
-        (LOGIN | {"DB_HOST": "", "A_HOST": "sql"}, FULL.replace(ANONYMOUS, "mysql://sql:3306")),
-        ({"A_URL": "amqps://a.example.org"}, "a.example.org:5671"),
+        ({"A_HOST": "locked", "A_PASS": FROM_SECRET}, "locked:6379"),
+        (
+            {"P": FROM_SECRET, "DSN": "mysql://u:$(P)@a.example.org/a_${B}"},
+            "mysql://a.example.org:3306",
+        ),
+        ({"A_HOST": "sql"}, "mysql://sql:3306"),
+        ({"A_URL": "amqps://a:hunter2@a.example.org"}, "a.example.org:5671"),
         ({"KAFKA_BROKERS": "a.b.org:9092,c.b.org:9092"}, "any(a.b.org:9092, c.b.org:9092)"),
         ({"A_HOST": "secure"}, "secure:6379"),
         ({"A_HOST": "docs"}, "docs:27017"),
-        ({"A_URL": "nats://bus"}, "nats://bus:4222"),
+        ({"A_URL": "nats://bus"}, "env(A_URL)"),
         ({"A_URL": "nats://hunter2@bus"}, "bus:4222"),
-        ({"P": FROM_SECRET, "A": "nats://u:$(P)@bus"}, "nats://bus:4222#user=u#password-env=P"),
-        ({"P": FROM_SECRET, "A": "nats://u:$(P)@a.example.org:7422"}, "a.example.org:7422"),
+        ({"P": FROM_SECRET, "A": "nats://u:$(P)@bus"}, "env(A)"),
         ({"P": FROM_SECRET, "A_URL": "nats://u:$(P)@bus", "A_CA_FILE": "/ca"}, "bus:4222"),
-        ({"A_HOST": "verne"}, "verne:1883"),
         ({"MQTT_HOST": "open"}, "mqtt://open:1883"),
-        ({"A_HOST": "renamed"}, "renamed:8123"),
-        ({"A_URL": "clickhouse://native/shop"}, "native:9000"),
+        ({"A_HOST": "native"}, "native:9000"),
         ({"A_URL": "tcp://broker:1883"}, "mqtt://broker:1883"),
-        ({"A_URL": "mqtts://a.example.org"}, "a.example.org:8883"),
+        ({"A_URL": "mqtts://a:hunter2@a.example.org"}, "a.example.org:8883"),
         (
             {"A_URL": "http://facts:8123", "A_DB": "shop", "A_PASS": FROM_SECRET},
-            "clickhouse://facts:8123/shop#password-env=A_PASS",
+            "facts:8123",
         ),
         ({"A_HOST": "owned", "A_PASS": FROM_SECRET}, "owned:8123"),
         ({"A_URL": "clickhouse://native:9000/shop"}, "native:9000"),
-        ({"P": FROM_SECRET, "A": "mssql+pymssql://u:$(P)@a.example.org"}, "a.example.org:1433"),
+        ({"P": FROM_SECRET, "A": "mssql+pymssql://u:$(P)@a.example.org"}, "env(A)"),
     ],
 )
-def test_strongest_target(tmp_path: Path, env: Object, target: str) -> None:
-    """A target has a login or a protocol only if the server's settings confirm it."""
+def test_choice_of_a_target(tmp_path: Path, env: Object, target: str) -> None:
+    """It is the whole URL, or else the protocol without credentials, or else the port."""
     assert checks(gates(suggested(tmp_path, [*SERVERS, pod("shop", env)]))["shop"]) == [target]
 
 
@@ -148,8 +144,8 @@ def test_strongest_target(tmp_path: Path, env: Object, target: str) -> None:
     [
         ("postgresql+psycopg2://app:hunter2%23%40%2F%20$x@db/shop", "env(DB_URL)"),
         ("postgresql://app:hunter2/x@db/shop", ANONYMOUS),
-        ("postgres://app:hunter2@hunter2.example.org/shop?sslmode=require", "env(DB_URL)" + LIMIT),
-        ("db.default.svc:5432", "postgresql://env(DB_URL)" + LIMIT),
+        ("postgres://app:hunter2@hunter2.example.org/shop?sslmode=require", "env(DB_URL)"),
+        ("db.default.svc:5432", "postgresql://env(DB_URL)"),
     ],
 )
 def test_address_in_a_secret(tmp_path: Path, value: str, target: str) -> None:
@@ -158,10 +154,8 @@ def test_address_in_a_secret(tmp_path: Path, value: str, target: str) -> None:
     shop["spec"]["containers"][0]["envFrom"] = [{"prefix": "DB_", "secretRef": {"name": "all"}}]
     objects = [*SERVERS, shop, new("Secret", "all", stringData={"URL": value, "KEY": "hunter2"})]
     gate = gates(suggested(tmp_path, objects, "--image=example.org/gate:1"))["shop"]
-    assert (gate["image"], gate["args"]) == ("example.org/gate:1", [target])
-    key: Object = {"name": "all", "key": "URL"}
-    if target.endswith(LIMIT):
-        key["optional"] = True
+    assert (gate["image"], checks(gate)) == ("example.org/gate:1", [target])
+    key = {"name": "all", "key": "URL", "optional": True}
     variable = {"name": "DB_URL", "valueFrom": {"secretKeyRef": key}}
     assert gate.get("env", []) == [variable] * ("env(" in target)
     shop["spec"]["initContainers"] = [gate]
@@ -172,13 +166,9 @@ def test_address_in_a_secret(tmp_path: Path, value: str, target: str) -> None:
     ("image", "port", "settings"),
     [
         ("nats", 4222, '{"authorization": {"token": "hunter2"}}'),
-        ("nats", 4222, "operator: /keys/operator.jwt"),
-        ("nats", 4222, ""),
         ("nats", 4222, "--auth hunter2"),
         ("nats", 4222, "exec nats-server -auth hunter2"),
-        ("eclipse-mosquitto", 1883, "include_dir /data/conf.d"),
         ("eclipse-mosquitto", 1883, "password_file /data/users"),
-        ("eclipse-mosquitto", 1883, "allow_anonymous true\nuse_username_as_clientid true"),
         ("clickhouse-server", 8123, "<users><default><password>hunter2</password>"),
     ],
 )
@@ -187,7 +177,7 @@ def test_login_in_the_servers_file(tmp_path: Path, image: str, port: int, settin
     service, far = server("far", image, port)
     far["spec"]["volumes"] = [{"name": "file", "configMap": {"name": "file"}}]
     far["spec"]["containers"][0]["volumeMounts"] = [{"name": "file", "mountPath": "/etc/far"}]
-    file = new("ConfigMap", "file" if settings else "other", data={"far.conf": settings})
+    file = new("ConfigMap", "file", data={"far.conf": settings})
     output = suggested(tmp_path, [service, far, file, pod("shop", {"A_HOST": "far"})])
     assert checks(gates(output)["shop"]) == [f"far:{port}"]
 
@@ -195,7 +185,7 @@ def test_login_in_the_servers_file(tmp_path: Path, image: str, port: int, settin
 @pytest.mark.parametrize("scheme", ["clickhouse", "clickhouse+https", "mqtt+ssl", "nats-leaf"])
 def test_no_default_port(tmp_path: Path, scheme: str) -> None:
     """If clients differ in their default port, the command does not guess one."""
-    output = suggested(tmp_path, [pod("shop", {"A_URL": f"{scheme}://a.example.org"})])
+    output = suggested(tmp_path, [pod("shop", {"A_URL": f"{scheme}://a:hunter2@a.example.org"})])
     assert "the port is unknown" in output
 
 
@@ -204,14 +194,14 @@ def test_broker_with_several_protocols(tmp_path: Path) -> None:
     service, far = server("far", "rabbitmq", 5672)
     service["spec"]["ports"].append({"port": 1883})
     output = suggested(tmp_path, [service, far, pod("shop", {"MQTT_HOST": "far"})])
-    assert checks(gates(output)["shop"]) == ["far:1883"]
+    assert checks(gates(output)["shop"]) == ["mqtt://far:1883"]
 
 
-def test_absent_secret(tmp_path: Path) -> None:
-    """The same reference confirms a password. Helm values get the same gate as the Component."""
-    objects = [*DB, pod("shop", LOGIN)]
+def test_helm_values(tmp_path: Path) -> None:
+    """Helm values get the same gate as the Component."""
+    objects = [*DB, pod("shop", WITH_URL)]
     (gate,) = yaml.safe_load(suggested(tmp_path, objects, "--output=helm"))["initContainers"]
-    assert gate["args"] == [FULL]
+    assert checks(gate) == ["env(DSN)"]
     assert gates(suggested(tmp_path, objects)) == {"shop": gate}
 
 
@@ -221,16 +211,16 @@ def test_absent_secret(tmp_path: Path) -> None:
         {},
         {"defaultMode": 0o400},
         {"defaultMode": "${MODE}"},
-        {"items": [{"key": "password", "path": "password", "mode": 0o400}]},
+        {"items": [{"key": "password", "path": "ca", "mode": 0o400}]},
     ],
 )
-def test_password_file(tmp_path: Path, mode: Object) -> None:
-    """The gate mounts a password only if its own user may read it."""
-    shop = pod("shop", {"A_HOST": "locked", "A_PASSWORD_FILE": "/keys/password"})
+def test_file_in_a_url(tmp_path: Path, mode: Object) -> None:
+    """The gate uses a URL that names a file only if its own user may read that file."""
+    shop = pod("shop", WITH_URL | {"DSN": WITH_URL["DSN"] + "?sslrootcert=/keys/ca"})
     shop["spec"]["volumes"] = [{"name": "keys", "secret": {"secretName": "keys"} | mode}]
     shop["spec"]["containers"][0]["volumeMounts"] = [{"name": "keys", "mountPath": "/keys"}]
     gate = gates(suggested(tmp_path, [*SERVERS, shop]))["shop"]
-    assert ("#password-file=/keys/password" in gate["args"][0]) == (not mode)
+    assert checks(gate) == [ANONYMOUS if mode else "env(DSN)"]
     assert ("volumeMounts" in gate) == (not mode)
 
 
@@ -245,7 +235,7 @@ def test_overlapping_cycles(tmp_path: Path) -> None:
             objects += server(f"a{at}", "api", 80, CACHE="redis://cache", **urls)
         with cProfile.Profile() as profile:
             output = suggested(tmp_path, objects, "--services")
-        assert [checks(gate) for gate in gates(output).values()] == [["redis://cache:6379"]] * count
+        assert [checks(gate) for gate in gates(output).values()] == [["env(CACHE)"]] * count
         return sum(entry.callcount for entry in profile.getstats())
 
     _imports, few, many = map(calls, (2, 5, 20))
@@ -256,13 +246,13 @@ def test_overlapping_cycles(tmp_path: Path) -> None:
     ("address", "annotations", "reason"),
     [
         ("api:80", {}, "--services"),
-        ("mongodb+srv://a.example.org", {}, "port is unknown"),
+        ("mongodb+srv://a:hunter2@a.example.org", {}, "port is unknown"),
         ("postgres://a.example.org:${PORT}/shop", {}, "port is unknown"),
         ("", {}, "No workload"),
         ({"secretKeyRef": {"name": "sealed", "key": "url"}}, {}, "shop -> A_URL"),
         ("traces:4317", {}, "telemetry"),
         ("empty:6379", {}, "no running pods"),
-        ("redis://cache:6380", {}, "no TCP port 6380"),
+        ("redis://cache:6380", {}, "does not have this TCP port"),
         ("redis://absent", {}, "does not show this server"),
         ("redis://cache-7.cache", {}, "no pod has this name"),
         ("db:5432", {"helm.sh/hook": "pre-install"}, "hook"),
@@ -282,7 +272,7 @@ def test_left_out(tmp_path: Path, address: object, annotations: Object, reason: 
 @pytest.mark.parametrize(
     ("spec", "reason"),
     [
-        ({"ports": [{"port": 6379, "protocol": "UDP"}]}, "no TCP port 6379"),
+        ({"ports": [{"port": 6379, "protocol": "UDP"}]}, "does not have this TCP port"),
         ({"ports": [{"port": 6379, "targetPort": "redis"}]}, "no port that the server declares"),
         ({"ports": [{"port": 6379, "targetPort": 6380}]}, "no port that the server declares"),
         ({"selector": {}}, "no running pods"),
@@ -305,42 +295,6 @@ def test_purpose_of_a_setting(tmp_path: Path) -> None:
     objects = [*server("bus", "bus", 9092), pod("shop", {"KAFKA_BROKERS": "bus:9092"})]
     objects += pod("web", traces), pod("zipkin", traces)
     assert list(gates(suggested(tmp_path, objects))) == ["shop", "zipkin"]
-
-
-@pytest.mark.parametrize(
-    ("servers", "target"),
-    [
-        (server("db", "shop", 5432), FULL),
-        (
-            [new("Service", "db", spec={"type": "ExternalName", "externalName": "a.example.org"})],
-            "db:5432",
-        ),
-    ],
-)
-def test_server_without_known_logins(tmp_path: Path, servers: list[Object], target: str) -> None:
-    """A server in the input gets the login of its address, unless the workload may create it."""
-    env = LOGIN | {"DB_PORT": "5432"}
-    clients = [pod("setup", env), pod("shop", env), pod("admin", env | {"DB_USER": "postgres"})]
-    clients[0]["spec"]["initContainers"] = [{"name": "first"}]
-    clients.append(pod("other", LOGIN | {"DB_HOST": "", "REPORTS_HOST": "db:5432"}))
-    found = gates(suggested(tmp_path, servers + clients))
-    assert checks(found.pop("shop")) == [target]
-    assert [checks(gate) for gate in found.values()] == [["db:5432"]] * 3
-
-
-def test_logins_of_other_servers(tmp_path: Path) -> None:
-    """An option confirms a password, and a setting the protocol of an unknown image."""
-    objects = server("a", "redis", 6379, KEY=FROM_SECRET)
-    objects[1]["spec"]["containers"][0]["args"] = ["--requirepass", "$(KEY)"]
-    objects += server("b", "mongo", 27017, MONGO_ROOT_USER="me", MONGO_ROOT_PASSWORD=FROM_SECRET)
-    objects += server("c", "custom", 9092)
-    env: Object = {"A_HOST": "a", "A_PASS": FROM_SECRET, "KAFKA_HOST": "c"}
-    env |= {"B_HOST": "b", "B_USER": "me", "B_PASS": FROM_SECRET, "B_NAME": "shop"}
-    assert checks(gates(suggested(tmp_path, [*objects, pod("shop", env)]))["shop"]) == [
-        "redis://a:6379#password-env=A_PASS",
-        "kafka://c:9092",
-        "mongodb://b:27017#user=me#password-env=B_PASS",
-    ]
 
 
 @pytest.mark.parametrize(
@@ -374,7 +328,7 @@ def test_services_that_call_each_other(tmp_path: Path) -> None:
     objects = server("a", "a", 80, B_URL="http://b", C_URL="http://api", T_URL="traces:4317")
     objects += server("b", "b", 80, A_URL="http://a")
     found = gates(suggested(tmp_path, SERVERS + objects, "--services"))
-    assert {name: checks(gate) for name, gate in found.items()} == {"a": ["api:80"]}
+    assert {name: checks(gate) for name, gate in found.items()} == {"a": ["env(C_URL)"]}
 
 
 def test_network_policy(tmp_path: Path) -> None:
@@ -414,7 +368,7 @@ def test_component_in_an_overlay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     """The Component applies despite a prefix and a namespace, and follows a generated Secret."""
     kustomize = need_cached("kustomize")
     monkeypatch.setenv("PATH", str(Path(kustomize).parent))
-    shop = pod("shop", LOGIN | {"DB_HOST": "prod-db"})
+    shop = pod("shop", WITH_URL | {"DSN": WITH_URL["DSN"].replace("@db", "@prod-db")})
     shop["spec"]["initContainers"] = [
         {"name": "proxy", "image": "proxy", "restartPolicy": "Always"},
         {"name": "precheck", "image": "service-precheck", "args": ["example.org:443"]},
@@ -438,23 +392,15 @@ def test_component_in_an_overlay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     for patched in (built["Pod"], built["CronJob"]["spec"]["jobTemplate"]["spec"]["template"]):
         first, gate, last = patched["spec"]["initContainers"]
         assert [first, last] == shop["spec"]["initContainers"]
-        assert gate["env"] == patched["spec"]["containers"][0]["env"][-1:]
-    assert gates(run(tmp_path)) == {}
+        password = patched["spec"]["containers"][0]["env"][0]["valueFrom"]["secretKeyRef"]
+        assert gate["env"][0]["valueFrom"]["secretKeyRef"] == password | {"optional": True}
+    assert run(tmp_path).count("env(DSN)") == 2
     assert lint.run([str(tmp_path)], {}) == 0
 
 
-@pytest.mark.parametrize(
-    ("settings", "script"),
-    [
-        ({"REDIS_CLUSTER_ENABLED": "yes"}, "/form"),
-        ({"REDIS_NODES": "a b c"}, "/form"),
-        ({}, "redis-cli --cluster create $NODES"),
-        ({}, "redis-cli CLUSTER ADDSLOTSRANGE 0 16383"),
-    ],
-)
-def test_client_that_forms_a_cluster(tmp_path: Path, settings: Object, script: str) -> None:
+@pytest.mark.parametrize("settings", [{"REDIS_CLUSTER_ENABLED": "yes"}, {"REDIS_NODES": "a b c"}])
+def test_client_that_forms_a_cluster(tmp_path: Path, settings: Object) -> None:
     """`redis://` would wait for the cluster, and so for the client itself."""
     client = pod("form", {"REDIS_HOST": "cache"})
-    client["spec"]["containers"][0]["command"] = script.split()
     output = suggested(tmp_path, [*server("cache", "redis", 6379, **settings), client])
     assert checks(gates(output)["form"]) == ["cache:6379"]

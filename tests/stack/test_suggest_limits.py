@@ -12,22 +12,20 @@ import pytest
 import yaml
 
 from service_precheck.cli import lint
-from tests.bed.process import need_cached
+from service_precheck.core.errors import OperatorError
 from tests.stack.test_suggest import (
     ANONYMOUS,
+    DATABASE_LIMIT,
     DB,
-    FROM_SECRET,
-    FULL,
     LIMIT,
     LOGIN,
-    PASSWORD,
     SERVERS,
+    WITH_URL,
     Object,
     checks,
     gates,
     new,
     pod,
-    run,
     server,
     suggested,
 )
@@ -66,87 +64,40 @@ def run_gate(targets: list[str], values: dict[str, str]) -> str:
 @pytest.mark.parametrize(
     ("env", "target"),
     [
-        (LOGIN, FULL),
-        (LOGIN | {"TRUST_PROXY": "true"}, FULL),
-        (LOGIN | {"DB_PASSWORD": PASSWORD}, ANONYMOUS),
-        ({"DSN": "postgres://app:hunter2@db/shop"}, ANONYMOUS),
-        ({"DB_URL": key("uri", "pg-app")}, "env(DB_URL)" + LIMIT),
-        (LOGIN | {"DB_USER": "reporter"}, ANONYMOUS + LIMIT),
-        (LOGIN | {"DB_USER": "${USER}"}, ANONYMOUS + LIMIT),
-        ({"DB_HOST": "db"}, ANONYMOUS + LIMIT),
-        ({"DB_HOST": "pg-rw"}, "postgresql://pg-rw:5432" + LIMIT),
-        ({"BANNER_REDIS_URL": "redis://cache/1"}, "redis://cache:6379" + LIMIT),
-        (
-            {"A_HOST": "locked", "A_PASS": FROM_SECRET},
-            "redis://locked:6379#password-env=A_PASS" + LIMIT,
-        ),
+        (WITH_URL, "env(DSN)" + DATABASE_LIMIT),
+        (LOGIN, ANONYMOUS + DATABASE_LIMIT),
+        ({"DB_URL": key("uri", "pg-app")}, "env(DB_URL)" + DATABASE_LIMIT),
+        ({"DB_HOST": "pg-rw"}, "postgresql://pg-rw:5432" + DATABASE_LIMIT),
+        ({"PG_HOST": "a.example.org"}, "postgresql://a.example.org:5432" + DATABASE_LIMIT),
+        ({"DB_HOST": "a.org"}, ANY_DATABASE.replace("env(DB_HOST)", "a.org") + DATABASE_LIMIT),
+        ({"BANNER_REDIS_URL": "redis://cache/1"}, "env(BANNER_REDIS_URL)" + LIMIT),
         ({"KAFKA_BROKERS": "a.org:9092,b.org:9092"}, "any(a.org:9092, b.org:9092)" + LIMIT),
-        ({"PG_HOST": "a.example.org"}, "a.example.org:5432" + LIMIT),
-        ({"DB_HOST": "a.org"}, ANY_DATABASE.replace("env(DB_HOST)", "a.org") + LIMIT),
-        ({"A_URL": "redis://shared.platform.svc"}, "shared.platform.svc:6379" + LIMIT),
+        ({"REDIS_HOST": "shared.platform.svc"}, "shared.platform.svc:6379" + LIMIT),
     ],
 )
-def test_only_own_database_is_unlimited(tmp_path: Path, env: Object, target: str) -> None:
-    """The input must create the login, even if the gate cannot use it. A cache does not count."""
+def test_each_guess_has_a_timeout(tmp_path: Path, env: Object, target: str) -> None:
+    """Databases get four minutes, and everything else gets two."""
     output = suggested(tmp_path, [*SERVERS, CLUSTER, pod("shop", env)])
     assert gates(output)["shop"]["args"] == [target]
 
 
-@pytest.mark.parametrize(("value", "end"), [("30s", "#timeout=30s#on-timeout=start"), ("none", "")])
-def test_time_limit_option(tmp_path: Path, value: str, end: str) -> None:
-    """The option changes or removes the limit."""
+def test_time_limit_option(tmp_path: Path) -> None:
+    """The option changes all timeouts. It cannot remove them."""
     objects = [*SERVERS, pod("shop", LOGIN | {"A_HOST": "cache"})]
-    output = suggested(tmp_path, objects, f"--time-limit={value}")
-    assert gates(output)["shop"]["args"] == [FULL, "redis://cache:6379" + end]
+    output = suggested(tmp_path, objects, "--time-limit=30s")
+    end = "#timeout=30s#on-timeout=start"
+    assert gates(output)["shop"]["args"] == [ANONYMOUS + end, "redis://cache:6379" + end]
+    with pytest.raises(OperatorError):
+        suggested(tmp_path, objects, "--time-limit=none")
 
 
-def test_borrowed_logins(tmp_path: Path) -> None:
-    """Shared settings, an exporter and a tool for several servers do not show an own database."""
-    admin = LOGIN | {"DB_USER": "postgres", "OTHER_HOST": "sql"}
-    clients = [pod("back", {}, "back"), pod("front", {}, "front")]
-    for client in clients:
-        client["spec"]["containers"][0]["envFrom"] = [{"configMapRef": {"name": "all"}}]
-    clients += pod("metrics", LOGIN, "postgres-exporter"), pod("tool", admin)
-    settings = new("ConfigMap", "all", data={"DB_HOST": "db", "DB_USER": "app"})
-    found = gates(suggested(tmp_path, [*SERVERS, settings, *clients]))
-    assert [gate["args"][0].endswith(LIMIT) for gate in found.values()] == [True] * len(clients)
-
-
-@pytest.mark.parametrize("waits", [[], [{"name": "wait", "command": ["precheck", "db:5432"]}]])
-def test_shared_settings_besides_own_ones(tmp_path: Path, waits: list[Object]) -> None:
-    """The front end keeps its limit if the back end has a better variable, or already waits."""
-    back, front = pod("back", LOGIN, "back"), pod("front", {}, "front")
-    back["spec"]["initContainers"] = waits
-    for client in (back, front):
-        client["spec"]["containers"][0]["envFrom"] = [{"configMapRef": {"name": "all"}}]
-    settings = new("ConfigMap", "all", data={"PGHOST": "db", "PGUSER": "app"})
-    found = gates(suggested(tmp_path, [*SERVERS, settings, back, front]))
-    assert ("back" in found) != bool(waits)
-    assert found["front"]["args"] == [ANONYMOUS + LIMIT]
-
-
-@pytest.mark.system
-@pytest.mark.parametrize(("secret", "target"), [("keys", FULL), ("keys-4f9c2ab1", FULL + LIMIT)])
-def test_versioned_secret(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, secret: str, target: str
-) -> None:
-    """A chart's next release may rename the Secret, which must not stop its pods."""
-    monkeypatch.setenv("PATH", str(Path(need_cached("helm")).parent))
-    objects = [*DB, pod("shop", LOGIN | {"DB_PASSWORD": key("password", secret)})]
-    (tmp_path / "Chart.yaml").write_text("{apiVersion: v2, name: shop, version: 1.0.0}")
-    (tmp_path / "templates").mkdir()
-    (tmp_path / "templates/all.yaml").write_text(yaml.safe_dump_all(objects))
-    (gate,) = yaml.safe_load(run(tmp_path, "--output=helm"))["initContainers"]
-    assert gate["args"] == [target]
-
-
-def test_pooler_without_login(tmp_path: Path) -> None:
-    """An operator's pooler may refuse an anonymous check for ever."""
+def test_pooler(tmp_path: Path) -> None:
+    """A pooler's port is open without a database, so the gate speaks the protocol."""
     spec = {"cluster": {"name": "pg"}}
     pooler = new("Pooler", "front", apiVersion=CLUSTER["apiVersion"], spec=spec)
     shop = pod("shop", {"DB_HOST": "front", "DB_USER": "app"})
     gate = gates(suggested(tmp_path, [CLUSTER, pooler, shop]))["shop"]
-    assert gate["args"] == ["front:5432" + LIMIT]
+    assert checks(gate) == ["postgresql://front:5432"]
 
 
 @pytest.mark.parametrize(
@@ -160,29 +111,6 @@ def test_server_without_visible_pods(tmp_path: Path, objects: list[Object]) -> N
     """An unread chart or a list of endpoints justifies a limited wait."""
     output = suggested(tmp_path, [*objects, pod("shop", {"REDIS_HOST": "store-master"})])
     assert gates(output)["shop"]["args"] == ["store-master:6379" + LIMIT]
-
-
-def test_unlimited_wait_avoids_a_template(tmp_path: Path) -> None:
-    """A password with a slash would make the URL invalid, and nothing would excuse the target."""
-    secret = template(DB_URL="postgres://app:{{ .password }}@db/shop")
-    output = suggested(tmp_path, [*DB, secret, pod("shop", hidden("DB_URL"))])
-    assert gates(output)["shop"]["args"] == [ANONYMOUS]
-
-
-@pytest.mark.parametrize(
-    ("settings", "logs_in"),
-    [
-        ({}, False),
-        ({"PGSSLMODE": "require"}, False),
-        ({"PGSSLMODE": "verify-full", "PGSSLROOTCERT": "system"}, True),
-    ],
-)
-def test_managed_database(tmp_path: Path, settings: Object, logs_in: bool) -> None:
-    """A server outside the input gets a separate password only over verified TLS."""
-    shop = pod("shop", LOGIN | {"DB_HOST": "a.example.org:5432"} | settings)
-    (target,) = gates(suggested(tmp_path, [shop]))["shop"]["args"]
-    assert target.endswith(LIMIT)
-    assert ("#password-env=" in target) == logs_in
 
 
 HIDDEN_ADDRESSES: list[tuple[Object, str, str]] = [
@@ -210,7 +138,8 @@ def test_hidden_address(tmp_path: Path, env: Object, target: str, scheme: str) -
     """The gate requires no key, passes `lint`, and a second run recognizes it."""
     shop = pod("shop", env)
     (found,) = json.loads(suggested(tmp_path, [shop], "--output=json"))["gates"][0]["targets"]
-    assert (found["target"], found["scheme"]) == (target + LIMIT, scheme)
+    assert found["target"] in (target + LIMIT, target + DATABASE_LIMIT)
+    assert found["scheme"] == scheme
     gate = gates(suggested(tmp_path, [shop]))["shop"]
     assert all(variable["valueFrom"]["secretKeyRef"]["optional"] for variable in gate["env"])
     shop["spec"]["initContainers"] = [gate]
@@ -260,11 +189,10 @@ def test_hidden_host_becomes_ready(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("env", "reason"),
     [
-        (hidden("SENTRY_DSN", "TMDB_URL", "DB_BACKUP_WEBHOOK_URL"), "does not suggest a store"),
-        (hidden("DATABASE_URL") | {"DATABASE_SSL": "true"}, "DATABASE_SSL"),
-        (hidden("DATABASE_URL", "PGSSLMODE"), "PGSSLMODE"),
-        (hidden("DB_HOST") | {"DB_TYPE": "sqlite"}, "turns this store off"),
-        ({"REDIS_HOST": "cache", "REDIS_ENABLED": "false"}, "turns this store off"),
+        (hidden("SENTRY_DSN", "TMDB_URL", "DB_BACKUP_WEBHOOK_URL"), "does not suggest"),
+        (hidden("DATABASE_URL") | {"DATABASE_SSL": "true"}, "configures its TLS"),
+        (hidden("DB_HOST") | {"DB_TYPE": "sqlite"}, "turns this dependency off"),
+        ({"REDIS_HOST": "cache", "REDIS_ENABLED": "false"}, "turns this dependency off"),
         ({"REDIS_URL": "redis://$(UNSET):$(UNSET_PORT)"}, "cannot get the host"),
         ({"REDIS_HOST": "${NO_FLUX}"}, "cannot get the host"),
         ({"DB_HOST": "old-postgresql:5432"}, "does not show this server"),
@@ -306,7 +234,7 @@ def test_libpq_variable_for_hidden_url(tmp_path: Path) -> None:
 def test_secret_host_in_public_url(tmp_path: Path, secret: Object) -> None:
     """The output names the variable, not its value."""
     shop = pod("shop", hidden("H_HOST") | {"A_URL": "redis://$(H_HOST)/1"})
-    assert checks(gates(suggested(tmp_path, [secret, shop]))["shop"]) == ["env(H_HOST):6379"]
+    assert checks(gates(suggested(tmp_path, [secret, shop]))["shop"]) == ["env(A_URL)"]
 
 
 @pytest.mark.parametrize(
@@ -358,14 +286,6 @@ def test_end_of_a_password_is_no_host(tmp_path: Path) -> None:
     """In a connection string, an `@` need not end the login."""
     shop = pod("shop", {"REDIS_ADDR": "${HOST},password=p@ssw0rd"})
     assert "ssw0rd" not in suggested(tmp_path, [shop])
-
-
-@pytest.mark.parametrize("rest", ["db:5432/shop?host=a.org", "db:5432,a.org:5432/shop"])
-def test_url_with_a_further_host(tmp_path: Path, rest: str) -> None:
-    """A host outside the input gets no separate password, even beside one that is inside."""
-    secret = new("Secret", "hidden", stringData={"DB_URL": f"postgres://app@{rest}"})
-    shop = pod("shop", hidden("DB_URL") | {"DB_PASSWORD": FROM_SECRET})
-    assert "env(DB_URL)#password" not in suggested(tmp_path, [*SERVERS, secret, shop])
 
 
 @pytest.mark.slow

@@ -63,7 +63,7 @@ def test_no_gate_without_enough_memory(tmp_path: Path) -> None:
     """A gate that the kernel kills would block its pod for ever."""
     output = suggested(tmp_path, [limit_range("memory", max="16Mi"), SMALL], "--output=json")
     assert json.loads(output)["gates"] == []
-    assert "LimitRange" in json.loads(output)["left_out"][0]["reason"]
+    assert json.loads(output)["left_out"][0]["reason"] == "too-little-memory"
 
 
 def test_values_for_helm(tmp_path: Path) -> None:

@@ -9,7 +9,18 @@ import pytest
 import yaml
 
 from tests.bed.process import need_cached
-from tests.stack.test_suggest import DB, FULL, LOGIN, Object, new, pod, run, server, suggested
+from tests.stack.test_suggest import (
+    ANONYMOUS,
+    DB,
+    LOGIN,
+    Object,
+    checks,
+    new,
+    pod,
+    run,
+    server,
+    suggested,
+)
 
 ARGO = "argoproj.io/v1alpha1"
 PROXY = {"name": "proxy", "image": "proxy", "restartPolicy": "Always"}
@@ -53,7 +64,7 @@ def add_component(folder: Path, objects: list[Object]) -> None:
 
 @pytest.mark.system
 def test_patches_add_only_the_gate(tmp_path: Path, kustomize: str) -> None:
-    """Each template gets one gate after its sidecars, and a second run finds nothing to add."""
+    """Each template gets one gate after its sidecars, and a second run prints the same."""
     old_kind = {"apiVersion": "apps/v1beta2", "kind": "Deployment"}
     objects = [
         *DB,
@@ -70,12 +81,12 @@ def test_patches_add_only_the_gate(tmp_path: Path, kustomize: str) -> None:
         if "template" in built["spec"]:
             name, spec = built["metadata"]["name"], built["spec"]["template"]["spec"]
             gate = spec["initContainers"].pop(positions.pop(name))
-            assert gate["args"] == [FULL]
+            assert checks(gate) == [ANONYMOUS]
             if name in ("absent", "lent"):
                 assert spec.pop("initContainers") == []
         assert built in objects
     assert positions == {}
-    assert patched(run(tmp_path)) == []
+    assert run(tmp_path) == (tmp_path / "precheck/kustomization.yaml").read_text()
 
 
 @pytest.mark.system
@@ -110,7 +121,7 @@ def test_shared_template(tmp_path: Path, replicas: int) -> None:
     objects = [*DB, deployment, first, first | {"metadata": {"name": "second"}}]
     output = suggested(tmp_path, objects)
     assert patched(output) == [{"kind": "Deployment", "name": "shop"}]
-    assert output.count(FULL) == 1
+    assert output.count(ANONYMOUS) == 1
     assert "default/deployment/shop" in suggested(tmp_path, objects, "--output=helm")
 
 

@@ -107,27 +107,18 @@ SHOP = deployment("shop")
 FLUX = {"clusters/prod/apps.yaml": flux("apps", "./app")}
 PLAIN = {"app/all.yaml": [SHOP, *SERVERS]}
 REGISTERED = ["app/kustomization.yaml", str(COMPONENT)]
-IN_PLACE = ["app/all.yaml"]
 NAMED = {"clusters/prod/apps.yaml": flux("apps", "./app", postBuild={"substitute": {"A": "shop"}})}
-LAYOUTS: dict[str, tuple[Object, list[str]]] = {
-    "plain folder": (PLAIN, IN_PLACE),
+LAYOUTS: dict[str, Object] = {
     "overlay": (
         {"base/": {"resources": ["all.yaml"]}, "base/all.yaml": [SHOP, *SERVERS]}
-        | {"app/": "# Production\nresources:\n    - ../base   # shared\n\nnamespace: 'prod'\n"},
-        REGISTERED,
+        | {"app/": "# Production\nresources:\n    - ../base   # shared\n\nnamespace: 'prod'\n"}
     ),
-    "Flux": (FLUX | app(release()), REGISTERED),
-    "Flux with a variable name": (NAMED | app(release("${A}")), REGISTERED),
-    "Flux without a kustomization": (FLUX | {"app/all.yaml": [release(), *SERVERS]}, IN_PLACE),
-    "Flux above a kustomization": ({"sync.yaml": flux("all", "./")} | app(SHOP), REGISTERED),
-    "Argo CD": ({"root.yaml": application(path="app")} | app(SHOP), REGISTERED),
-    "Argo CD's directory": (
-        {"root.yaml": application(path="app", directory={"recurse": True})} | PLAIN,
-        IN_PLACE,
-    ),
+    "Flux": FLUX | app(release()),
+    "Flux with a variable name": NAMED | app(release("${A}")),
+    "Flux above a kustomization": {"sync.yaml": flux("all", "./")} | app(SHOP),
+    "Argo CD": {"root.yaml": application(path="app")} | app(SHOP),
     "helmCharts": (
-        chart("app/charts/shop") | app(helmCharts=[{"name": "shop", "releaseName": "shop"}]),
-        REGISTERED,
+        chart("app/charts/shop") | app(helmCharts=[{"name": "shop", "releaseName": "shop"}])
     ),
 }
 
@@ -136,11 +127,10 @@ LAYOUTS: dict[str, tuple[Object, list[str]]] = {
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_layouts(layout: str) -> None:
     """The gate arrives, the files only gain lines, and a second run changes nothing."""
-    tree, expected = LAYOUTS[layout]
-    write(tree)
+    write(LAYOUTS[layout])
     before = files()
     first = written()
-    assert first["written"] == expected
+    assert first["written"] == REGISTERED
     assert gates() == {"shop": [DB]}
     for name, data in before.items():
         lines = iter(Path(name).read_bytes().splitlines())
@@ -230,12 +220,13 @@ def test_chart_versions() -> None:
     write(chart("../charts/shop", "renamed", "2.0.0"))
     report = written()
     assert report["written"] == report["gates"] == []
-    assert "another version" in str(report["left_out"])
+    assert report["left_out"][0]["reason"] == "other-version"
     write({"app/all.yaml": Path("app/all.yaml").read_text().replace("1.0.0", "2.0.0")})
     written()
     assert gates() == {"renamed": [DB]}
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     "annotations",
     [{}, {"argocd.argoproj.io/hook": "Sync"}, {"kustomize.toolkit.fluxcd.io/force": "enabled"}],
@@ -244,7 +235,7 @@ def test_immutable_job(annotations: Object, capsys: Capture) -> None:
     """A gate in an existing Job would fail the whole sync, unless the sync replaces the Job."""
     job = deployment("import") | {"apiVersion": "batch/v1", "kind": "Job"}
     job["metadata"]["annotations"] = annotations
-    write({"all.yaml": [SHOP, job, *SERVERS]})
+    write(app(SHOP, job))
     assert "kind: Job" in printed(".")
     assert ("recreate" in capsys.readouterr().err) != bool(annotations)
     written()
@@ -262,42 +253,46 @@ def test_job_with_a_revision() -> None:
     assert gates() == {"import-12": [DB]}
 
 
-@pytest.mark.system
-def test_unread_server() -> None:
-    """A gate stays if this run lacks the chart of its server."""
-    write({"../charts/shop/templates/all.yaml": SERVERS, "all.yaml": [SHOP, release("stores")]})
-    assert written()["written"] == ["all.yaml"]
-    assert written(".", IMAGE)["written"] == []
 
 
 @pytest.mark.system
 def test_removed_application() -> None:
-    """Its block goes despite an unread HelmRelease, unless unread `helmCharts` may contain it."""
+    """Its patch goes only in a run that can generate the Component's other patches again."""
     remote = {"name": "shop", "version": "1.0.0", "repo": "https://a.example", "releaseName": "web"}
     write(app(release(), helmCharts=[remote]))
     assert len(written()["gates"]) == 2
     assert written(".", IMAGE)["written"] == []
     write(app(release(), components=["precheck"]))
-    written(".", IMAGE)
-    assert re.findall(r"begin (\S+)", COMPONENT.read_text()) == ["helmrelease/shop"]
+    assert written(".", IMAGE)["written"] == []
+    written()
+    assert re.findall(r"Gate for (\S+)", COMPONENT.read_text()) == ["helmrelease/shop"]
 
 
-def test_edited_gate(capsys: Capture) -> None:
-    """A run updates a gate in a manifest, until the user edits it."""
-    write(PLAIN)
-    file = Path("app/all.yaml")
-    file.write_bytes(file.read_bytes().replace(b"\n", b"\r\n"))
-    file.chmod(0o640)
-    written()
-    first = file.read_bytes()
-    written(".", f"{IMAGE}.1")
-    assert file.read_text().count("service-precheck:1.1") == 1
-    written()
-    assert (file.read_bytes(), file.stat().st_mode & 0o777) == (first, 0o640)
-    assert first.count(b"\n") == first.count(b"\r\n")
-    file.write_bytes(first.replace(b"64Mi", b"99Mi"))
-    assert written()["written"] == []
-    assert "with your edits" in capsys.readouterr().err
+@pytest.mark.system
+def test_check_and_regeneration() -> None:
+    """The gates are a function of the manifests and the settings, and --check compares them."""
+
+    def is_current() -> bool:
+        before = files()
+        status = suggest.run(["--check", "."], {})
+        assert files() == before
+        return {0: True, 1: False}[status]
+
+    settings = "image: registry.example/service-precheck:1\n"
+    write(app(SHOP) | {".precheck.yaml": settings})
+    assert not is_current()
+    written(".", "--charts=../charts")
+    assert is_current()
+    generated = COMPONENT.read_text()
+    COMPONENT.write_text(generated.replace("64Mi", "99Mi"))
+    assert not is_current()
+    written(".", "--charts=../charts")
+    assert COMPONENT.read_text() == generated
+    write({".precheck.yaml": settings + 'workloads: {"*/*/shop": {ignore: [db]}}'})
+    assert not is_current()
+    written(".", "--charts=../charts")
+    assert is_current()
+    assert gates() == {}
 
 
 @pytest.mark.system
@@ -309,7 +304,7 @@ def test_shared_base(has_git: bool) -> None:
     write(FLUX | app(SHOP) | {"clusters/test/apps.yaml": flux("apps", "./app")})
     report = written("clusters/prod")
     assert report["written"] == []
-    assert "another cluster" in report["left_out"][0]["reason"]
+    assert report["left_out"][0]["reason"] == "shared"
     write({"clusters/test/apps.yaml": flux("apps", "./test"), "test/": {"resources": ["../app"]}})
     assert written("clusters/prod")["written"] == []
     assert len(written("clusters/test")["gates"]) == 1
@@ -335,7 +330,7 @@ def test_overlay_of_an_overlay() -> None:
 def test_generated_name() -> None:
     """No post-renderer contains the hash of a Secret, which the next password would change."""
     password = {"secretKeyRef": {"name": "{{ .Values.keys }}", "key": "password"}}
-    shop = deployment("shop", DB_HOST="", A_HOST="locked", A_PASS=password)
+    shop = deployment("shop", DB_HOST="", P=password, A_URL="redis://:$(P)@locked")
     locked = server("locked", "redis", 6379, REDIS_PASSWORD=password)
     field = {"kind": "HelmRelease", "path": "spec/values/keys"}
     generator = [{"name": "keys", "literals": ["password=hunter2"]}]
@@ -348,10 +343,11 @@ def test_generated_name() -> None:
     assert not any("keys-" in Path(path).read_text() for path in report["written"])
 
 
-@pytest.mark.parametrize(("host", "expected"), [("db", IN_PLACE), ("cache", [])])
+@pytest.mark.system
+@pytest.mark.parametrize(("host", "expected"), [("db", REGISTERED), ("cache", [])])
 def test_all_clusters(host: str, expected: list[str]) -> None:
     """A shared file changes if all of its clusters are named, and need the same gate."""
-    write({"app/all.yaml": [*SERVERS, deployment("shop", DB_HOST="${HOST}")]})
+    write(app(deployment("shop", DB_HOST="${HOST}")))
     for cluster, value in (("prod", "db"), ("test", host)):
         sync = flux("apps", "./app", postBuild={"substitute": {"HOST": value}})
         write({f"clusters/{cluster}/apps.yaml": sync})
@@ -366,20 +362,24 @@ def test_gate_that_does_not_arrive(operation: str, capsys: Capture) -> None:
     patches = [{"target": {"name": "odd"}, "patch": json.dumps(patch)}]
     write(app(SHOP, deployment("odd"), patches=patches))
     write(FLUX | {"clusters/prod/web.yaml": flux("web", "./web"), "web/a.yaml": deployment("web")})
+    write({"web/": {"resources": ["a.yaml"]}})
     before = files()
     assert suggest.run(["--write", IMAGE, "."], {}) == 1
     assert "default/deployment/odd" in capsys.readouterr().err
     assert files() == before
-    assert written("web")["written"] == ["web/a.yaml"]
+    assert written("web")["written"] == [name.replace("app", "web") for name in REGISTERED]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("tree", "reason"),
     [
-        ({"all.yaml": [*SERVERS, SHOP | {"sops": {"mac": "ENC[AES256_GCM,data:a]"}}]}, "SOPS"),
-        ({"all.yaml": SERVERS, "shop.json": json.dumps(SHOP)}, "reformatting"),
-        (app(SHOP) | {str(COMPONENT): "kind: Component\n"}, "in the way"),
-        (PLAIN | {"app/.git": "gitdir: ../.git/modules/app"}, "another repository"),
+        (PLAIN, "no-kustomization"),
+        (FLUX | {"app/all.yaml": [release(), *SERVERS]}, "no-kustomization"),
+        ({"root.yaml": application(path="app")} | PLAIN, "no-kustomization"),
+        (app(SHOP) | {str(COMPONENT): "kind: Component\n"}, "foreign"),
+        (app(SHOP) | {"app/.git": "gitdir: ../.git/modules/app"}, "linked"),
+        (app(SHOP) | {"clusters/prod/web.yaml": flux("web", "./web"), "web/": {}}, "not-applied"),
     ],
 )
 def test_files_that_stay(tree: Object, reason: str) -> None:
@@ -387,7 +387,7 @@ def test_files_that_stay(tree: Object, reason: str) -> None:
     write(tree)
     report = written()
     assert report["written"] == report["gates"] == []
-    assert reason in report["left_out"][0]["reason"]
+    assert reason in [item["reason"] for item in report["left_out"]]
 
 
 def test_link_to_outside() -> None:

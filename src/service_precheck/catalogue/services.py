@@ -53,7 +53,7 @@ SERVICES = (
         aliases=("valkey",),
         products=("dragonfly", "keydb"),
         ports=(6379,),
-        login=LoginRules(is_optional=True),
+        login=LoginRules(),
     ),
     KnownService(
         "memcached",
@@ -178,7 +178,7 @@ SERVICES = (
         has_other_protocols=True,
         port_depends_on_driver=True,
         has_pages=True,
-        login=LoginRules(is_optional=True, negotiates_tls=True),
+        login=LoginRules(),
     ),
     KnownService("grpc", probe="grpc.probe", tls=TlsScheme("grpcs")),
     KnownService("temporal", probe="grpc.temporal", shared_ports=(7233,)),

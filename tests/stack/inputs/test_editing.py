@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.inputs.editing import NotEditable, with_folder, with_items
+from service_precheck.stack.inputs.editing import NotEditable, with_folder
 
 
 @pytest.mark.parametrize(
@@ -34,10 +34,8 @@ def test_registration(marked: str) -> None:
         assert with_folder(text, "components", "new") == start + new + end
 
 
-@pytest.mark.parametrize(
-    "text", ["spec: {a: 1}", "spec:\n  list: [a]", "a: &a [b]\nspec:\n  list: *a", "a: 1", "a: ["]
-)
+@pytest.mark.parametrize("text", ["a: &a [b]\ncomponents: *a", "components: 1", "[a]", "a: ["])
 def test_no_reformatting(text: str) -> None:
-    """Lines do not fit into brackets or an alias."""
+    """An item does not fit into an alias, or into something that is not a list."""
     with pytest.raises(NotEditable):
-        with_items(text, ["spec", "list"], "- new\n")
+        with_folder(text, "components", "new")

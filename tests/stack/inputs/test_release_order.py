@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.cli import lint
+from service_precheck.stack.inputs.settings import Settings
 from service_precheck.stack.model.objects.base import RELEASES
 from service_precheck.stack.suggest.plan import plan
 from tests.stack.builders import Json, graph_of, release, service, shell, with_pod, workload
@@ -36,7 +37,7 @@ def in_wave(wave: int, item: Json) -> Json:
 def gets_gate(files: Json) -> bool:
     """Return True if the only client may wait for its server."""
     (stack,) = read(files).stacks
-    (suggestion,) = plan(stack)
+    (suggestion,) = plan(stack, Settings())
     return not suggestion.reason
 
 

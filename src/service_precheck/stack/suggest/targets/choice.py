@@ -15,7 +15,7 @@ from service_precheck.stack.model.containers.resolved import VARIABLE, ResolvedC
 from service_precheck.stack.model.containers.secrets import revealed
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin
-from service_precheck.stack.model.needs.servers import names_scheme
+from service_precheck.stack.model.needs.servers import Server, names_scheme
 from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.stack.model.producers.servers import operated_server
 from service_precheck.stack.model.routing.route import Route, route
@@ -34,17 +34,20 @@ _IS_ON = r"""[\w.-]{0,200}+(?!["' =:]*(?:no|false|off|0|disabled?)\b)"""
 _TLS = re.compile(rf"(?i)(?<![a-z])(?:tls|ssl){_IS_ON}")
 _CREDENTIALS = re.compile(rf"(?i)(?:(?<!empty_)passw|requirepass|auth|acl|sasl|token){_IS_ON}")
 _CLUSTER = re.compile(rf"(?i)(?:cluster[-_]enabled|_nodes|repl(?:ica_)?set){_IS_ON}")
+_PASSWORD_IN_URL = re.compile(r"://[^/@]*:.*@|(?i:password=)")
 _COMMENT_LINE = re.compile(r"(?m)^[ \t]*#.*")
 
 
 def choose(edge: Edge, connection: Connection) -> TargetCheck | None:
     """Return the check for a known address, or None if a part of it is secret or unknown."""
+    if _may_be_other_protocol(connection.server):
+        return port_check(edge, connection)
     if edge.evidence.origin in (Origin.VARIABLE, Origin.SECRET) and _is_valid_url(connection):
         url = url_check(connection)
         if isinstance(url, TargetCheck):
             return url
     check = port_check(edge, connection)
-    if check is None or not _has_probe(connection):
+    if check is None or not _has_probe(connection.server):
         return check
     if obstacle := _obstacle(edge, connection):
         return replace(check, limit=f"only the port: {obstacle}")
@@ -62,11 +65,7 @@ def url_check(connection: Connection) -> TargetCheck | Reason:
         # The gate must never be less careful with a password than the application.
         return Reason.SEPARATE_TLS
     url = container.reveal(name)
-    if (
-        url
-        and not re.search(r"://[^/@]*:.*@|(?i:password=)", url)
-        and (connection.has_separate_credentials)
-    ):
+    if url and not _PASSWORD_IN_URL.search(url) and connection.has_separate_credentials:
         return Reason.SEPARATE_PASSWORD
     texts = [url or ""]
     for other in LIBPQ_VARIABLES if scheme in ("", "postgresql") else ():
@@ -101,13 +100,16 @@ def _is_valid_url(connection: Connection) -> bool:
     )
 
 
-def _has_probe(connection: Connection) -> bool:
-    """Return True if we have a probe without credentials for the protocol at this port."""
-    server = connection.server
+def _may_be_other_protocol(server: Server) -> bool:
+    """Return True if the port may expect another protocol than our probe speaks."""
     known = service_named(server.scheme)
-    if known is None or known.login is None:
-        return False
-    return server.port == known.default_port or not known.has_other_protocols
+    return known is not None and known.has_other_protocols and server.port != known.default_port
+
+
+def _has_probe(server: Server) -> bool:
+    """Return True if we have a probe without credentials for the server's protocol."""
+    known = service_named(server.scheme)
+    return known is not None and known.login is not None
 
 
 def _obstacle(edge: Edge, connection: Connection) -> str:
