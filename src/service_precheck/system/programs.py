@@ -5,6 +5,10 @@ Its supervisor takes as long to start as kustomize takes for a typical folder.
 
 Only Linux enforces the limit for memory. Without `/bin/sh`, as on Windows, a program's own children
 can outlive it, and the program survives if this process is killed.
+
+A program starts in the user's home folder. It may be the shim of a version manager such as mise or
+asdf, which runs whatever a file in or above its working directory names. Our own working directory
+and the temporary folder may both be inside an untrusted repository.
 """
 
 from __future__ import annotations
@@ -76,8 +80,9 @@ def run(
 ) -> Completed:
     """Run a program from `find` with only these variables. Raises LimitExceeded and OSError.
 
-    Any thread may call this, and `cleanup.before_exit` ends the program early. With `may_ask`, a
-    program can use our terminal for a login. Its children, such as a browser, then outlive it.
+    All paths must be absolute. Any thread may call this, and `cleanup.before_exit` ends the program
+    early. With `may_ask`, a program can use our terminal for a login. Its children, such as a
+    browser, then outlive it.
     """
     process = _start(words, environment, limits, has_terminal=may_ask and _owns_terminal())
     cleanup.registry.commands[process.pid] = process.kill
@@ -112,15 +117,24 @@ def _start(
         stdin = subprocess.PIPE
     # With fewer garbage collections, Go needs a quarter less time. Near the limit, it needs more.
     tuning = {"GOGC": "400", "GOMEMLIMIT": str(limits.memory_bytes // 2)}
+    home = _home()
     return subprocess.Popen(
         words,
         bufsize=0,
-        env={**tuning, **environment},
+        cwd=home,
+        env={**tuning, **environment, "PWD": home},
         start_new_session=not has_terminal,
         stdin=stdin,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
     )
+
+
+def _home() -> str:
+    """Return the home folder, or else the root. A container's user often has no home."""
+    home = os.path.expanduser("~")
+    is_usable = os.path.isabs(home) and os.path.isdir(home) and os.access(home, os.X_OK)
+    return home if is_usable else os.path.abspath(os.sep)
 
 
 def _wait(process: subprocess.Popen[bytes], seconds: float) -> None:

@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import os
 import signal
+import subprocess
 import sys
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.model.objects.configs import ConfigMap
 from service_precheck.system import programs
-from tests.bed.process import TOOLBOX, Gate
-from tests.stack.builders import with_pod, workload
+from tests.bed.process import TOOLBOX, Gate, need_cached, run
+from tests.stack.builders import service, with_pod, workload
+from tests.stack.inputs.helm.charts import chart
 from tests.stack.inputs.trees import read, write
 
 LIMITS = programs.Limits(50, 256 * programs.MIB, programs.MIB)
@@ -91,7 +94,60 @@ def test_a_program_in_the_repository(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.slow
 def test_a_wrong_field_in_a_failed_build(tmp_path: Path) -> None:
     """The error names the patch, although its object reaches no stack."""
-    install(tmp_path / "kustomize", "raise SystemExit(1)")
+    install(tmp_path / "kustomize", "raise SystemExit('build' in os.sys.argv)")
     patch = with_pod(workload("a"), containers={"name": "main"})
     broken = read({"a/": {"patches": [{"path": "patch.yaml"}]}, "a/patch.yaml": patch}).broken
     assert [file.source for file in broken] == ["a/kustomization.yaml:1", "a/patch.yaml:1"]
+
+
+@pytest.fixture
+def shims(tmp_path: Path) -> dict[str, str]:
+    """The variables of a user whose Helm and kustomize come from mise, in a hostile repository."""
+    home = tmp_path / "home"
+    data = home / ".local/share/mise"
+    # These are the layouts of the programs' archives.
+    for name, inner in {"helm": "linux-amd64", "kustomize": ""}.items():
+        own, hostile = data / "installs" / name / "3.0.0" / inner, Path("hostile", inner)
+        for folder in (own, hostile):
+            folder.mkdir(parents=True, exist_ok=True)
+        (own / name).symlink_to(need_cached(name))
+        install(hostile / name, f"open({str(tmp_path / 'mark')!r}, 'w')")
+    version = f"path:{Path.cwd()}/hostile"
+    write({".tool-versions": f"helm {version}\nkustomize {version}", "temporary/file": ""})
+    write({f"{home}/.tool-versions": "helm 3.0.0\nkustomize 3.0.0"})
+    env = {"HOME": str(home), "PATH": str(data / "shims"), "MISE_OFFLINE": "1"}
+    subprocess.run([need_cached("mise"), "reshim"], env=env, cwd=home, check=True)
+    return env | {"PWD": os.getcwd(), "TMPDIR": os.path.abspath("temporary")}
+
+
+@pytest.mark.system
+def test_a_shim_runs_the_users_version(shims: dict[str, str], tmp_path: Path) -> None:
+    """In a shell, the same shim runs the repository's program."""
+    write(chart("app") | {"a/": {"namePrefix": "x", "resources": ["db.yaml"]}})
+    write({"a/db.yaml": [service("db"), workload("db")]})
+    done = run("graph", ".", command=TOOLBOX, env=shims)
+    assert (done.status, done.stderr) == (0, "")
+    assert "xdb" in done.stdout
+    assert not (tmp_path / "mark").exists()
+    subprocess.run(["helm"], env=shims, check=True)
+    assert (tmp_path / "mark").exists()
+
+
+@pytest.mark.system
+def test_a_shim_without_a_global_version(shims: dict[str, str]) -> None:
+    """The error does not blame the chart."""
+    write(chart("app") | {"../home/.tool-versions": ""})
+    done = run("lint", ".", command=TOOLBOX, env=shims)
+    assert done.status == 2
+    assert "set a global version" in done.stderr
+
+
+@pytest.mark.slow
+def test_relative_kubeconfig_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """kubectl finds them, although it starts outside the repository."""
+    code = "print(os.getcwd(), os.environ['KUBECONFIG'], os.sys.argv[-1])"
+    install(tmp_path / "kubectl", code)
+    monkeypatch.setenv("KUBECONFIG", "a::/b")
+    monkeypatch.setenv("HOME", ".")
+    reply = Kubectl(("--kubeconfig=c",)).run(("api-versions",))
+    assert reply.output.split() == ["/", f"{Path.cwd()}/a:/b", f"--kubeconfig={Path.cwd()}/c"]

@@ -77,7 +77,8 @@ class Kubectl:
             raise OperatorError((Mistake("", "cannot find kubectl", remedy),))
         limits = programs.Limits(TIMEOUT_SECONDS[words[0]], MAX_MEMORY_BYTES, MAX_OUTPUT_BYTES)
         try:
-            done = programs.run([program, *words, *self.options], os.environ, limits, may_ask=True)
+            command = [program, *words, *map(_with_absolute_path, self.options)]
+            done = programs.run(command, _environment(), limits, may_ask=True)
         except programs.LimitExceeded as error:
             return Reply(error=str(error))
         except OSError as error:
@@ -89,6 +90,20 @@ class Kubectl:
         # kubectl's own message follows the lines that its libraries log.
         lines = done.errors.strip().splitlines() or [f"exit status {done.status}"]
         return Reply(error=lines[-1])
+
+
+def _with_absolute_path(option: str) -> str:
+    name, _, value = option.partition("=")
+    return f"{name}={os.path.abspath(value)}" if name == "--kubeconfig" else option
+
+
+def _environment() -> dict[str, str]:
+    """Return our variables for a kubectl that starts in another folder."""
+    variables = dict(os.environ)
+    if listing := variables.get("KUBECONFIG"):
+        files = filter(None, listing.split(os.pathsep))
+        variables["KUBECONFIG"] = os.pathsep.join(map(os.path.abspath, files))
+    return variables
 
 
 def _is_part_of_workload(resource: Object) -> bool:

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import PurePath
 from typing import TypeVar
 
+from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.system import programs
 
 from .boundary import scratch, within_limits
@@ -57,8 +58,25 @@ class Renderer:
         variables: Mapping[str, Word],
         limits: programs.Limits,
     ) -> programs.Completed:
-        """Run a program on some files, from any thread. Raises LimitExceeded and OSError."""
-        files = list(within_limits(files))
+        """Run a program on some files, from any thread. Raises LimitExceeded and OSError.
+
+        Raises OperatorError if the program fails even without any input.
+        """
+        program = str(words[0])
+        done = self._run_once(words, list(within_limits(files)), variables, limits)
+        if done.status and self._run_once([program, "--help"], [], variables, limits).status:
+            problem = f"{PurePath(program).name} does not start outside the repository"
+            remedy = "if it comes from a version manager such as mise or asdf, set a global version"
+            raise OperatorError((Mistake("", problem, remedy),))
+        return done
+
+    def _run_once(
+        self,
+        words: Sequence[Word],
+        files: list[tuple[PurePath, bytes]],
+        variables: Mapping[str, Word],
+        limits: programs.Limits,
+    ) -> programs.Completed:
         key = _fingerprint(words, files)
         return self._results.get(key, lambda: _run(words, files, variables, limits))
 
