@@ -182,13 +182,28 @@ def test_servers_need_a_trusted_certificate(web: Nginx) -> None:
         assert outcome(RemoteChart(url, "shop", "1.0.0")) is DownloadFailure.TLS
 
 
-def test_a_failure_is_not_cached(web: Nginx) -> None:
+@pytest.mark.parametrize(
+    "reply",
+    [b"<html>Please log in</html>", CHARTS["1.0.0"][:-4], tar_gz({"shop/README": ""})],
+    ids=["page", "cut", "other archive"],
+)
+def test_a_failure_is_not_cached(web: Nginx, reply: bytes) -> None:
     """After a wrong reply, the next run tries again."""
     chart = RemoteChart(web.url, "shop", "1.0.0")
-    web.write("1.0.0.tgz", "<html>Please log in</html>")
+    (web.folder / "1.0.0.tgz").write_bytes(reply)
     assert outcome(chart) is DownloadFailure.NOT_A_CHART
     publish(web, "1.0.0")
     assert outcome(chart) == "1.0.0"
+
+
+def test_a_damaged_file_in_the_cache(web: Nginx, tmp_path: Path) -> None:
+    """It counts as absent, and the next download replaces it."""
+    chart = RemoteChart(web.url, "shop", "1.0.0")
+    outcome(chart)
+    (file,) = tmp_path.glob("cache/service-precheck/charts/*")
+    file.write_bytes(file.read_bytes()[:50])
+    assert outcome(chart, may_download=False) is DownloadFailure.NOT_ALLOWED
+    assert outcome(chart) == outcome(chart, may_download=False) == "1.0.0"
 
 
 def test_a_login_stays_with_its_repository(enter: Enter) -> None:

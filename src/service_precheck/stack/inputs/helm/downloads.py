@@ -11,6 +11,7 @@ from service_precheck.stack.inputs.boundary import TooLarge, read_cached, write_
 from service_precheck.stack.inputs.once import Once
 
 from . import pull
+from .chart import ChartReader, InvalidChart
 from .pull import DownloadFailure, NotDownloaded, Repository
 from .requests import RemoteChart
 from .versions import is_exact
@@ -46,13 +47,15 @@ class Downloads:
     def _cached_or_new(self, chart: RemoteChart) -> bytes:
         file = _cache_file(chart)
         cached = read_cached(file)
+        is_pinned = chart.digest or is_exact(chart.version)
+        if cached and (is_pinned or not self.may_download) and _is_chart(cached):
+            return cached
         if not self.may_download:
-            if not cached:
-                raise NotDownloaded(DownloadFailure.NOT_ALLOWED)
-            return cached
-        if cached and (chart.digest or is_exact(chart.version)):
-            return cached
+            raise NotDownloaded(DownloadFailure.NOT_ALLOWED)
         archive = self._download(chart)
+        if not _is_chart(archive):
+            # Helm saves any reply, such as a proxy's login page or the first half of a file.
+            raise NotDownloaded(DownloadFailure.NOT_A_CHART)
         write_cached(file, archive)
         return archive
 
@@ -67,6 +70,15 @@ class Downloads:
 def _repository_with_index(url: str) -> tuple[Repository, bytes]:
     repository = pull.find_repository(url)
     return repository, pull.pull_index(repository)
+
+
+def _is_chart(archive: bytes) -> bool:
+    """Return True for a complete archive of a chart. Raises TooLarge."""
+    try:
+        ChartReader().from_archive(archive)
+    except InvalidChart:
+        return False
+    return True
 
 
 def _is_valid(chart: RemoteChart) -> bool:

@@ -27,7 +27,6 @@ LIMITS = programs.Limits(300, memory_bytes=2048 * programs.MIB, output_bytes=16 
 _OWN_ALIAS = "precheck"
 # Without any entry, Helm would ask the system's keychain.
 _NO_LOGINS = b'{"auths": {"nowhere.invalid": {}}}'
-_GZIP_START = b"\x1f\x8b"
 
 
 class DownloadFailure(Enum):
@@ -43,7 +42,7 @@ class DownloadFailure(Enum):
     RATE_LIMIT = "the server limits its downloads; try again later"
     TAG = "Helm needs a version, a range or a digest, not another tag"
     ABSENT = "the server lacks this chart or version"
-    NOT_A_CHART = "the reply is not a chart"
+    NOT_A_CHART = "the reply is not a complete chart"
     LIMIT = "the download is too slow or too large"
     DISK = "the cache or the temporary folder is not writable"
     OTHER = "the download fails; helm pull shows the details"
@@ -154,9 +153,6 @@ def _pull(words: list[str], folder: Path, settings: Mapping[str, Path]) -> bytes
         archive = read_output(destination, "*")
     if done.status or archive is None:
         raise NotDownloaded(_failure_in(done))
-    if not archive.startswith(_GZIP_START):
-        # Helm saves any reply, such as a proxy's login page.
-        raise NotDownloaded(DownloadFailure.NOT_A_CHART)
     return archive
 
 
