@@ -107,6 +107,18 @@ def test_hostile_archives(packed: bytes, problem: str) -> None:
     assert problem in read_stacks(["app"]).broken[0].problem
 
 
+def test_dependencies_share_one_budget(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each of them links to the same small archive, which fits into the memory only twice."""
+    monkeypatch.setattr("service_precheck.stack.inputs.helm.finder.MAX_TOTAL_BYTES", 5 << 20)
+    Path("big.tgz").write_bytes(archive(chart("big") | {"big/zeros": bytes(2 << 20)}))
+    for name in "abc":
+        write(chart(name) | {f"{name}/charts/.keep": ""})
+        Path(name, "charts/big.tgz").symlink_to("../../big.tgz")
+    dependencies = [{"name": name, "repository": f"file://../{name}"} for name in "abc"]
+    (broken,) = read(chart("app", dependencies=dependencies), "app").broken
+    assert "all charts together exceed 5 MiB" in broken.problem
+
+
 def test_a_link_in_an_archive() -> None:
     """It leads nowhere."""
     link = tarfile.TarInfo("app/link")

@@ -76,6 +76,11 @@ class Chart:
         """True if the cluster gets another version."""
         return bool(self.replaces) and not self.is_missing
 
+    @property
+    def size(self) -> int:
+        """The bytes in the files of this chart and its subcharts."""
+        return sum(len(data) for chart in self.family() for data in chart.files.values())
+
     def family(self) -> Iterator[Chart]:
         """Yield this chart, and its subcharts at all levels."""
         yield self
@@ -86,9 +91,10 @@ class Chart:
 class ChartReader:
     """Reads one chart, whose subcharts share its limits. The methods raise OSError."""
 
-    def __init__(self) -> None:
+    def __init__(self, max_bytes: int = MAX_SCRATCH_BYTES) -> None:
         self._entries_left = MAX_SCRATCH_FILES
-        self._bytes_left = MAX_SCRATCH_BYTES
+        self._max_bytes = max_bytes
+        self.bytes_read = 0
         self._outside: list[Path] = []
 
     def from_folder(self, folder: Path, boundary: Boundary) -> Chart:
@@ -155,7 +161,7 @@ class ChartReader:
     def _unpack(self, archive: bytes) -> Iterator[tuple[str, bytes]]:
         # tarfile would inflate a header of any size.
         with gzip.GzipFile(fileobj=io.BytesIO(archive)) as stream:
-            inflated = stream.read(self._bytes_left + 1)
+            inflated = stream.read(self._max_bytes - self.bytes_read + 1)
         self._count(len(inflated))
         with tarfile.TarFile(fileobj=io.BytesIO(inflated)) as members:
             for member in members:
@@ -169,8 +175,8 @@ class ChartReader:
 
     def _count(self, size: int) -> None:
         self._entries_left -= 1
-        self._bytes_left -= size
-        if self._entries_left < 0 or self._bytes_left < 0:
+        self.bytes_read += size
+        if self._entries_left < 0 or self.bytes_read > self._max_bytes:
             raise TooLarge
 
 

@@ -46,6 +46,9 @@ def cleaned(files: Mapping[str, bytes]) -> dict[str, bytes]:
             continue
         if name.startswith("crds/") and not reads_crds:
             continue
+        if name not in templates and b"{{" not in data:
+            kept[name] = data
+            continue
         # This encoding keeps any bytes as they are.
         source = data.decode("latin-1")
         if name in templates and has_only_crds(source):

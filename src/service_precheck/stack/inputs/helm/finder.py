@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import threading
+import traceback
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from itertools import islice
 from pathlib import Path
 
 from service_precheck.kubernetes.objects import Json, parts, text
-from service_precheck.stack.inputs.boundary import Boundary
+from service_precheck.stack.inputs.boundary import MAX_SCRATCH_BYTES, Boundary
 from service_precheck.stack.inputs.documents import dump
 from service_precheck.stack.inputs.manifests import CHART_FILE
 from service_precheck.stack.inputs.once import Once
@@ -21,6 +23,8 @@ from .requests import RemoteChart
 from .versions import allows
 
 MAX_SUBCHARTS = 500
+# All charts of a run stay in memory. A typical one needs less than 1 MiB.
+MAX_TOTAL_BYTES = 256 << 20
 # The stand-in for a missing dependency renders this kind, unless the values turn it off.
 MISSING_KIND = "PrecheckMissingChart"
 
@@ -32,6 +36,8 @@ class ChartFinder:
         self._downloads = downloads
         self._boundary = boundary
         self._library = library
+        self._bytes_left = MAX_TOTAL_BYTES
+        self._lock = threading.Lock()
         # The keys include the depth, so that a chart that needs itself never waits for itself.
         self._locals = Once[tuple[Path, Boundary, int], Chart]()
         self._remotes = Once[tuple[RemoteChart, int], Chart]()
@@ -56,9 +62,9 @@ class ChartFinder:
 
     def _read(self, path: Path, boundary: Boundary, depth: int) -> Chart:
         if boundary.is_file(path):
-            chart = ChartReader().from_archive(boundary.read(path))
+            chart = self._within_budget(lambda reader: reader.from_archive(boundary.read(path)))
         elif boundary.is_file(path / CHART_FILE):
-            chart = ChartReader().from_folder(path, boundary)
+            chart = self._within_budget(lambda reader: reader.from_folder(path, boundary))
         else:
             raise InvalidChart(f"there is no {CHART_FILE} at its path")
         return self._with_dependencies(chart, boundary, depth)
@@ -74,7 +80,24 @@ class ChartFinder:
             archive = self._downloads.archive(wanted)
         except NotDownloaded as error:
             return at_hand or _stand_in(wanted, error.reason)
-        return self._with_dependencies(ChartReader().from_archive(archive), self._boundary, depth)
+        chart = self._within_budget(lambda reader: reader.from_archive(archive))
+        return self._with_dependencies(chart, self._boundary, depth)
+
+    def _within_budget(self, read: Callable[[ChartReader], Chart]) -> Chart:
+        """Read one chart at a time, with the memory that the others have left."""
+        with self._lock:
+            reader = ChartReader(min(self._bytes_left, MAX_SCRATCH_BYTES))
+            try:
+                chart = read(reader)
+            except OSError as error:
+                # We keep the error for later requests, but not the data in its traceback.
+                traceback.clear_frames(error.__traceback__)
+                if reader.bytes_read > self._bytes_left:
+                    problem = f"all charts together exceed {MAX_TOTAL_BYTES >> 20} MiB"
+                    raise InvalidChart(problem) from None
+                raise
+            self._bytes_left -= chart.size
+            return chart
 
     def _from_library(self, wanted: RemoteChart, depth: int) -> Chart | None:
         if self._library is None:
