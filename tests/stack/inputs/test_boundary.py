@@ -13,9 +13,10 @@ import pytest
 
 from service_precheck.cli import graph, lint, suggest, verbs
 from service_precheck.core.errors import OperatorError
+from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import read_stacks
-from tests.bed.process import SOURCE, TOOLBOX, run
+from tests.bed.process import SOURCE, TOOLBOX, need_root, run
 from tests.stack.builders import service, shell, with_pod, workload
 from tests.stack.inputs.trees import flux, read, services, write
 
@@ -163,3 +164,15 @@ def test_the_home_of_a_gate(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os.path, "isfile", isfile)
     assert lint.run(["."], {}) == 0
     assert "/elsewhere" not in str(isfile.mock_calls)
+
+
+@pytest.mark.system
+def test_root_keeps_the_owner() -> None:
+    """An edited file keeps its own. New files and folders get that of their parent."""
+    need_root("to change owners")
+    write({"old": "text"})
+    os.chown(".", 1000, 1001)
+    os.chown("old", 2000, 2001)
+    Boundary(["."]).write({Path.cwd() / name: b"new" for name in ("old", "new/file")})
+    owners = [(status.st_uid, status.st_gid) for status in map(os.stat, ("old", "new", "new/file"))]
+    assert owners == [(2000, 2001), (1000, 1001), (1000, 1001)]

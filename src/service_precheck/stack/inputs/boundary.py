@@ -15,7 +15,7 @@ import shutil
 import sys
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path, PurePath
 
 from service_precheck.core.errors import Mistake, OperatorError
@@ -153,6 +153,7 @@ class Boundary:
         if not file.parent.exists():
             file.parent.mkdir()
             undo.callback(file.parent.rmdir)
+            _copy_owner(file.parent.parent, file.parent)
         if file.exists():
             previous = file.read_bytes()
             _replace(file, data)
@@ -163,12 +164,15 @@ class Boundary:
 
 
 def _replace(file: Path, data: bytes) -> None:
-    """Give a file its new content in one step, and keep its mode."""
+    """Give a file its new content in one step, and keep its mode and its owner."""
     with tempfile.TemporaryDirectory(prefix=".precheck-", dir=file.parent) as folder:
         new = Path(folder, "new")
         new.write_bytes(data)
         if file.exists():
+            _copy_owner(file, new)
             shutil.copymode(file, new)
+        else:
+            _copy_owner(file.parent, new)
         new.replace(file)
 
 
@@ -177,6 +181,15 @@ def read_named(given: str) -> bytes:
     boundary = Boundary([given])
     with _as_mistake(given, "read"):
         return boundary.read(boundary.operands[0])
+
+
+def _copy_owner(source: Path, target: Path) -> None:
+    """Keep root, as in a container, from taking over a user's files."""
+    if sys.platform != "win32" and os.geteuid() == 0:
+        status = source.stat()
+        # Even root may lack this right, as on NFS.
+        with suppress(OSError):
+            os.chown(target, status.st_uid, status.st_gid)
 
 
 def write_named(given: str, data: bytes) -> None:
