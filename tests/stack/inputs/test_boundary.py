@@ -6,6 +6,7 @@ import ast
 import json
 import os
 import re
+import signal
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -176,3 +177,24 @@ def test_root_keeps_the_owner() -> None:
     Boundary(["."]).write({Path.cwd() / name: b"new" for name in ("old", "new/file")})
     owners = [(status.st_uid, status.st_gid) for status in map(os.stat, ("old", "new", "new/file"))]
     assert owners == [(2000, 2001), (1000, 1001), (1000, 1001)]
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT, signal.SIGHUP])
+def test_a_signal_while_writing(number: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It arrives just after each rename, and takes effect only when all files are complete."""
+    rename = Path.replace
+
+    def interrupted(source: Path, target: Path) -> None:
+        rename(source, target)
+        signal.raise_signal(number)
+
+    write({"old": "text"})
+    names = ("new/file", "old")
+    monkeypatch.setattr(Path, "replace", interrupted)
+    previous = signal.signal(number, signal.default_int_handler)
+    try:
+        with pytest.raises(KeyboardInterrupt):
+            Boundary(["."]).write({Path.cwd() / name: b"new" for name in names})
+    finally:
+        signal.signal(number, previous)
+    assert [Path(name).read_bytes() for name in names] == [b"new", b"new"]

@@ -19,6 +19,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path, PurePath
 
 from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.system import signals
 from service_precheck.targets.masking import mask
 
 STDIN = Path("-")
@@ -141,7 +142,7 @@ class Boundary:
 
     def write(self, files: Mapping[Path, bytes]) -> None:
         """Create or replace all of these files in their order, or none. Raises OperatorError."""
-        with ExitStack() as undo:
+        with signals.postponed(), ExitStack() as undo:
             for file, data in files.items():
                 with _as_mistake(os.path.relpath(file), "write"):
                     self._write(file, data, undo)
