@@ -183,6 +183,16 @@ def test_values_from_secrets(capsys: pytest.CaptureFixture[str]) -> None:
             assert "masked" not in output.lower()
 
 
+def test_keys_that_only_end_like_an_address() -> None:
+    """The chart gets the values of real hosts and ports, and no others."""
+    addresses = {"port": 5432, "dbPort": "5432", "PGHOST": "db", "redishost": "cache"}
+    others = {"support": 4711, "TRANSPORT": "4711", "ghost": SECRET, "observer": "pin:4711"}
+    secret = manifest("Secret", "set", stringData={"values.yaml": json.dumps(addresses | others)})
+    objects = [helm_release("shop", valuesFrom=FROM_SECRET), secret]
+    inputs = read(chart("app", echo()) | {"all.yaml": objects})
+    assert echoes(inputs) == {"shop": addresses | dict.fromkeys(others, "$(MASKED)")}
+
+
 @pytest.mark.parametrize(
     ("name", "is_in_secret", "values"),
     [

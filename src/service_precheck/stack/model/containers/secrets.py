@@ -68,7 +68,8 @@ class SecretValue:
         """Return the value of the variable `name` as a port, hosts or `SCHEME://HOSTS`, or ""."""
         if self.key.lower().endswith(("host", "port")) and not SECRET_NAME.search(name):
             name = self.key
-        meaning, value = key_named(name).meaning, self._text.strip()
+        key, value = key_named(name), self._text.strip()
+        meaning = Meaning.OTHER if key.is_doubtful else key.meaning
         if meaning in (Meaning.LOGIN, Meaning.UNUSED) or SECRET_NAME.search(name):
             return ""
         if url := _URL.fullmatch(value):

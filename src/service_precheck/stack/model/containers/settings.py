@@ -46,6 +46,8 @@ _HOST_KEY = re.compile(
     r"s?(?:_list)?(?P<number>_?\d{1,3})?"
 )
 _PORT_KEY = re.compile(r"(?P<stem>.*?)_?port(?:_number|_value)?(?P<number>_?\d{1,3})?")
+# People write these without a separator, as in `PGHOST`.
+_JOINED_PREFIX = re.compile(rf"(?:db|pg|sql|mail|smtp|{SERVER_SCHEME.pattern})$")
 _LOGIN_KEY = re.compile(
     r"(?:pass(?:word|wd|phrase)?|pwd?|secret|token|key|salt|auth|credential|user(?:_?name)?|login"
     r"|^u|^chown)s?(?:_\d+)?$|passw(?!.*(?:host|port|url|addr))"
@@ -107,11 +109,15 @@ class Meaning(Enum):
 
 @dataclass(frozen=True)
 class Key:
-    """The name of a setting. A host and its port have the same `stem`, such as `db`."""
+    """The name of a setting. A host and its port have the same `stem`, such as `db`.
+
+    is_doubtful: True if it may only end like an address, as `support` and `ghost` do.
+    """
 
     name: str
     meaning: Meaning
     stem: str = ""
+    is_doubtful: bool = False
 
 
 @dataclass(frozen=True)
@@ -144,7 +150,9 @@ def key_named(name: str) -> Key:
         return Key(name, Meaning.HOST, name)
     for meaning, pattern in ((Meaning.HOST, _HOST_KEY), (Meaning.PORT, _PORT_KEY)):
         if match := pattern.fullmatch(snake):
-            return Key(name, meaning, "".join(match.groups("")))
+            is_word = not match["stem"] or snake[match.end("stem")] == "_"
+            is_doubtful = not is_word and not _JOINED_PREFIX.search(match["stem"])
+            return Key(name, meaning, "".join(match.groups("")), is_doubtful)
     if _LOGIN_KEY.search(snake):
         return Key(name, Meaning.LOGIN)
     return Key(name, Meaning.NAME if _NAME_KEY.search(snake) else Meaning.OTHER)
