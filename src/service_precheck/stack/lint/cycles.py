@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from service_precheck.stack.lint.connections.lookups import is_connection
 from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.needs.edges import Edge, wait_edges
+from service_precheck.stack.model.needs.migrations import waits_for_schema
 from service_precheck.stack.model.needs.waits import ContainerWait, required_targets
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.releases import Release
@@ -73,6 +74,8 @@ def _reason(link: Link) -> str:
     what = short_form(wait.node)
     if wait.where in PROBES:
         return f"the {wait.where} of {name} needs {what}"
+    if waits_for_schema(wait.node):
+        return f"{name} waits for a migration"
     if wait.is_gate:
         return f"{name} waits for {what}"
     return f"{name} waits for {what} (container {wait.container})"

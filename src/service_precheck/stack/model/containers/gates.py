@@ -39,6 +39,7 @@ _OPTION_NAME_VARIABLE = re.compile(f"#[^#=]*{REFERENCE.pattern}")
 _NAMED_VARIABLE = re.compile(r"-env=([^#,)\s]+)")
 # A variable in a form that the parser accepts almost anywhere.
 _STAND_IN = re.compile(r"___([\w.-]+?)___")
+_MADE_UP_URL = "postgresql://user@host/database"
 
 # The text of a target, and its place.
 _Entry = tuple[str, str]
@@ -51,6 +52,8 @@ class GateCall:
     `unknown` contains the variables in its targets that may be set, but whose values are unknown.
     `partial` contains the targets with such variables whose hosts and ports are known anyway.
     `excused` contains the problems with variables that `#on-timeout=start` turns into warnings.
+    `hidden_urls` contains each target like `env(URL)#column=...` whose variable is unknown, after
+    the name of this variable. Only its options are real.
     """
 
     options: dict[str, object]
@@ -59,6 +62,7 @@ class GateCall:
     unknown: tuple[str, ...]
     partial: tuple[Node, ...]
     excused: tuple[Mistake, ...] = ()
+    hidden_urls: tuple[tuple[str, Target], ...] = ()
 
     @property
     def leaves(self) -> list[Target]:
@@ -206,7 +210,17 @@ class _Reader:
             return GateCall(options, (), tuple(shown), unknown, ())
         if rejections:
             targets = _valid(known, self._values)
-        return GateCall(options, targets, tuple(mistakes), unknown, tuple(partial), excused)
+        urls = tuple(self._hidden_urls(unknown, made_up))
+        return GateCall(options, targets, tuple(mistakes), unknown, tuple(partial), excused, urls)
+
+    def _hidden_urls(
+        self, unknown: tuple[str, ...], made_up: dict[str, str]
+    ) -> Iterator[tuple[str, Target]]:
+        for text, place in self._entries:
+            start = REFERENCE.fullmatch(text.partition("#")[0])
+            if start and start[1] in unknown:
+                nodes, _ = _parse([(text, place)], made_up | {start[1]: _MADE_UP_URL})
+                yield from ((start[1], node) for node in nodes if isinstance(node, Target))
 
     def _mistakes_in_options(self) -> list[Mistake]:
         found = (mistake for mistake in self._parsed.mistakes if not mistake.is_unset)

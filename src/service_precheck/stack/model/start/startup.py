@@ -19,6 +19,7 @@ from typing import NamedTuple, cast
 from service_precheck.protocols.kube.options import Spec, names_cluster
 from service_precheck.stack.model.graphs import components, reachable_from_any
 from service_precheck.stack.model.names.targets import object_of
+from service_precheck.stack.model.needs.migrations import awaited_migrations
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
@@ -186,6 +187,11 @@ class Startup:
             held = _held_back(wait, workload)
             if wait.is_sure and held:
                 needs.append((held, Need([self._to_pass(wait.node, wait, workload)], reason=wait)))
+        for wait, migrators in awaited_migrations(workload, self.stack):
+            if held := _held_back(wait, workload):
+                # A pod may migrate before its own waits, so its existence is enough.
+                pods = [stages(migrator, Milestone.ADDRESS)[0] for migrator in migrators]
+                needs.append((held, Need([Need(pods)], reason=wait)))
         before: Stage | None = None
         for pod in workload.pod_names or ("",):
             address, started, ready = (Stage(workload, milestone, pod) for milestone in Milestone)
