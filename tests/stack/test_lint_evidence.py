@@ -324,3 +324,34 @@ def test_the_cost_of_a_shared_service_is_linear() -> None:
 
     _imports, few, many = map(calls, (2, 20, 80))
     assert many < 4.15 * few
+
+
+@pytest.mark.parametrize(
+    ("targets", "variables", "expected"),
+    [
+        (["old:5432"], {}, "error missing: wait for shop-data:5432 instead"),
+        (["postgresql://old#timeout=4m#on-timeout=start"], {}, "error missing: wait for shop-data"),
+        (["old:5432#optional"], {}, "warning missing: wait for shop-data"),
+        (["old:80"], {"API_URL": "http://api"}, "warning missing: wait for api:80"),
+        (["old:6379"], {}, "warning missing: create it"),
+        (["old:5432", "shop-data:5432"], {}, "warning missing: create it"),
+        (["old:5432"], {"REPORTS_DB_HOST": "old"}, "warning missing: create it"),
+        (["db.example.com:5432"], {}, ""),
+    ],
+)
+def test_a_renamed_service(targets: list[str], variables: dict[str, str], expected: str) -> None:
+    """It is an error if the application has moved to another database that no gate waits for."""
+    application = shell("serve", DB_HOST="shop-data", **variables)
+    web = with_pod(workload("web", *targets), containers=[application])
+    database = workload("shop-data"), service("shop-data", ports=[{"port": 5432}])
+    assert_verdict(expected, web, *database, workload("api"), service("api"))
+
+
+def test_an_old_host_that_a_secret_may_hide() -> None:
+    """The application may use both databases."""
+    application = shell("serve", DB_HOST="store", DB_PORT="5432")
+    source = {"secretKeyRef": {"name": "reports", "key": "url"}}
+    application["env"].append({"name": "REPORTS_DATABASE_URL", "valueFrom": source})
+    web = with_pod(workload("web", "old:5432"), containers=[application])
+    database = workload("store"), service("store", ports=[{"port": 5432}])
+    assert_verdict("warning missing: wait for store:5432", web, *database)

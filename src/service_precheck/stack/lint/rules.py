@@ -12,6 +12,7 @@ from service_precheck.stack.lint.gates.arguments import check_arguments
 from service_precheck.stack.lint.gates.charts import check_chart_gates
 from service_precheck.stack.lint.gates.passwords import check_passwords
 from service_precheck.stack.lint.gates.programs import check_programs
+from service_precheck.stack.lint.gates.renamed import renamed_service
 from service_precheck.stack.lint.gates.sources import check_sources
 from service_precheck.stack.lint.upgrades.check import check_upgrades
 from service_precheck.stack.model.containers.resolved import resolved_containers
@@ -60,6 +61,10 @@ def _all(startup: Startup) -> Iterator[Finding]:
 def _of_edge(workload: Workload, edge: Edge, stack: Stack) -> Iterator[Finding]:
     if edge.names_object:
         found = check_object(workload, edge, stack)
+    elif renamed := renamed_service(workload, edge, stack):
+        # Even with a timeout, this gate delays every start, and protects nothing.
+        yield renamed
+        return
     else:
         found = check_connection(edge, stack)
     for finding in found:
