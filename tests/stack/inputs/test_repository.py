@@ -12,6 +12,7 @@ from service_precheck.core.errors import OperatorError
 from service_precheck.stack.inputs.gaps import Unseen
 from tests.bed.process import call
 from tests.stack.builders import service, workload
+from tests.stack.inputs.helm.charts import SOURCES, helm_release
 from tests.stack.inputs.trees import flux, manifest, read, services, write
 
 OVERLAYS = {
@@ -120,7 +121,25 @@ def test_folders_that_include_each_other() -> None:
     assert [broken.problem for broken in inputs.broken] == ["it includes itself through a"]
 
 
-@pytest.mark.parametrize("more", [{".git/HEAD": ""}, {"apps/prod/a.yaml": service("a")}])
+@pytest.mark.parametrize("has_own_paths", [False, True])
+def test_a_flux_tenant(has_own_paths: bool) -> None:
+    """The source flux-system is the platform's repository, so its paths are only not read."""
+    releases = [flux("db", "./apps/database"), helm_release("queue", "./charts/queue")]
+    releases += [flux("web", "./apps/web", "team")] * has_own_paths
+    files = {".git/HEAD": "", "flux/all.yaml": releases, "apps/web/a.yaml": service("web")}
+    inputs = read(files, "flux")
+    assert inputs.broken == []
+    assert list(inputs.unseen) == [Unseen.UNAVAILABLE, Unseen.SOURCE]
+    assert list(services(inputs).values()) == [["web"] * has_own_paths]
+
+
+@pytest.mark.parametrize(
+    "more",
+    [
+        {"apps/prod/a.yaml": service("a")},
+        {".git/HEAD": "", "g.yaml": manifest("GitRepository", "flux-system", SOURCES)},
+    ],
+)
 def test_a_mistyped_flux_path(more: dict[str, object]) -> None:
     """It is an error, unless the source includes other repositories."""
     (broken,) = read({"f.yaml": flux("a", "./apps/prdo"), **more}).broken

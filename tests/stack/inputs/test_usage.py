@@ -64,7 +64,7 @@ def test_the_files_of_other_tools() -> None:
 def test_retired_applications(folder: str) -> None:
     """They are neither stacks nor errors, unless the user names their folder."""
     retired = {f"{folder}/{name}": content for name, content in DB.items()}
-    retired[f"{folder}/sync.yaml"] = flux("gone", "./db/gone")
+    retired[f"{folder}/sync.yaml"] = [flux("db", "./db"), flux("gone", "./db/gone")]
     inputs = read(DB | FLUX | retired)
     assert (services(inputs), inputs.broken) == ({"clusters/prod": ["db"]}, [])
     assert lint.run([".", folder], {}) == 2

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path, PurePosixPath
 
+from service_precheck.core.errors import similar
 from service_precheck.kubernetes.objects import text
 from service_precheck.stack.inputs.boundary import STDIN, Boundary, git_root
 from service_precheck.stack.model.api.documents import Document
@@ -41,6 +42,19 @@ def find_folder(path: PurePosixPath, entry: Path, boundary: Boundary) -> Path | 
             if folder.is_relative_to(root or top):
                 return folder
     return None
+
+
+def has_lookalike(path: PurePosixPath, top: Path, boundary: Boundary) -> bool:
+    """Return True if a path exists below `top`, or its first missing name resembles a folder."""
+    folder = top
+    for name in path.parts:
+        if not boundary.is_folder(folder / name):
+            try:
+                return bool(similar(name, boundary.entries(folder)[0]))
+            except OSError:
+                return False
+        folder /= name
+    return True
 
 
 def _possible_tops(

@@ -17,7 +17,7 @@ from service_precheck.stack.inputs.kustomize.paths import has_placeholder
 from service_precheck.stack.inputs.manifests import CHART_FILE
 from service_precheck.stack.model.api.documents import Document
 
-from .folders import BOOTSTRAP, find_folder
+from .folders import BOOTSTRAP, find_folder, has_lookalike
 
 
 class ChartSources:
@@ -80,7 +80,11 @@ class ChartSources:
         if folder and self._boundary.is_file(folder / file.name):
             return folder / file.name if file == path else folder
         root = git_root(self._entry)
-        return root / path if root and source_name == BOOTSTRAP else None
+        if root is None or source_name != BOOTSTRAP:
+            return None
+        # In a tenant's repository, this source is that of the platform, and is not defined.
+        is_defined = ("GitRepository", BOOTSTRAP) in self._sources
+        return root / path if is_defined or has_lookalike(path, root, self._boundary) else None
 
 
 def _oci_chart(spec: Json) -> RemoteChart:

@@ -13,7 +13,7 @@ from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Reference
 
 from .artifacts import GeneratedArtifact
-from .folders import BOOTSTRAP, cluster_folder, find_folder, path_of
+from .folders import BOOTSTRAP, cluster_folder, find_folder, has_lookalike, path_of
 
 _KUSTOMIZATION = "kustomization.kustomize.toolkit.fluxcd.io"
 
@@ -74,18 +74,33 @@ class FluxSources:
             return False
         if source in self.documents and parts(self.documents[source].manifest, "spec", "include"):
             return False
-        return self._own_path(release) is not None
+        if self._own_path(release) is None:
+            return False
+        if source.name != BOOTSTRAP or source in self.documents:
+            return True
+        # In a tenant's repository, this source is that of the platform.
+        paths_here = self._paths_here(kustomizations(self.documents.values()))
+        return source in paths_here or has_lookalike(path, top, self._boundary)
 
     def _likely_home(self, releases: list[Document]) -> Reference | None:
-        """Return the source for this repository: Flux's own, or that with the most paths here."""
+        """Return the source for this repository: that with the most paths here, or Flux's own.
+
+        Flux's own wins if the files define it. Otherwise, it may be the source of a platform.
+        """
+        own = [source for source in map(_source, releases) if source.name == BOOTSTRAP]
+        if own and own[0] in self.documents:
+            return own[0]
+        counts = self._paths_here(releases)
+        return max((*own, *counts), key=counts.__getitem__, default=None)
+
+    def _paths_here(self, releases: list[Document]) -> Counter[Reference]:
+        """Count the paths of each source that exist in this repository."""
         counts = Counter[Reference]()
         for release in releases:
-            source, path = _source(release), path_of(release)
-            if source.name == BOOTSTRAP:
-                return source
+            path = path_of(release)
             if path.parts and find_folder(path, self._entry, self._boundary):
-                counts[source] += 1
-        return max(counts, key=counts.__getitem__, default=None)
+                counts[_source(release)] += 1
+        return counts
 
     def _top_without_git(self) -> Path | None:
         """Return the folder in which the paths start, by a path that exists or by convention."""
