@@ -65,6 +65,7 @@ _NOTES_BEFORE_PLACES = {
     Unseen.UNLISTED: "skipped {n} manifest{s} that no kustomization lists:",
     Unseen.UNBUILT: "cannot fully render {n} folder{s} without the skipped parts:",
     Unseen.COMPOSE: "skipped {n} Compose file{s}:",
+    Unseen.HELMFILE: "{n} helmfile{s} not read; pipe helmfile template into {program} - instead:",
 }
 
 

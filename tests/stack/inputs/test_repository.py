@@ -304,3 +304,13 @@ def test_a_compose_file_leads_to_the_guide(
     done = call(subcommand, str(tmp_path / operand))
     assert done.status == 2
     assert "to add a gate to a Compose file, see " in done.stderr
+
+
+@pytest.mark.parametrize("name", ["helmfile.yaml", "helmfile.yaml.gotmpl", "helmfile.d/db.yaml"])
+def test_a_helmfile_is_not_read(name: str) -> None:
+    """A note names it, even if it is not valid YAML. A manifest may have a similar name."""
+    helmfile = "releases:\n{{ range .Values.all }}\n  - name: {{ . }}\n{{ end }}\n"
+    inputs = read({name: helmfile, "helmfile-plugin.yaml": service("db")})
+    assert (inputs.unseen, inputs.broken) == ({Unseen.HELMFILE: [name]}, [])
+    assert list(services(inputs).values()) == [["db"]]
+    assert read({}, name).unseen == inputs.unseen

@@ -49,6 +49,7 @@ class Unseen(Enum):
     UNLISTED = auto()
     UNBUILT = auto()
     COMPOSE = auto()
+    HELMFILE = auto()
 
 
 @dataclass(frozen=True)

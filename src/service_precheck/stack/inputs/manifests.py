@@ -27,6 +27,7 @@ COMPOSE_FILES = ("compose.yaml", "compose.yml", "docker-compose.yml", "docker-co
 SKIPPED_FOLDERS = {".terraform", ".venv", "node_modules"}
 _CHART_FOLDERS = {"charts", "ci", "crds", "files", "templates", "tests"}
 _MANIFEST = re.compile(r'^(apiVersion|kind):|^ {0,4}(\{ *"?|\t?")apiVersion"? *:', re.MULTILINE)
+_HELMFILE = re.compile(r"/helmfile(\.d/[^/]+|[^/]*)\.ya?ml(\.gotmpl)?$")
 # The markup of Go templates, Jinja, ERB and envsubst.
 _MARKUP = re.compile(r"\{[{%#]|<%|%\{|^ *\$", re.MULTILINE)
 # How a value from SOPS starts, as text and in base64.
@@ -79,6 +80,8 @@ class ManifestFiles:
                 source = decoded(self.boundary.read(path))
             except OSError as error:
                 return Content([], {path}, {self.broken(path, error)})
+            if _HELMFILE.search(path.as_posix()) and not _MANIFEST.search(source):
+                return Content(gaps={Gap(Unseen.HELMFILE, self.name(path))})
             if not is_manifest and _is_unrelated(path, source):
                 return Content()
             content = self._contents[path] = self._parse(source, path)
@@ -124,7 +127,8 @@ class ManifestFiles:
                 if name in KUSTOMIZATIONS:
                     continue
                 file = folder / name
-                if file.suffix in SUFFIXES and self.boundary.is_file(file):
+                is_wanted = file.suffix in SUFFIXES or _HELMFILE.search(file.as_posix())
+                if is_wanted and self.boundary.is_file(file):
                     yield self.boundary.resolve(file)
                 elif file.suffix in (*SUFFIXES, "") and not self.boundary.contains(file):
                     gaps.add(Gap(Unseen.OUTSIDE, self.name(file)))
