@@ -314,3 +314,16 @@ def test_a_helmfile_is_not_read(name: str) -> None:
     assert (inputs.unseen, inputs.broken) == ({Unseen.HELMFILE: [name]}, [])
     assert list(services(inputs).values()) == [["db"]]
     assert read({}, name).unseen == inputs.unseen
+
+
+def test_a_submodule_that_git_has_not_fetched() -> None:
+    """Its paths are not read. They are errors only if the submodule is there, and lacks them."""
+    Path("shared").mkdir()
+    files = {
+        ".git/HEAD": "",
+        ".gitmodules": '[submodule "shared"]\n\tpath = shared\n',
+        "flux.yaml": [flux("a", "./a"), flux("b", "./shared/b")],
+        "a/": {"resources": ["../shared/base"]},
+    }
+    assert read(files).broken == []
+    assert len(read({"shared/README": ""}).broken) == 2

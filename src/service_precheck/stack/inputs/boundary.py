@@ -2,7 +2,8 @@
 
 The boundary contains the Git repository of each path that the user names. Without git, it contains
 the working directory and the path itself. It never contains `.git`, and a link counts as the place
-that it leads to. Other programs get only a copy, in a `scratch` folder.
+that it leads to. A submodule that git has not fetched is outside, too. Other programs get only a
+copy, in a `scratch` folder.
 
 We assume that nobody changes the files during a run.
 """
@@ -11,6 +12,7 @@ from __future__ import annotations
 
 import errno
 import os
+import re
 import shutil
 import sys
 import tempfile
@@ -26,6 +28,7 @@ STDIN = Path("-")
 # Folders that include each other twice double the size of a copy at each level.
 MAX_SCRATCH_FILES = 10_000
 MAX_SCRATCH_BYTES = 128 << 20
+_SUBMODULE = re.compile(r"^[ \t]*path *=(.+)", re.MULTILINE)
 
 
 class BeyondBoundary(OSError):
@@ -56,12 +59,24 @@ class Boundary:
         self._pending = pending or {}
         self._pending_folders = {file.parent for file in self._pending}
         self._roots: set[Path] = set()
+        self._absent_submodules: set[Path] = set()
         self._streams: set[Path] = set()
         self._resolved: dict[Path, Path] = {}
         self.operands: list[Path] = []
         for given in named:
             with _as_mistake(given, "read"):
                 self.operands.append(self._admit(given))
+        for root in self._roots:
+            with suppress(OSError):
+                self._add_absent_submodules(root)
+
+    def _add_absent_submodules(self, root: Path) -> None:
+        listing = self.read(root / ".gitmodules").decode(errors="replace")
+        for name in _SUBMODULE.findall(listing):
+            folder = root / name.strip()
+            if self.is_folder(folder) and not os.listdir(folder):
+                self._absent_submodules.add(folder)
+        self._resolved.clear()
 
     def _admit(self, given: str) -> Path:
         if given == "-":
@@ -88,6 +103,8 @@ class Boundary:
         if path not in self._resolved:
             found = _real(path)
             if _is_in_git(found) or not any(map(found.is_relative_to, self._roots)):
+                raise BeyondBoundary
+            if any(map(found.is_relative_to, self._absent_submodules)):
                 raise BeyondBoundary
             self._resolved[path] = found
         return self._resolved[path]
