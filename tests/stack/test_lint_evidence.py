@@ -51,6 +51,11 @@ def configured(**variables: str) -> Json:
     ("client", "expected"),
     [
         (looping("nslookup store"), "warning name-only: wait for store:6432"),
+        (looping("nslookup store >/dev/null 2>&1"), "warning name-only"),
+        (looping("nslookup store 2>errors | grep Address"), "warning name-only"),
+        (looping("getent hosts store >> /tmp/servers"), ""),
+        (looping("getent hosts store | cut -d' ' -f1 > /tmp/address"), ""),
+        (looping("ADDRESS=$(getent hosts store)"), ""),
         (looping("nslookup store && nc -z store 6432"), ""),
         (with_pod(workload("web"), initContainers=[shell("getent hosts store > /ip")]), ""),
         (looping("pg_isready -h store"), "warning port: use 6432"),

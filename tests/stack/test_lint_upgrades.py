@@ -288,3 +288,10 @@ def test_members_may_count_each_other(client: str, warnings: int) -> None:
     manifests = [three(target)] if client == "zk" else [three(), workload(client, target)]
     everything = findings(graph_of(*manifests, headless("zk", early=True)))
     assert [finding.rule for finding in everything] == [Rule.QUORUM] * warnings
+
+
+def test_the_cluster_ips_of_all_members() -> None:
+    """Their names resolve while a member is down."""
+    names = [f"zk-announce-{number}" for number in range(3)]
+    script = "\n".join(f"until getent hosts {name} >> /servers; do sleep 1; done" for name in names)
+    assert found(scripted(script), *(service(name, "zk") for name in names)) == []

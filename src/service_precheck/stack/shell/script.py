@@ -31,6 +31,7 @@ DEV_TCP = "/dev/tcp"
 _WRAPPER = re.compile(r"busybox|dumb-init|env|exec|nohup|npx|retry\w*|sudo|time|timeout|tini")
 _WRAPPER_OPTION = re.compile(r"[-\d$]|\w+=|[A-Z]+$")
 _ENDLESS = re.compile(r"true|:|sleep \S+|\[ (?:1|true) \]")
+_TO_FILE = re.compile(r"[1&]?>>?+ *+(?!&|[\"']?/dev/)")
 _LOOPS = ("c_style_for_statement", "for_statement", "while_statement")
 _EXPRESSIONS = ("binary_expression", "test_command", "unary_expression")
 
@@ -45,6 +46,7 @@ class Context:
     is_conditional: True in a branch that the script may skip.
     is_background: True before a `&`.
     is_inspected: True if a pipe or `$(...)` takes the command's output.
+    is_saved: True if the script keeps the command's output in a file or a variable.
     stdin: the text on standard input.
     """
 
@@ -54,6 +56,7 @@ class Context:
     is_conditional: bool = False
     is_background: bool = False
     is_inspected: bool = False
+    is_saved: bool = False
     stdin: str = field(default=UNKNOWN, repr=False)
 
     def negated(self) -> Context:
@@ -246,6 +249,8 @@ class _Walk:
                 output = self._command(node, context)
             case "redirected_statement":
                 body = node.child_by_field_name("body")
+                if any(map(_saves_output, node.children)):
+                    context = replace(context, is_saved=True)
                 output = self._visit(body, context) if body else self._command(node, context)
             case "test_command":
                 self.run(["test", *self._operands(node)[1:-1]], context)
@@ -293,8 +298,8 @@ class _Walk:
     def _substitute(self, node: Node) -> str:
         """Follow `$(...)`. Outside a loop, a script that only stores a reply may do without it."""
         context = replace(self._contexts[-1], goal=None, is_inspected=True)
-        if _is_stored(node) and not context.is_retried:
-            context = context.doubted()
+        if _is_stored(node):
+            context = replace(context, is_saved=True).doubted(not context.is_retried)
         with self._subshell():
             return self._block(node.children, context)
 
@@ -568,6 +573,11 @@ def _cut(arguments: list[str], stdin: str) -> str:
     if number > len(fields):
         return UNKNOWN
     return fields[number - 1]
+
+
+def _saves_output(node: Node) -> bool:
+    """Return True for a redirection of standard output to a real file."""
+    return node.type == "file_redirect" and bool(_TO_FILE.match(source(node)))
 
 
 def _is_stored(node: Node) -> bool:

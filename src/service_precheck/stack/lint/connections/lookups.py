@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.lint.replicas import pod_count
+from service_precheck.stack.model.containers.commands import commands_run
+from service_precheck.stack.model.containers.resolved import resolved_container
 from service_precheck.stack.model.needs.edges import Edge, needs
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
@@ -33,12 +35,20 @@ def name_only(edge: Edge, service: Service, stack: Stack) -> Finding | None:
     """Return the finding that a workload waits for a cluster IP, but never for a connection."""
     if service.is_headless or not _awaited_name(edge):
         return None
-    if edge.server in _connected_servers(edge.client, stack):
+    if edge.server in _connected_servers(edge.client, stack) or _saves_address(edge, stack):
         return None
     port = next(iter(service.ports), "PORT")
     host = edge.address
     problem = f"it waits for the name {host}, which resolves even if no pod of {service} runs"
     return Finding(Level.WARNING, Rule.NAME_ONLY, edge.client, problem, f"wait for {host}:{port}")
+
+
+def _saves_address(edge: Edge, stack: Stack) -> bool:
+    """Return True if a script needs the address itself, as for the configuration of a proxy."""
+    assert isinstance(edge.client, Workload)
+    container = resolved_container(edge.evidence.container, edge.client, stack)
+    saved = (command for command in commands_run(container) if command.context.is_saved)
+    return any(edge.address in command.arguments for command in saved)
 
 
 def _needed_addresses(edge: Edge) -> int:

@@ -9,7 +9,7 @@ from service_precheck.catalogue.lookup import services_in
 from service_precheck.catalogue.rows import MIN_QUORUM_SIZE
 from service_precheck.catalogue.services import SERVICES
 from service_precheck.stack.lint.findings import Finding, Rule
-from service_precheck.stack.model.names.hosts import MEMBER
+from service_precheck.stack.model.names.hosts import MEMBER, service_at
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import services_of
@@ -95,11 +95,21 @@ def _are_whole_quorum(name: str, members: list[RequiredTarget], stack: Stack) ->
     # The members themselves may need each other to form the cluster.
     if name == first.client.name:
         return False
+    if _always_resolves(first, stack):
+        return False
     server = first.server(stack)
     if server is None:
         # An operator or another chart may create the cluster.
         return _suggests_quorum([name, first.target.scheme.name], [first.target.port])
     return len(members) == server.replicas and is_quorum(server, stack)
+
+
+def _always_resolves(required: RequiredTarget, stack: Stack) -> bool:
+    """Return True for the look-up of a cluster IP, which succeeds even if its member is down."""
+    if required.target.scheme.name != "dns" or required.wait.connects:
+        return False
+    service = service_at(required.target.host, required.client.namespace, stack)
+    return service is not None and service.has_cluster_ip
 
 
 def _in_group(required: RequiredTarget) -> str:
