@@ -35,6 +35,7 @@ nav:
       - reference/why.md
       - reference/lint.md
       - reference/inputs.md
+      - reference/settings.md
       - reference/extras.md
       - reference/library.md
       - reference/monitor.md

@@ -1,7 +1,9 @@
 """`python -m bench.cluster.suggest`: compare suggested gates with hand-written ones and with none.
 
-Flux applies an example at once, and kubectl applies it in random orders. Airflow must also finish a
-task. Each example gets its own cluster. The samples go to `bench/results/suggest.json`.
+Flux applies an example at once, and kubectl applies it in random orders. HDFS also starts its
+journal nodes last, and Airflow must finish a task. The suggested gates use the settings in
+`tests/cluster/settings`. Each example gets its own cluster. The samples, and the error before each
+restart, go to `bench/results/suggest.json`.
 """
 
 from __future__ import annotations
@@ -38,7 +40,8 @@ from .ways import pod_spec
 
 STORIES = ("mysql", "hdfs", "airflow")
 NONE, WRITTEN, SUGGESTED = WAYS = ("none", "hand-written", "suggested")
-FLUX = "Flux"
+FLUX, JOURNAL_LAST = "Flux", "journal nodes last"
+LATE_SECONDS = 44
 PAUSE_SECONDS, SETTLE_SECONDS, TIMEOUT_SECONDS = 2, 5, 400
 
 
@@ -67,6 +70,7 @@ def main() -> int:
 def measure(story: str, orders: list[str]) -> Iterator[Row]:
     """Yield the restarts and the times of an example. A start that does not come up has no time."""
     runs: dict[str, list[Run]] = {way: [] for way in WAYS}
+    orders = [*orders, JOURNAL_LAST] if story == "hdfs" else orders
     with running_cluster() as cluster, Flux(cluster.inside()) as flux:
         for image in (*HDFS.images, tools.cluster.airflow.image()):
             cluster.load(image)
@@ -74,7 +78,14 @@ def measure(story: str, orders: list[str]) -> Iterator[Row]:
             runs[way].append(play(cluster, flux, story, order, way))
             print(story, order, way, runs[way][-1], flush=True)
     restarts = {way: [float(run.restarts) for run in runs[way]] for way in WAYS}
-    yield Row(f"suggest/{story}/restarts", "container restarts", "restarts", restarts)
+    errors = Counter(
+        f"{way}, {name}: {error}"
+        for way in WAYS
+        for run in runs[way]
+        for name, error in run.failures.values()
+    )
+    note = "\n".join(f"{count} x {error}" for error, count in errors.items())
+    yield Row(f"suggest/{story}/restarts", "container restarts", "restarts", restarts, note=note)
     times = {way: [run.seconds for run in runs[way] if run.seconds] for way in WAYS}
     yield Row(f"suggest/{story}/time", "time until all pods are Ready", "s", times, paired=False)
 
@@ -90,7 +101,7 @@ def play(cluster: Cluster, flux: Flux, story: str, order: str, way: str) -> Run:
         for spec in (resource["spec"] for resource in objects if pod_spec(resource)):
             spec.pop("backoffLimit", None)
             spec["template"]["spec"]["terminationGracePeriodSeconds"] = 1
-        files = repository(objects, namespace, suggests=way == SUGGESTED)
+        files = repository(objects, namespace, story if way == SUGGESTED else "")
         objects = built(files, namespace)
         run, spent = Run(), account()
         if order == FLUX:
@@ -98,6 +109,13 @@ def play(cluster: Cluster, flux: Flux, story: str, order: str, way: str) -> Run:
             shop.create()
             cleanup.callback(shop.delete)
             shop.push(1, files)
+        elif order == JOURNAL_LAST:
+            late = [item for item in objects if item["metadata"]["name"] == "journal"]
+            namespace.apply(*(item for item in objects if item not in late))
+            for _ in range(LATE_SECONDS // PAUSE_SECONDS):
+                time.sleep(PAUSE_SECONDS)
+                observe(namespace, run)
+            namespace.apply(*late)
         else:
             for resource in random.Random(order).sample(objects, len(objects)):
                 namespace.apply(resource)

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import shutil
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 import yaml
 
 from tests.cluster.bed import EXAMPLES, Namespace, Object
+
+# The `.precheck.yaml` of each example.
+SETTINGS = Path(__file__).with_name("settings")
 
 
 def example(story: str, namespace: Namespace, *, without: tuple[str, ...]) -> list[Object]:
@@ -23,15 +28,18 @@ def example(story: str, namespace: Namespace, *, without: tuple[str, ...]) -> li
     return objects
 
 
-def repository(objects: list[Object], namespace: Namespace, *, suggests: bool) -> dict[str, str]:
-    """Return the files of a kustomization, with or without the suggested Component."""
+def repository(objects: list[Object], namespace: Namespace, story: str = "") -> dict[str, str]:
+    """Return the files of a kustomization. With the name of an example, it has suggested gates."""
     files = {"stack.yaml": yaml.safe_dump_all(objects)}
-    if suggests:
+    if story:
         precheck = Path(sys.executable).with_name("precheck")
-        files["precheck/kustomization.yaml"] = subprocess.check_output(
-            [precheck, "suggest", f"--namespace={namespace.name}", "-"],
-            input=files["stack.yaml"],
-            text=True,
-        )
-    fields = {"resources": ["stack.yaml"], "components": ["precheck"] * suggests}
+        with tempfile.TemporaryDirectory() as folder:
+            shutil.copy(SETTINGS / f"{story}.yaml", Path(folder, ".precheck.yaml"))
+            files["precheck/kustomization.yaml"] = subprocess.check_output(
+                [precheck, "suggest", f"--namespace={namespace.name}", "-"],
+                input=files["stack.yaml"],
+                cwd=folder,
+                text=True,
+            )
+    fields = {"resources": ["stack.yaml"], "components": ["precheck"] * bool(story)}
     return files | {"kustomization.yaml": yaml.safe_dump(fields)}

@@ -343,12 +343,12 @@ def test_suggested_gates(shop: Shop) -> None:
             "seccompProfile": {"type": "RuntimeDefault"},
         }
     shop.create()
-    revision = shop.push(1, repository(objects, namespace, suggests=True))
+    revision = shop.push(1, repository(objects, namespace, "mysql"))
     until(lambda: shop.applied(revision), shop.problems)
     assert set(namespace.restarts().values()) == {0}
     for pod in map(namespace.pod, ("shop", "orders")):
         assert gate_result(pod)["exitCode"] == 0
-        assert "#user=app#password-env=" in pod["spec"]["initContainers"][0]["args"][0]
+        assert "#password-env=MYSQL_PWD" in pod["spec"]["initContainers"][0]["args"][-1]
 
 
 def helm_release(name: str, chart: str, **fields: object) -> Object:

@@ -1,10 +1,11 @@
-"""`precheck graph --cluster` needs only the role `view`."""
+"""`precheck graph --cluster` and `precheck suggest --cluster` need only the role `view`."""
 
 from __future__ import annotations
 
 import json
 
 import pytest
+import yaml
 
 from tests.cluster.bed import Namespace, new, until
 from tests.cluster.test_why import User
@@ -36,3 +37,25 @@ def test_graph_of_a_namespace(namespace: Namespace) -> None:
     everywhere = user.precheck("graph", "-A")
     assert everywhere.status == 2
     assert "forbidden" in everywhere.stderr
+
+
+def test_gates_for_a_namespace(namespace: Namespace) -> None:
+    """A server counts even if only an operator knows its pods. The gate follows the LimitRange."""
+    secret = {"secretKeyRef": {"name": "web", "key": "url"}}
+    env = [{"name": "PGHOST", "value": "db"}, {"name": "REDIS_URL", "valueFrom": secret}]
+    main = {"name": "main", "image": "x", "env": env}
+    deployment = workload("web", selector={"matchLabels": {"app": "web"}})
+    limits = [{"type": "Container", "min": {"memory": "100Mi"}, "default": {"memory": "200Mi"}}]
+    namespace.apply(
+        with_pod(deployment, nodeSelector={"no": "node"}, containers=[main]),
+        service("db", ports=[{"port": 5432}]),
+        new("LimitRange", "limits", spec={"limits": limits}),
+    )
+    until(lambda: "db-" in namespace.kubectl("get", "endpointslices"), namespace.problems)
+    user = User.viewer(namespace, everywhere=False)
+
+    output = user.precheck("suggest", "--cluster", "-o", "helm").stdout
+    (gate,) = yaml.safe_load(output)["initContainers"]
+    targets = [target.partition("#")[0] for target in gate["args"]]
+    assert targets == ["postgresql://db:5432", "env(REDIS_URL)"]
+    assert gate["resources"]["requests"]["memory"] == "100Mi"

@@ -215,8 +215,8 @@ def test_helm_values(tmp_path: Path) -> None:
     ],
 )
 def test_file_in_a_url(tmp_path: Path, mode: Object) -> None:
-    """The gate uses a URL that names a file only if its own user may read that file."""
-    shop = pod("shop", WITH_URL | {"DSN": WITH_URL["DSN"] + "?sslrootcert=/keys/ca"})
+    """The gate uses a URL only if its own user may read the files for TLS."""
+    shop = pod("shop", WITH_URL | {"PGSSLROOTCERT": "/keys/ca"})
     shop["spec"]["volumes"] = [{"name": "keys", "secret": {"secretName": "keys"} | mode}]
     shop["spec"]["containers"][0]["volumeMounts"] = [{"name": "keys", "mountPath": "/keys"}]
     gate = gates(suggested(tmp_path, [*SERVERS, shop]))["shop"]
@@ -404,3 +404,65 @@ def test_client_that_forms_a_cluster(tmp_path: Path, settings: Object) -> None:
     client = pod("form", {"REDIS_HOST": "cache"})
     output = suggested(tmp_path, [*server("cache", "redis", 6379, **settings), client])
     assert checks(gates(output)["form"]) == ["cache:6379"]
+
+
+@pytest.mark.parametrize(
+    ("env", "targets"),
+    [
+        ({"PUBLIC_API_DATABASE_URL": "postgres://a@db/shop"}, ["env(PUBLIC_API_DATABASE_URL)"]),
+        ({"PUBLIC_API_DATABASE_URL": FROM_SECRET}, ["env(PUBLIC_API_DATABASE_URL)"]),
+        ({"REDIS_PUBLIC_URL": "redis://cache"}, ["env(REDIS_PUBLIC_URL)"]),
+        ({"CALLBACK_STORE_HOST": "cache"}, ["redis://cache:6379"]),
+        ({"NO_PROXY": "db,cache", "CORS_ORIGINS": "http://api"}, []),
+        ({"SANDBOX_URL": FROM_SECRET, "SANDBOX_HOST": "a.example.org"}, []),
+    ],
+)
+def test_values_outrank_names(tmp_path: Path, env: Object, targets: list[str]) -> None:
+    """No word in a variable's name hides a database, and no part of a word invents one."""
+    found = gates(suggested(tmp_path, [*SERVERS[:-1], pod("shop", env)]))
+    assert checks(found.get("shop", {"args": []})) == targets
+
+
+@pytest.mark.parametrize(
+    "env",
+    [
+        {"DATABASE_URL": "postgresql://api@localhost/api", "DATABASE_PASSWORD": FROM_SECRET},
+        {"PGHOST": "localhost"},
+    ],
+)
+def test_database_proxy_in_the_pod(tmp_path: Path, env: Object) -> None:
+    """The gate follows a native sidecar. An ordinary container would start only after the gate."""
+    proxy = {"name": "proxy", "image": "example.org/cloud-sql-proxy:2"}
+    native, ordinary = pod("native", env), pod("ordinary", env)
+    native["spec"]["initContainers"] = [proxy | {"restartPolicy": "Always"}]
+    ordinary["spec"]["containers"].append(proxy)
+    output = suggested(tmp_path, [native, ordinary, pod("alone", env)])
+    assert {name: checks(gate) for name, gate in gates(output).items()} == {
+        "native": ["postgresql://localhost"]
+    }
+    patch = yaml.safe_load(yaml.safe_load(output)["patches"][0]["patch"])
+    assert [item["name"] for item in patch["spec"]["initContainers"]] == ["proxy", "precheck"]
+    assert "default/pod/ordinary ->" in output
+
+
+@pytest.mark.parametrize(
+    ("labels", "annotations", "has_gate"),
+    [
+        ({"istio-injection": "enabled"}, {}, False),
+        ({"istio.io/rev": "stable"}, {}, False),
+        ({"istio.io/rev": "stable"}, {"sidecar.istio.io/inject": "false"}, True),
+        ({"istio.io/rev": "stable"}, {"sidecar.istio.io/nativeSidecar": "true"}, True),
+        ({"istio.io/dataplane-mode": "ambient"}, {}, True),
+    ],
+)
+def test_istio(tmp_path: Path, labels: Object, annotations: Object, *, has_gate: bool) -> None:
+    """A gate can use the network only if Istio's proxy starts before it, or is not in the pod."""
+    namespace = new("Namespace", "default", metadata={"name": "default", "labels": labels})
+    output = suggested(tmp_path, [namespace, *DB, pod("shop", LOGIN, annotations=annotations)])
+    assert bool(gates(output)) == has_gate
+
+
+def test_endpoint_that_may_be_a_url(tmp_path: Path) -> None:
+    """The Secret of a managed service may contain `https://HOST`, which implies another port."""
+    output = suggested(tmp_path, [pod("shop", {"OPENSEARCH_ENDPOINT": FROM_SECRET})])
+    assert checks(gates(output)["shop"])[0].startswith("any(env(OPENSEARCH_ENDPOINT)#status=")

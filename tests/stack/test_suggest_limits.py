@@ -119,16 +119,24 @@ HIDDEN_ADDRESSES: list[tuple[Object, str, str]] = [
     (hidden("SHOP__POSTGRES__HOST"), "postgresql://env(SHOP__POSTGRES__HOST)", "postgresql"),
     (hidden("SHOP_DBHOST", "SHOP_DBPORT"), "env(SHOP_DBHOST):env(SHOP_DBPORT)", ""),
     (hidden("DB_HOST", "DB_USER", "DB_PASSWORD"), ANY_DATABASE, ""),
-    (hidden("DB_HOST") | {"DB_PORT": "3306"}, "env(DB_HOST):3306", "mysql"),
+    (hidden("DB_HOST") | {"DB_PORT": "3306"}, "mysql://env(DB_HOST):3306", "mysql"),
     (hidden("DB_HOST") | {"DB_TYPE": "mariadb"}, "mysql://env(DB_HOST)", "mysql"),
     (hidden("SHOP_DSN"), "env(SHOP_DSN)", ""),
     (hidden("A_DB_URL") | {"A_TRUST_PROXY": "true"}, "env(A_DB_URL)", ""),
-    (hidden("PG_PORT") | {"PG_HOST": "192.0.2.1"}, "192.0.2.1:env(PG_PORT)", "postgresql"),
+    (
+        hidden("PG_PORT") | {"PG_HOST": "192.0.2.1"},
+        "postgresql://192.0.2.1:env(PG_PORT)",
+        "postgresql",
+    ),
     (hidden("VALKEYHOST"), "env(VALKEYHOST):6379", "redis"),
     (hidden("REDIS_HOST"), "env(REDIS_HOST):6379", "redis"),
     (hidden("ELASTIC_URL"), "env(ELASTIC_URL)#status=200-499", "elasticsearch"),
     ({"STORE": key("uri", "shop-mongodb")}, "env(STORE)", "mongodb"),
-    (hidden("H") | {"A": "jdbc:postgresql://$(H)/a?password=hunter2"}, "env(H):5432", "postgresql"),
+    (
+        hidden("H") | {"A": "jdbc:postgresql://$(H)/a?password=hunter2"},
+        "postgresql://env(H)",
+        "postgresql",
+    ),
     (hidden("H", "P") | {"A": "redis://:hunter2@$(H):$(P)/1"}, "env(H):env(P)", "redis"),
 ]
 
@@ -273,11 +281,14 @@ def test_gate_follows_the_login(tmp_path: Path, first: Object, precedes_gate: bo
     assert (patch["spec"]["initContainers"][0]["name"] == first["name"]) == precedes_gate
 
 
-@pytest.mark.parametrize(("hook", "count"), [("", 1), ("post-install", 0)])
-def test_migration_job(tmp_path: Path, hook: str, count: int) -> None:
+@pytest.mark.parametrize(
+    ("annotations", "count"),
+    [({}, 1), ({"helm.sh/hook": "post-install"}, 0), ({"argocd.argoproj.io/sync-wave": "1"}, 0)],
+)
+def test_migration_job(tmp_path: Path, annotations: Object, count: int) -> None:
     """A comment shows the option, unless the Job runs only after the pods are ready."""
     job = new("Job", "migrate", apiVersion="batch/v1", spec={"template": pod("job", LOGIN)})
-    job["metadata"]["annotations"] = {"helm.sh/hook": hook}
+    job["metadata"]["annotations"] = annotations
     output = suggested(tmp_path, [*DB, job, pod("shop", LOGIN)])
     assert output.count("#migration=VERSION") == count
 

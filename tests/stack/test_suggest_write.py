@@ -253,8 +253,6 @@ def test_job_with_a_revision() -> None:
     assert gates() == {"import-12": [DB]}
 
 
-
-
 @pytest.mark.system
 def test_removed_application() -> None:
     """Its patch goes only in a run that can generate the Component's other patches again."""

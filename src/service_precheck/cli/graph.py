@@ -4,30 +4,28 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from service_precheck.command_line import Arguments
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.core.text import escaped
 from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.graph import drawing, show
 from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.graph.namespace import with_likely_namespace
-from service_precheck.stack.inputs.flaws import wrong_fields
-from service_precheck.stack.inputs.kubectl import Kubectl, read_cluster
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import FLAG, PATH, TEXT, choice
+from service_precheck.targets.values import choice
 
 from .printing import print_error
-from .stacks import INPUT_OPTIONS, read_inputs, warn_about_fields
+from .stacks import (
+    CLUSTER_OPTIONS,
+    INPUT_OPTIONS,
+    from_cluster,
+    names_cluster,
+    read_inputs,
+    warn_about_fields,
+)
 from .syntax import Syntax
 
 FORMATS = {"text": show.text, "json": show.as_json, "mermaid": drawing.mermaid, "dot": drawing.dot}
-CLUSTER_OPTIONS = (
-    Option("cluster", FLAG, "read a namespace of a cluster instead of files", False),
-    Option("all-namespaces", FLAG, "read all namespaces of a cluster", False),
-    Option("context", TEXT, "read the cluster of this context of kubectl"),
-    Option("kubeconfig", PATH, "read the cluster of this kubeconfig file"),
-)
 OPTIONS = (
     Option("output", choice(*FORMATS), "the format of the graph", "text"),
     *INPUT_OPTIONS,
@@ -48,8 +46,8 @@ SYNTAX = Syntax("precheck graph", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print the graph, and return the exit status."""
     parsed = SYNTAX.read(arguments)
-    if any(parsed.options[option.name] for option in CLUSTER_OPTIONS):
-        stacks, status = [_from_cluster(parsed)], 0
+    if names_cluster(parsed):
+        stacks, status = [from_cluster(SYNTAX.program, parsed)], 0
     else:
         inputs = read_inputs(SYNTAX.program, parsed)
         stacks = inputs.stacks
@@ -80,18 +78,3 @@ def _in_likely_namespace(stack: Stack) -> Stack:
     if namespace:
         print_error(f"{SYNTAX.program}: assumed -n {escaped(namespace)} from the addresses\n")
     return moved
-
-
-def _from_cluster(parsed: Arguments) -> Stack:
-    if parsed.operands:
-        problem, remedy = "a graph shows either files or a cluster", "remove the path or the option"
-        raise OperatorError((Mistake("", problem, remedy, parsed.operands[0][1]),))
-    names = ("all-namespaces", "context", "kubeconfig", "namespace")
-    flags = (f"--{name}={parsed.options[name]}" for name in names if parsed.options[name])
-    stack, unread = read_cluster(Kubectl(tuple(flags)))
-    for kind in unread:
-        print_error(f"{SYNTAX.program}: cannot read {kind}, so the graph may be incomplete\n")
-    for field in wrong_fields(stack.objects):
-        note = f"in {field.owner}, {field.problem}"
-        print_error(f"{SYNTAX.program}: {escaped(note)}\n")
-    return stack

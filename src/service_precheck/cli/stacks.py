@@ -17,6 +17,7 @@ from service_precheck.stack.inputs.boundary import read_named
 from service_precheck.stack.inputs.flaws import WrongField, wrong_fields
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.helm.downloads import Downloads
+from service_precheck.stack.inputs.kubectl import Kubectl, read_cluster
 from service_precheck.stack.inputs.manifests import CHART_FILE, decoded
 from service_precheck.stack.inputs.reader import Reader
 from service_precheck.stack.inputs.renderer import Renderer
@@ -43,7 +44,15 @@ INPUT_OPTIONS = (
     Option("charts", PATH, "take Helm charts from this folder, by name"),
     Option("download", FLAG, "download Helm charts and kustomize's remote resources", False),
 )
+CLUSTER_OPTIONS = (
+    Option("cluster", FLAG, "read a namespace of a cluster instead of files", False),
+    Option("all-namespaces", FLAG, "read all namespaces of a cluster", False),
+    Option("context", TEXT, "read the cluster of this context of kubectl"),
+    Option("kubeconfig", PATH, "read the cluster of this kubeconfig file"),
+)
 MAX_PLACES = 3
+# We cannot render these parts, but a cluster has the result.
+_ONLY_IN_CLUSTER = {Unseen.GENERATOR, Unseen.PLUGIN, Unseen.TOOL, Unseen.UNRENDERED}
 _NOTES = {
     Unseen.TEMPLATE: "skipped {n} template{s}; run helm template . | {program} -",
     Unseen.REMOTE: "skipped {n} remote resource{s}; --download allows downloads",
@@ -78,6 +87,27 @@ def read_inputs(program: str, parsed: Arguments) -> Inputs:
     inputs = require_objects(program, reader.paths, reader.read())
     report_gaps(program, inputs)
     return inputs
+
+
+def names_cluster(parsed: Arguments) -> bool:
+    """Return True if the options ask for a cluster instead of files."""
+    return any(parsed.options[option.name] for option in CLUSTER_OPTIONS)
+
+
+def from_cluster(program: str, parsed: Arguments, more_kinds: Sequence[str] = ()) -> Stack:
+    """Read a cluster, and report what is unreadable on standard error. Raises OperatorError."""
+    if parsed.operands:
+        problem, remedy = "the input is either files or a cluster", "remove the path or the option"
+        raise OperatorError((Mistake("", problem, remedy, parsed.operands[0][1]),))
+    names = ("all-namespaces", "context", "kubeconfig", "namespace")
+    flags = (f"--{name}={parsed.options[name]}" for name in names if parsed.options[name])
+    stack, unread = read_cluster(Kubectl(tuple(flags)), more_kinds)
+    for kind in unread:
+        print_error(f"{program}: cannot read {kind}, so the result may be incomplete\n")
+    for field in wrong_fields(stack.objects):
+        note = f"in {field.owner}, {field.problem}"
+        print_error(f"{program}: {escaped(note)}\n")
+    return stack
 
 
 def reader_for(program: str, parsed: Arguments) -> Reader:
@@ -172,6 +202,8 @@ def _notes(program: str, inputs: Inputs) -> Iterator[str]:
             yield from (f"  {place}" for place in distinct[:MAX_PLACES])
             if more := distinct[MAX_PLACES:]:
                 yield f"  and {len(more)} more"
+    if not _ONLY_IN_CLUSTER.isdisjoint(inputs.unseen):
+        yield f"{program}: graph and suggest can read what is deployed, with --cluster"
     yield from inputs.warnings
     for unused in inputs.unused:
         yield f"{unused.source}: warning: {unused.problem}; nothing applies this file"

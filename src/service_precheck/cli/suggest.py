@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Mapping
 from functools import partial
+from pathlib import Path
 
 from service_precheck.command_line import Arguments
 from service_precheck.core.errors import Masked, Mistake, OperatorError
@@ -12,7 +13,7 @@ from service_precheck.core.project import IMAGE, IS_PUBLISHED, VERSION
 from service_precheck.core.text import counted, escaped
 from service_precheck.stack.inputs.reader import Reader
 from service_precheck.stack.inputs.repository import Inputs
-from service_precheck.stack.inputs.settings import FILE_NAME
+from service_precheck.stack.inputs.settings import FILE_NAME, Settings, read_settings
 from service_precheck.stack.suggest.decisions import unmatched_names
 from service_precheck.stack.suggest.delivery import Promise
 from service_precheck.stack.suggest.output.component import component, promise_of_component
@@ -28,11 +29,28 @@ from service_precheck.targets.target import Option
 from service_precheck.targets.values import DURATION, FLAG, TEXT, choice
 
 from .printing import print_error
-from .stacks import INPUT_OPTIONS, reader_for, report_gaps, require_objects, warn_about_fields
+from .stacks import (
+    CLUSTER_OPTIONS,
+    INPUT_OPTIONS,
+    from_cluster,
+    names_cluster,
+    reader_for,
+    report_gaps,
+    require_objects,
+    warn_about_fields,
+)
 from .syntax import Syntax
 
 DEFAULT_IMAGE = f"{IMAGE}:{VERSION}" if IS_PUBLISHED else IMAGE
 FORMATS = ("component", "helm", "json", "policy")
+# These decide whether a gate can run, and whether it can reach its servers.
+_KINDS_IN_CLUSTER = (
+    "endpointslices",
+    "limitranges",
+    "namespaces",
+    "networkpolicies",
+    "resourcequotas",
+)
 OPTIONS = (
     Option("output", choice(*FORMATS), "what to print", "component"),
     Option("write", FLAG, "generate the gates in each kustomize overlay", False),
@@ -43,6 +61,7 @@ OPTIONS = (
         "time-limit", DURATION, "the timeout of each guess (default: 4m for databases, or else 2m)"
     ),
     *INPUT_OPTIONS,
+    *CLUSTER_OPTIONS,
 )
 DESCRIPTION = """\
 Print a kustomize Component that makes each workload wait for its databases,
@@ -53,30 +72,36 @@ ignore or add a dependency, use .precheck.yaml at the root of the repository.
 Each PATH is a file or a folder. - means standard input:
 
   helm template . | precheck suggest --output helm -
+  precheck suggest --cluster -n shop --output helm
 """
-SYNTAX = Syntax("precheck suggest", "[OPTIONS] PATH...", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("precheck suggest", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print or write the gates, and return the exit status."""
     parsed = SYNTAX.read(arguments)
-    options = parsed.options
+    writes = parsed.options["write"] or parsed.options["check"]
+    if names_cluster(parsed):
+        if writes:
+            problem = "--write and --check need files, not a cluster"
+            raise OperatorError((Mistake("", problem, "remove the option, and save the output"),))
+        stack = from_cluster(SYNTAX.program, parsed, _KINDS_IN_CLUSTER)
+        return _print(parsed, Inputs([stack], [], {}), read_settings(Path.cwd()))
     reader = reader_for(SYNTAX.program, parsed)
-    planner = partial(
-        plan,
-        settings=reader.settings,
-        with_services=options["services"],
-        timeout=options["time-limit"],
-    )
-    image = options["image"] or reader.settings.image
-    if options["write"] or options["check"]:
-        _check_usage_of_write(parsed, reader, image)
-        return _write(parsed, reader, planner, image or DEFAULT_IMAGE)
-    return _print(parsed, reader, planner, image or DEFAULT_IMAGE)
-
-
-def _print(parsed: Arguments, reader: Reader, planner: Planner, image: str) -> int:
+    if writes:
+        return _write(parsed, reader)
     inputs = require_objects(SYNTAX.program, reader.paths, without_generated_gates(reader))
+    return _print(parsed, inputs, reader.settings)
+
+
+def _planner(parsed: Arguments, settings: Settings) -> Planner:
+    with_services, timeout = parsed.options["services"], parsed.options["time-limit"]
+    return partial(plan, settings=settings, with_services=with_services, timeout=timeout)
+
+
+def _print(parsed: Arguments, inputs: Inputs, settings: Settings) -> int:
+    image = parsed.options["image"] or settings.image or DEFAULT_IMAGE
+    planner = _planner(parsed, settings)
     plans = {stack: planner(stack) for stack in inputs.stacks}
     promise = Promise(plans, {})
     match parsed.options["output"]:
@@ -92,12 +117,14 @@ def _print(parsed: Arguments, reader: Reader, planner: Planner, image: str) -> i
             share_cpu(plans)
             promise = promise_of_component(plans, image)
             text = component(plans, image)
-    _report(text, inputs, [*unmatched_names(reader.settings, plans), *summary(promise, inputs)])
+    _report(text, inputs, [*unmatched_names(settings, plans), *summary(promise, inputs)])
     return OperatorError.exit_status if inputs.broken else 0
 
 
-def _write(parsed: Arguments, reader: Reader, planner: Planner, image: str) -> int:
-    result = draft(reader, planner, image)
+def _write(parsed: Arguments, reader: Reader) -> int:
+    image = parsed.options["image"] or reader.settings.image
+    _check_usage_of_write(parsed, reader, image)
+    result = draft(reader, _planner(parsed, reader.settings), image or DEFAULT_IMAGE)
     # The new files may fix an error, such as a failed test in an earlier patch.
     inputs = require_objects(SYNTAX.program, reader.paths, reader.read(result.files))
     files = counted(len(result.files), "file")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cached_property
@@ -111,10 +112,11 @@ def _is_part_of_workload(resource: Object) -> bool:
     return isinstance(resource, Workload) and any(map(workload_kind, resource.owners))
 
 
-def read_cluster(kubectl: Kubectl) -> tuple[Stack, list[str]]:
+def read_cluster(kubectl: Kubectl, more_kinds: Sequence[str] = ()) -> tuple[Stack, list[str]]:
     """Return the stack without Secrets, and the kinds that are unreadable. Raises OperatorError."""
+    optional_kinds = (*_OPTIONAL, *more_kinds)
     with ThreadPoolExecutor() as pool:
-        requests = (("get", kinds, "--output=json") for kinds in (_REQUIRED, *_OPTIONAL))
+        requests = (("get", kinds, "--output=json") for kinds in (_REQUIRED, *optional_kinds))
         required, *optional = replies = list(pool.map(kubectl.run, requests))
     if required.error:
         problem = f"kubectl failed: {without_values(required.error)}"
@@ -122,5 +124,5 @@ def read_cluster(kubectl: Kubectl) -> tuple[Stack, list[str]]:
         raise OperatorError((Mistake("", problem, remedy),))
     objects = chain.from_iterable(reply.objects for reply in replies)
     stack = Stack(resource for resource in objects if not _is_part_of_workload(resource))
-    failed = zip(_OPTIONAL, optional, strict=True)
+    failed = zip(optional_kinds, optional, strict=True)
     return stack, [kind for kind, reply in failed if reply.error and not reply.lacks_kind]

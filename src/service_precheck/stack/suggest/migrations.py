@@ -6,8 +6,9 @@ from collections import defaultdict
 
 from service_precheck.stack.model.needs.migrations import is_migration
 from service_precheck.stack.model.objects.base import HOOK
+from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.model.start.orders import ARGO_HOOK
+from service_precheck.stack.model.start.orders import ARGO_HOOK, is_in_earlier_wave
 from service_precheck.stack.suggest.targets.check import Strength
 
 from .suggestion import Decision, Suggestion
@@ -15,7 +16,7 @@ from .suggestion import Decision, Suggestion
 _WITH_MIGRATION_OPTION = ("mysql", "postgresql")
 
 
-def note_migrations(suggestions: list[Suggestion]) -> None:
+def note_migrations(suggestions: list[Suggestion], stack: Stack) -> None:
     """Set `migration` wherever a Job of the same application names the same database."""
     jobs = defaultdict(list)
     for suggestion in suggestions:
@@ -29,7 +30,7 @@ def note_migrations(suggestions: list[Suggestion]) -> None:
         if not _may_have_migrations(suggestion):
             continue
         for job in jobs[client.namespace, suggestion.name]:
-            if _is_same_application(job, suggestion):
+            if _is_same_application(job, suggestion) and not is_in_earlier_wave(client, job, stack):
                 suggestion.migration = job
 
 

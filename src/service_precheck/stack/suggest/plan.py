@@ -86,7 +86,7 @@ def plan(
             usual = DATABASE_TIMEOUT_SECONDS if is_database else TIMEOUT_SECONDS
             suggestion.time_limit = timeout or usual
         suggestion.earliest_position = earliest_position(suggestion, stack)
-    note_migrations(suggestions)
+    note_migrations(suggestions, stack)
     return suggestions
 
 

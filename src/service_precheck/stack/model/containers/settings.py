@@ -60,6 +60,8 @@ _UNUSED_KEY = re.compile(
     r"|(?:ext|external|root|site|virtual|v)_?(?:url|host|hostname|endpoint)s?)(?:_|$)"
     r"|(?:^|_)(?:image|description|summary|help|server_name|header|sans?)$"
 )
+# In `PUBLIC_API_DATABASE_URL`, the end outranks the word `public`.
+_DATABASE_KEY = re.compile(rf"_(?:db|database|{SERVER_SCHEME.pattern})_(?:host|url|uri|dsn)$")
 # Unlike `PROXY_PASS`, these are not passwords.
 _PROXY_DIRECTIVES = ("ProxyPass", "fastcgi_pass", "grpc_pass", "proxy_pass", "uwsgi_pass")
 
@@ -144,7 +146,7 @@ def key_named(name: str) -> Key:
         r"[A-Z]?[a-z\d]+|[A-Z\d]+(?![a-z])", name[-MAX_KEY_LENGTH:].removeprefix("-D")
     )
     snake = "_".join(words).lower()
-    if _UNUSED_KEY.search(snake):
+    if _UNUSED_KEY.search(snake) and not _DATABASE_KEY.search(snake):
         return Key(name, Meaning.UNUSED)
     if name in _PROXY_DIRECTIVES:
         return Key(name, Meaning.HOST, name)

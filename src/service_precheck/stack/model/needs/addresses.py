@@ -23,6 +23,7 @@ from service_precheck.stack.model.containers.settings import (
     Meaning,
     candidates,
     in_variables,
+    key_named,
 )
 from service_precheck.stack.model.names.hosts import place_of, service_at, set_with_pod
 from service_precheck.stack.model.names.spelling import is_typo, lookalikes
@@ -74,7 +75,7 @@ def addresses(workload: Workload, stack: Stack) -> Iterator[tuple[Candidate, Evi
 def _in_variables(values: dict[str, str], container: ResolvedContainer) -> Iterator[_Setting]:
     namespace, stack = container.workload.namespace, container.stack
     own_stem = container.workload.name.rpartition("-")[2]
-    for name, found in in_variables(values):
+    for name, found in chain(in_variables(values), _despite_their_names(values, container)):
         server = _as_server(found, namespace, stack, is_setting=found.key.name == name)
         if server is None:
             continue
@@ -87,6 +88,24 @@ def _in_variables(values: dict[str, str], container: ResolvedContainer) -> Itera
         if isinstance(value, SecretValue) and name not in values:
             for server in value.services(name, namespace, stack):
                 yield server, Origin.SECRET, name
+
+
+def _despite_their_names(
+    values: dict[str, str], container: ResolvedContainer
+) -> Iterator[tuple[str, Candidate]]:
+    """Yield the servers in variables such as `REDIS_PUBLIC_URL`. The value outranks the name."""
+    workload, stack = container.workload, container.stack
+    for name, value in values.items():
+        if key_named(name).meaning is not Meaning.UNUSED:
+            continue
+        for found in candidates(value):
+            service = service_at(found.host, workload.namespace, stack)
+            if service and workload in servers(service, stack):
+                continue
+            if SERVER_SCHEME.search(found.scheme):
+                yield name, found
+            elif service and name.upper().endswith("HOST"):
+                yield name, replace(found, key=key_named("host"), is_sure=False)
 
 
 def _in_arguments(values: dict[str, str], container: ResolvedContainer) -> Iterator[_Setting]:

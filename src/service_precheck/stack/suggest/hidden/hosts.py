@@ -13,6 +13,7 @@ from service_precheck.stack.model.containers.settings import port_in
 from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.start.membership import lineage
+from service_precheck.stack.suggest.risks.stores import has_database_proxy
 from service_precheck.stack.suggest.targets.check import Strength, TargetCheck
 from service_precheck.stack.suggest.targets.connection import port_variable, words_in
 from service_precheck.targets.parsing.variables import is_secret
@@ -45,13 +46,19 @@ def host_checks(address: HiddenAddress) -> list[TargetCheck]:
         # The variable in the place of the host may contain a password.
         return []
     if host in LOCAL:
-        return []
-    if server.start("host") > 0 and "$" not in f"{host}:{port}":
+        if address.category is not Category.DATABASE or not has_database_proxy(container.workload):
+            return []
+    elif server.start("host") > 0 and "$" not in f"{host}:{port}":
         # This host is not hidden. It may be the end of a password, as in `${HOST},password=a@b`.
         return []
     if not port and not scheme:
         port = _port_setting(address)
-    targets = [f"{host}:{port}"] if port else _with_default_ports(host, scheme, address)
+    store = address.store
+    if store and store.login and store.login.negotiates_tls:
+        # This form also works if the value of a variable has a port.
+        targets = [f"{store.name}://{host}:{port}" if port else f"{store.name}://{host}"]
+    else:
+        targets = [f"{host}:{port}"] if port else _with_default_ports(host, scheme, address)
     checks = (_check(target, address) for target in targets)
     return list(filter(None, checks))
 
@@ -76,16 +83,10 @@ def _port_setting(address: HiddenAddress) -> str:
 def _with_default_ports(host: str, scheme: str | None, address: HiddenAddress) -> list[str]:
     store = address.store
     if scheme:
-        if store and store.login and store.login.negotiates_tls:
-            # The scheme may name a driver, as `postgresql+psycopg` does.
-            scheme = store.name
         port = default_port(scheme)
         return [f"{host}:{port}"] if port else []
     if store is None:
         return [f"{host}:{default_port(name)}" for name in _USUAL_STORES.get(address.category, ())]
-    if store.login and store.login.negotiates_tls:
-        # This form also works if the value has a port. These protocols negotiate TLS.
-        return [f"{store.name}://{host}"]
     if store.port_depends_on_driver:
         return []
     if address.shape is Shape.ADDRESS and store.has_pages:

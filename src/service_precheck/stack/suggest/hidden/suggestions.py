@@ -13,7 +13,8 @@ from service_precheck.stack.model.api.unknown import UNKNOWN
 from service_precheck.stack.model.containers.gates import has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
 from service_precheck.stack.model.containers.secrets import SecretValue
-from service_precheck.stack.model.containers.settings import Meaning, key_named
+from service_precheck.stack.model.containers.settings import Meaning, candidates, key_named
+from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.needs.evidence import Evidence, Origin
 from service_precheck.stack.model.needs.servers import Server
 from service_precheck.stack.model.objects.stack import Stack
@@ -21,6 +22,7 @@ from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.suggest.decisions import Decisions
 from service_precheck.stack.suggest.reasons import Reason
 from service_precheck.stack.suggest.risks.reasons import risks_of_hidden_server
+from service_precheck.stack.suggest.risks.stores import has_database_proxy
 from service_precheck.stack.suggest.suggestion import Suggestion
 from service_precheck.stack.suggest.targets.address import named_servers
 from service_precheck.stack.suggest.targets.check import TargetCheck
@@ -86,6 +88,9 @@ def _is_hidden(variable: EnvVar, container: ResolvedContainer) -> bool:
         return variable.source is not None
     if isinstance(value, SecretValue):
         return value.hides_host
+    if any(found.host in LOCAL for found in candidates(value, variable.name)):
+        # Only the proxy knows the real server.
+        return has_database_proxy(container.workload)
     return "$" in value or bool(UNKNOWN.search(value))
 
 

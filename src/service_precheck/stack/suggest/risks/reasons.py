@@ -93,7 +93,7 @@ def _of_destination(edge: Edge, server: Server, client: Workload, stack: Stack) 
             yield Reason.UNDECLARED_PORT
         case NoSuchPod() | OtherServiceName() | OldSubdomain():
             yield Reason.NO_SUCH_POD
-        case Outside(Service() as service) if _has_endpoints(service, stack):
+        case Outside(Service() as service) | NoPods(service) if _has_endpoints(service, stack):
             if blocking_egress(client, "", server.port, stack):
                 yield Reason.NETWORK_POLICY
         case NoPods() | Outside(Service(external_name="")):
@@ -157,7 +157,7 @@ def _may_appear(place: Place, server: Server, client: Workload, stack: Stack) ->
 
 
 def _has_endpoints(service: Service, stack: Stack) -> bool:
-    """Return True if the input lists the addresses for a Service without a selector."""
+    """Return True if the input lists the endpoints of a Service whose pods it lacks."""
     if stack.named("endpoints", service.namespace, service.name):
         return True
     return any(

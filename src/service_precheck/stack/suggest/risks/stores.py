@@ -35,6 +35,11 @@ def risks_between_stores(
         yield Reason.SHARED_SETTINGS
 
 
+def has_database_proxy(client: Workload) -> bool:
+    """Return True if any container of a pod, even a native sidecar, is a proxy for a database."""
+    return any(_DATABASE_PROXY.search(container.image_name) for container in client.containers)
+
+
 def may_serve_itself(server: Server, client: Workload, stack: Stack) -> bool:
     """Return True if a container that starts after the gate may be a store, or a proxy for it."""
     images = [container.image_name for container in client.pod.containers]

@@ -1,0 +1,3 @@
+workloads:
+  "*/deployment/*":
+    wait-for: ["mysql://app@mysql-0.mysql/shop#password-env=MYSQL_PWD"]
