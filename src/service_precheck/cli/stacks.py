@@ -17,6 +17,7 @@ from service_precheck.stack.inputs.boundary import read_named
 from service_precheck.stack.inputs.flaws import WrongField, wrong_fields
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.helm.downloads import Downloads
+from service_precheck.stack.inputs.helm.requests import ChartSettings
 from service_precheck.stack.inputs.kubectl import Kubectl, read_cluster
 from service_precheck.stack.inputs.manifests import CHART_FILE, decoded
 from service_precheck.stack.inputs.reader import Reader
@@ -26,7 +27,6 @@ from service_precheck.stack.inputs.settings import (
     FILE_NAME,
     RELEASE_ADVICE,
     RELEASE_NAME,
-    ChartSettings,
     Settings,
     read_settings,
 )

@@ -208,7 +208,7 @@ class _Repository:
             self._add_folder(folder)
         installed = {*folders, *settings.charts}
         named_charts = [file for file in self.charts if file.parent in installed]
-        self._raw |= render_plain(named_charts, self._settings, files, self._helm)
+        self._raw |= render_plain(named_charts, self._settings.charts, files, self._helm)
         for content in self._raw.values():
             self.gaps |= content.gaps
 
@@ -263,7 +263,7 @@ class _Repository:
     def _unused_charts(self) -> Iterator[Stack]:
         """Yield a stack for each chart that neither a stack nor another chart has used."""
         unused = [file for file in self.charts if file not in self._helm.used]
-        contents = render_plain(unused, self._settings, self._files, self._helm)
+        contents = render_plain(unused, self._settings.charts, self._files, self._helm)
         self._raw |= contents
         uses = Counter(path for content in contents.values() for path in content.paths)
         for file in contents:
@@ -314,7 +314,7 @@ class _Repository:
         """Return the unused charts that may be an app of apps, which people install by hand."""
         unused = [file for file in self.charts if file not in self._helm.used]
         likely = [file for file in unused if may_render_appliers(file.parent, self._files)]
-        contents = render_plain(likely, self._settings, self._files, self._helm)
+        contents = render_plain(likely, self._settings.charts, self._files, self._helm)
         self.gaps.update(*(content.gaps for content in contents.values()))
         return contents
 

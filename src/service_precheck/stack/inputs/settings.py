@@ -22,7 +22,7 @@ from service_precheck.targets.parsing.variables import REFERENCE
 
 from .boundary import STDIN, Boundary, git_root
 from .documents import InvalidYaml, load_values
-from .helm.requests import MAX_RELEASE_NAME, Values, ValuesFile
+from .helm.requests import MAX_RELEASE_NAME, ChartSettings, ValuesFile
 from .manifests import CHART_FILE, decoded
 
 FILE_NAME = ".precheck.yaml"
@@ -67,15 +67,6 @@ class WorkloadSettings:
     def applies_to(self, workload: Workload) -> bool:
         """Return True if the pattern fits a workload."""
         return self.workloads.matches(f"{workload.namespace}/{workload}")
-
-
-@dataclass(frozen=True)
-class ChartSettings:
-    """How to render a chart folder that no Application or HelmRelease installs."""
-
-    values: tuple[Values, ...] = field(default=(), repr=False)
-    release: str = ""
-    source: str = ""
 
 
 @dataclass(frozen=True)

@@ -51,6 +51,15 @@ Values = Json | str | SecretValues | ValuesFile
 
 
 @dataclass(frozen=True)
+class ChartSettings:
+    """How to render a chart folder that no Application or HelmRelease installs."""
+
+    values: tuple[Values, ...] = field(default=(), repr=False)
+    release: str = ""
+    source: str = ""
+
+
+@dataclass(frozen=True)
 class Parameter:
     """An argument of `--set`, or of `--set-string`. Both parts have Helm's escapes."""
 
