@@ -54,6 +54,12 @@ def test_the_location_of_a_redirect(pages: ScriptedHTTP, ask: Ask) -> None:
     assert ask(f"{target}#status=3xx").seen.endswith("has the header Location: /login")
 
 
+def test_a_session_in_a_location(pages: ScriptedHTTP, ask: Ask) -> None:
+    """Java's servers put the ID of a session into the path."""
+    pages.on("/", redirect("/login;jsessionid=hunter22"))
+    assert "'/login;...'" in ask(f"{pages.url}/#status=3xx#expect-header=Location: /home").seen
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "cause"),
