@@ -67,12 +67,13 @@ def test_a_session_in_a_location(pages: ScriptedHTTP, ask: Ask) -> None:
         (r"#matches=version: 2\.\d+", None),
         ("#matches=(?m)^état: (up|ok)$#matches=version#contains=up", None),
         ("#matches=^état", "unexpected-body"),
+        (r"#matches=\ufffd$", "unexpected-body"),
         ("#matches=version#matches=down", "unexpected-body"),
     ],
 )
 def test_patterns(pages: ScriptedHTTP, ask: Ask, options: str, cause: str | None) -> None:
     """Every pattern must match somewhere in the body, which may have any bytes and any length."""
-    pages.on("*", page(200, "version: 2.14\nétat: up\n".encode() + b"\xff" * 100_000))
+    pages.on("*", page(200, "version: 2.14\nétat: up\n".encode() + b"\xff" * 100_000 + b"."))
     assert ask(f"{pages.url}/{options}", timeout=40).cause == cause
 
 

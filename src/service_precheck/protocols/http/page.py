@@ -81,7 +81,9 @@ def check(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[s
     if missing:
         text = printable(next(iter(missing)), 80)
         raise _unexpected(response, page, f"{seen}, but {where} not contain '{text}'", complete)
-    if spec.matches and (others := patterns.unmatched(spec.matches, bytes(page), attempt)):
+    # With a further character, `$` cannot match at the point where we have stopped reading.
+    searched = bytes(page) if complete else bytes(page) + b"\0"
+    if spec.matches and (others := patterns.unmatched(spec.matches, searched, attempt)):
         text = printable(others[0], 80)
         raise _unexpected(response, page, f"{seen}, but {where} not match '{text}'", complete)
     if spec.json and not complete:
