@@ -117,7 +117,8 @@ def _read_pattern(text: str) -> str:
     try:
         re.compile(text)
     except (re.error, OverflowError, RecursionError) as error:
-        raise Wrong(f"the pattern is not valid ({error}); use the syntax of Python's re") from None
+        advice = "use the syntax of Python's re, and in a group write %29 for a )"
+        raise Wrong(f"the pattern is not valid ({error}); {advice}") from None
     return text
 
 
