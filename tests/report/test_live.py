@@ -333,6 +333,13 @@ def test_table_ends_in_the_background(gate: START, then: str, last: str) -> None
     assert f"waiting: {late.address} refused the connection" in after
 
 
+def test_hints_that_do_not_fit(gate: START) -> None:
+    """The last line says so, instead of ending in the middle of a sentence."""
+    waiting = gate("postgres://127.0.0.1:1?typo=1", tty=(50, 6))
+    waiting.wait_output("(more hints do not fit)")
+    assert screen_of(next_frame(waiting), 50, 6).scrolled == 0
+
+
 def test_hints_and_notes_appear_while_the_gate_waits(gate: START) -> None:
     """By default, the gate never ends. So the advice appears below the table."""
     waiting = gate("postgres://127.0.0.1:1?typo=1", tty=(80, 24))

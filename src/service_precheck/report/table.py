@@ -110,7 +110,11 @@ class Table:
         rows = self._cut(rows, room - len(counts))
         heading = _unwrapped(self._heading(timeout))
         body = self._body(rows, final=False)
-        return self._render([heading, *body, *counts, *below[:height]])[:height]
+        lines = self._render([heading, *body, *counts])[:height]
+        more = self._render(below[:height])
+        if len(lines) < height < len(lines) + len(more):
+            more[height - len(lines) - 1 :] = self._render([_unwrapped("(more hints do not fit)")])
+        return [*lines, *more][:height]
 
     def summary(self, closing: list[str]) -> list[str]:
         """Return the lines that stay on the screen: whole reasons and hints, then `closing`."""
