@@ -150,6 +150,22 @@ def test_pgpassword(text: str, is_used: bool) -> None:
 
 
 @pytest.mark.parametrize(
+    ("text", "options"),
+    [
+        (PG, "-c search_path=other"),
+        (f"{PG}?options=-crole%3Dreader", "-crole=reader"),
+        (f"{PG}#options=-crole=reader", "-crole=reader"),
+        ("jdbc:postgresql://db/shop?user=app", ""),
+    ],
+)
+def test_pgoptions(text: str, options: str) -> None:
+    """As in libpq, the variable applies unless the target has options of its own."""
+    (target,) = parse_all([(text, "")], {"PGOPTIONS": "-c search_path=other"}).members
+    assert isinstance(target, Target)
+    assert target.text("options") == options
+
+
+@pytest.mark.parametrize(
     "ending",
     [
         "gssapiServiceName=mongodb&authenticationDatabase=admin&3t.alwaysShowAuthDB=true",

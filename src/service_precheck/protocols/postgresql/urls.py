@@ -92,8 +92,8 @@ def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) ->
     address.path_needs_user = True
     address.user = settings.pop("user", settings.pop("username", address.user))
     # As in libpq, even an empty `password=` replaces the variable. Java's drivers never read it.
-    reads_variable = not driver.startswith(("jdbc:", "r2dbc:")) and "password" not in settings
-    if reads_variable and environment.get("PGPASSWORD"):
+    reads_variables = not driver.startswith(("jdbc:", "r2dbc:"))
+    if reads_variables and environment.get("PGPASSWORD") and "password" not in settings:
         address.password_variable = "PGPASSWORD"  # noqa: S105 it is a name
     address.password = settings.pop("password", address.password)
     address.path = settings.pop("dbname", settings.pop("database", address.path))
@@ -104,6 +104,9 @@ def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) ->
     address.demands = replace(
         _read_demands(driver, settings, environment, address), server_name=server_name
     )
+    if reads_variables and environment.get("PGOPTIONS") and "options" not in settings:
+        settings["options"] = environment["PGOPTIONS"]
+        address.notes.append("the gate follows PGOPTIONS")
     _read_session(address, settings)
     for name in ("target_session_attrs", "targetservertype"):
         value = settings.pop(name, "any")

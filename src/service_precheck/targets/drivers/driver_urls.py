@@ -44,7 +44,15 @@ _GO = ("tcp(", "unix(")
 _LIBPQ = ("host", "hostaddr", "port", "dbname", "user", "password", "sslmode", "application_name")
 # The names of the variables of libpq that the gate follows start with these. They also apply to a
 # plain target.
-_OF_LIBPQ = ("PGSSL", "PGREQUIRE", "PGCHANNELBINDING", "PGGSSENCMODE", "PGSERVICE", "PGPASSWORD")
+_OF_LIBPQ = (
+    "PGSSL",
+    "PGREQUIRE",
+    "PGCHANNELBINDING",
+    "PGGSSENCMODE",
+    "PGSERVICE",
+    "PGPASSWORD",
+    "PGOPTIONS",
+)
 _WAIT_FOR_MIGRATIONS = ("migration", "migration-dir")
 # No driver has parameters with the names of these options.
 _WAIT_FOR_SCHEMA = (*_WAIT_FOR_MIGRATIONS, "table", "column", "privilege", "extension")

@@ -23,7 +23,7 @@ from service_precheck.targets.masking import secrets_in
 from service_precheck.targets.parsing.variables import is_secret
 
 # The gate reads these itself for a PostgreSQL target, as psql does.
-LIBPQ_VARIABLES = ("PGPASSWORD", *libpq.VARIABLES.values())
+LIBPQ_VARIABLES = ("PGOPTIONS", "PGPASSWORD", *libpq.VARIABLES.values())
 # An absolute path in an option or a parameter, or as a whole value.
 _PATH = re.compile(r"(?:^|=|file://|unix://)(/[^#&,;) ]+)")
 
