@@ -74,9 +74,8 @@ EDGES = {
     "edges/held_out": "the same, after fixes",
 }
 REPOSITORIES = {
-    "repositories/development": "used in development",
     "repositories/first_try": "unseen, first try",
-    "repositories/held_out": "the same, after fixes",
+    "repositories/organisations": "the same, after fixes",
 }
 SUGGESTED = {
     "suggest/mysql/restarts": "MySQL",
@@ -283,13 +282,14 @@ def repositories(samples: Samples) -> str:
         Count.APPLICATIONS: "applications",
         Count.COMPLETE: "complete gate",
         Count.NO_CHART: "chart not available",
-        Count.UNLIMITED_OPTIONAL: "unlimited waits for optional stores",
+        Count.RIGHT: "right targets",
+        Count.WRONG: "wrong targets",
     }
     lines = (
         (label, *(number(row.figure(count)) for count in columns))
         for label, row in samples.labelled(REPOSITORIES)
     )
-    return table(("public repositories", *columns.values()), lines)
+    return table(("organisations' repositories", *columns.values()), lines)
 
 
 def suggested(samples: Samples) -> str:

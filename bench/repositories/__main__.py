@@ -83,7 +83,7 @@ def report(repository: Repository, folder: Path, raw: Path) -> Counter[Count]:
     """Print the score of the kept output, and return its counts."""
     charts = {re.sub(r"-v?\d+\.\d.*", "", path.name) for path in folder.glob("charts/*")}
     waits = read_waits((raw / f"{repository.name}.json").read_text())
-    result = score(repository.applications, waits, charts)
+    result = score(repository, waits, charts)
     print_counts(result.counts)
     for line in sorted(result.lines):
         print(f"  {line}")
@@ -97,8 +97,8 @@ def print_counts(counts: Counter[Count]) -> None:
 
 
 def record(half: str, total: Counter[Count]) -> None:
-    """Store the totals. The first run on the held-out half gets its own row, which stays."""
-    if half == "held_out" and "first_try" not in store.read(RESULTS):
+    """Store the totals. The first run on the organisations gets its own row, which stays."""
+    if half == "organisations" and "first_try" not in store.read(RESULTS):
         half = "first_try"
     row = Row(f"repositories/{half}", half, "count", {count: [total[count]] for count in Count})
     section = store.Section(store.today(), store.commit(), store.machine(), {}, "", [row])

@@ -1,8 +1,9 @@
 """Which stores the applications of public repositories need.
 
 We sorted the Flux and the Argo CD repositories by the SHA-256 of `OWNER/NAME`, and dealt them into
-two halves. The labels come from the manifests, the charts and our knowledge of the applications.
-We ran neither `precheck` nor the applications.
+two halves. Most are home labs, so we later added a third set, from organisations. The labels come
+from the manifests, the charts and our knowledge of the applications. We ran neither `precheck` nor
+the applications.
 
 - A store is a database, queue, cache or search index outside the pod. Object storage and workflow
   servers do not count.
@@ -10,6 +11,9 @@ We ran neither `precheck` nor the applications.
   Any other store in its settings is optional, even one that it only inherits from shared settings.
 - Every deployed application that needs a store counts, even if an operator creates its pods. If a
   repository has more than 15, we take the first 15 by the SHA-256 of their names.
+
+Only the verdicts on targets come after a run. A target is right if it names a store that the
+workload really uses, at the right address, and if it can become ready against a healthy server.
 """
 
 from __future__ import annotations
@@ -41,17 +45,22 @@ class Application:
 
 @dataclass(frozen=True)
 class Repository:
-    """A repository on GitHub, at the commit that was labelled. `name` is `OWNER+NAME`."""
+    """A repository on GitHub, at the commit that was labelled. `name` is `OWNER+NAME`.
+
+    right, wrong: for each workload, the variable or the host of each target with this verdict.
+    """
 
     name: str
     commit: str
     applications: list[Application]
+    right: dict[str, list[str]] = field(default_factory=dict)
+    wrong: dict[str, list[str]] = field(default_factory=dict)
 
 
 def read_half(file: Path) -> list[Repository]:
     """Return the repositories in a file of labels."""
     repositories = []
     for entry in tomllib.loads(file.read_text())["repository"]:
-        applications = [Application(**labels) for labels in entry["application"]]
-        repositories.append(Repository(entry["name"], entry["commit"], applications))
+        applications = [Application(**labels) for labels in entry.pop("application")]
+        repositories.append(Repository(applications=applications, **entry))
     return repositories

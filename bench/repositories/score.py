@@ -4,8 +4,8 @@
   server, it must contain one of the store's labelled variables or its host.
 - An application's gate is complete if each main workload has a target for each needed store.
 - Every application counts, even if its chart is not available, or if it already waits by itself.
-- A wait is unlimited unless it has `on-timeout=start`. If no label describes such a wait, the
-  report marks it as unlabelled, and a person has to judge it.
+- A person judges each target after the run. The same target of a workload counts once, even if
+  several clusters have it.
 
 The score does not tell whether a target would open on the repository's cluster.
 """
@@ -19,7 +19,7 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from .labels import Application
+from .labels import Application, Repository
 
 GENERIC_SCHEMES = ("", "tcp", "tls", "http", "https")
 WITHOUT_TLS = {"rediss": "redis", "amqps": "amqp", "mqtts": "mqtt"}
@@ -35,9 +35,9 @@ class Count(StrEnum):
     NO_CHART = "chart not available"
     BY_NAME = "complete, with an unknown scheme"
     AWAITED = "not complete, but already waits for the rest"
-    UNLIMITED_NEEDED = "unlimited, needed"
-    UNLIMITED_OPTIONAL = "unlimited, optional"
-    UNLIMITED_UNLABELLED = "unlimited, unlabelled"
+    RIGHT = "right target"
+    WRONG = "wrong target"
+    NOT_JUDGED = "target not judged"
 
 
 @dataclass(frozen=True)
@@ -52,13 +52,17 @@ class Wait:
         """Return True if this waits for the store with this scheme and these names."""
         if self.scheme not in GENERIC_SCHEMES:
             return WITHOUT_TLS.get(self.scheme, self.scheme) == scheme
+        return self.mentions(names)
+
+    def mentions(self, names: list[str]) -> bool:
+        """Return True if the target contains one of these variables or hosts."""
         words = re.findall(r"[\w.-]+", self.target)
         return any(word.partition(".")[0] in names for word in words)
 
 
 @dataclass
 class Score:
-    """The counts of a repository, and a line for each miss and each unlimited wait."""
+    """The counts of a repository, and a line for each miss and each target that is not right."""
 
     counts: Counter[Count] = field(default_factory=Counter)
     lines: list[str] = field(default_factory=list)
@@ -76,16 +80,16 @@ def read_waits(output: str) -> list[Wait]:
     return waits
 
 
-def score(applications: list[Application], waits: list[Wait], charts: Collection[str]) -> Score:
+def score(repository: Repository, waits: list[Wait], charts: Collection[str]) -> Score:
     """Score one repository. `charts` has the names of the available charts."""
     result = Score()
-    for application in applications:
+    for application in repository.applications:
         if application.needs:
             _add_application(result, application, waits, charts)
-    for wait in waits:
-        if "on-timeout=start" not in wait.target:
-            verdict = _judge_unlimited(wait, applications)
-            result.counts[verdict] += 1
+    for wait in dict.fromkeys(waits):
+        verdict = _judge(wait, repository)
+        result.counts[verdict] += 1
+        if verdict != Count.RIGHT:
             result.lines.append(f"{verdict}: {wait.workload} -> {wait.target}")
     return result
 
@@ -124,12 +128,9 @@ def _missing(application: Application, waits: list[Wait]) -> list[tuple[str, str
     return missing
 
 
-def _judge_unlimited(wait: Wait, applications: list[Application]) -> Count:
-    for application in applications:
-        if wait.workload not in application.workloads:
-            continue
-        if any(wait.covers(*store) for store in application.optional.items()):
-            return Count.UNLIMITED_OPTIONAL
-        if any(wait.covers(*store) for store in application.needs.items()):
-            return Count.UNLIMITED_NEEDED
-    return Count.UNLIMITED_UNLABELLED
+def _judge(wait: Wait, repository: Repository) -> Count:
+    if wait.mentions(repository.wrong.get(wait.workload, [])):
+        return Count.WRONG
+    if wait.mentions(repository.right.get(wait.workload, [])):
+        return Count.RIGHT
+    return Count.NOT_JUDGED

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from bench.repositories.labels import HALVES, Application, read_half
+from bench.repositories.labels import HALVES, Application, Repository, read_half
 from bench.repositories.score import Count, Wait, read_waits, score
 
 LIMIT = "#timeout=2m&on-timeout=start"
@@ -34,8 +34,8 @@ def test_which_target_covers_a_store(target: str, scheme: str, expected: list[Co
         "workload": "shop/deployment/web",
         "targets": [{"target": target + LIMIT, "scheme": scheme}],
     }
-    result = score([SHOP], read_waits(json.dumps({"gates": [gate]})), [])
-    assert list(result.counts.elements()) == [Count.APPLICATIONS, *expected]
+    result = score(Repository("a+b", "", [SHOP]), read_waits(json.dumps({"gates": [gate]})), [])
+    assert list(result.counts.elements()) == [Count.APPLICATIONS, *expected, Count.NOT_JUDGED]
 
 
 def test_every_miss_stays_in_the_total() -> None:
@@ -45,30 +45,32 @@ def test_every_miss_stays_in_the_total() -> None:
         replace(SHOP, workloads=["blog/web"], chart="blog"),
         replace(SHOP, workloads=["wiki/web"], chart="wiki", awaited=["postgresql"]),
     ]
-    result = score(applications, [Wait("shop/web", f"db:5432{LIMIT}", "postgresql")], ["wiki"])
+    waits = [Wait("shop/web", f"db:5432{LIMIT}", "postgresql")]
+    result = score(Repository("a+b", "", applications), waits, ["wiki"])
     assert result.counts == {
         Count.APPLICATIONS: 3,
         Count.PARTIAL: 1,
         Count.NO_CHART: 1,
         Count.NONE: 1,
         Count.AWAITED: 1,
+        Count.NOT_JUDGED: 1,
     }
 
 
-def test_all_unlimited_waits_are_listed() -> None:
-    """An application with only optional stores is checked for them, but needs no gate."""
+def test_a_target_is_right_only_if_a_person_said_so() -> None:
+    """A second cluster with the same target does not count again."""
     waits = [
-        Wait("shop/web", "postgresql://db", "postgresql"),
-        Wait("shop/web", f"redis://cache{LIMIT}", "redis"),
-        Wait("shop/banner", "rediss://cache", "rediss"),
+        Wait("shop/web", "postgresql://db.shop", "postgresql"),
+        Wait("shop/web", "postgresql://db.shop", "postgresql"),
+        Wait("shop/web", "env(CACHE_URL)", "redis"),
         Wait("shop/backup", "postgresql://db", "postgresql"),
     ]
-    result = score([SHOP, replace(SHOP, workloads=["shop/banner"], needs={})], waits, [])
-    assert result.counts[Count.APPLICATIONS] == 1
+    repository = Repository("a+b", "", [], {"shop/web": ["db"]}, {"shop/web": ["CACHE_URL"]})
+    result = score(repository, waits, [])
+    assert result.counts == {Count.RIGHT: 1, Count.WRONG: 1, Count.NOT_JUDGED: 1}
     assert result.lines == [
-        "unlimited, needed: shop/web -> postgresql://db",
-        "unlimited, optional: shop/banner -> rediss://cache",
-        "unlimited, unlabelled: shop/backup -> postgresql://db",
+        "wrong target: shop/web -> env(CACHE_URL)",
+        "target not judged: shop/backup -> postgresql://db",
     ]
 
 
