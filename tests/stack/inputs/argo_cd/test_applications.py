@@ -152,6 +152,15 @@ def test_helm_values(inline: Json) -> None:
 
 
 @pytest.mark.system
+def test_a_missing_file_of_values(capsys: pytest.CaptureFixture[str]) -> None:
+    """The error shows where Argo CD looks, because other files have the same name."""
+    app = application("db", helm={"valueFiles": ["prod/values.yaml"]})
+    write({**chart("db", service("db")), "prod/values.yaml": {"a": 1}, "a.yaml": app})
+    assert lint.run(["."], {}) == 2
+    assert "db/prod/values.yaml does not exist" in "".join(capsys.readouterr())
+
+
+@pytest.mark.system
 def test_values_from_another_source() -> None:
     """A remote chart gets a file of this repository."""
     app = application("db")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import io
+import os
 import re
 import tarfile
 from collections.abc import Iterator
@@ -110,7 +111,8 @@ class Command:
             return self.boundary.read(path)
         if file.is_optional:
             return b""
-        raise InvalidChart(f"{shown_path(file.path.name)} does not exist")
+        name = os.path.relpath(path) if path else file.path.as_posix()
+        raise InvalidChart(f"{shown_path(name)} does not exist")
 
 
 def _values_path(index: int) -> PurePath:
