@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import cProfile
 import io
+import json
 from contextlib import redirect_stdout
 from pathlib import Path
 from subprocess import check_output
@@ -421,6 +422,30 @@ def test_values_outrank_names(tmp_path: Path, env: Object, targets: list[str]) -
     """No word in a variable's name hides a database, and no part of a word invents one."""
     found = gates(suggested(tmp_path, [*SERVERS[:-1], pod("shop", env)]))
     assert checks(found.get("shop", {"args": []})) == targets
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "is_listed"),
+    [
+        ("REDIS_PUBLIC_HOST", "a.example.org", True),
+        ("REDIS_PUBLIC_URL", {"secretKeyRef": {"name": "absent", "key": "a"}}, True),
+        ("CALLBACK_ADDR", "cache:6379", True),
+        ("STORE_AUTH", "redis://:hunter2@hunter2.example.org", True),
+        ("SHOP_HOST", "a.example.org:5432", True),
+        ("REDIS_BIND_ADDR", "0.0.0.0:6379", False),
+        ("PUBLIC_URL", "https://a.example.org", False),
+        ("DB_USER", "db", False),
+        ("DB_PASSWORD", FROM_SECRET, False),
+    ],
+)
+def test_excluded_by_name(tmp_path: Path, name: str, value: object, is_listed: bool) -> None:
+    """No address of a store is dropped silently because of the name of its variable."""
+    report = json.loads(
+        suggested(tmp_path, [*SERVERS, pod("shop", {name: value})], "--output=json")
+    )
+    assert not report["gates"]
+    left_out = [(item["server"], item["reason"]) for item in report["left_out"]]
+    assert left_out == [(name, "excluded-by-name")] * is_listed
 
 
 @pytest.mark.parametrize(

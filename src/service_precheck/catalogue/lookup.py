@@ -1,7 +1,5 @@
 """Find services in the catalogue."""
 
-import re
-
 from .rows import KnownService, LoginRules, Substitute
 from .services import SERVICES
 
@@ -12,13 +10,6 @@ _BY_WORD = {word: service for service in SERVICES for word in service.words}
 def service_named(word: str) -> KnownService | None:
     """Return the service for a scheme, an alias or a product in lower case, or None."""
     return _BY_WORD.get(word)
-
-
-def services_in(name: str) -> list[KnownService]:
-    """Return the services in a name such as `MARIADB_USER`, in the order of the catalogue."""
-    words = set(re.findall("[a-z][a-z0-9]*", name.lower()))
-    found = {_BY_WORD[word] for word in words if word in _BY_WORD}
-    return sorted(found, key=SERVICES.index)
 
 
 def default_port(scheme: str) -> int | None:

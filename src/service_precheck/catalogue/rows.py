@@ -82,7 +82,7 @@ class KnownService(NamedTuple):
     probe: the module under `protocols` that has its `SCHEMES`, or "" if there is none.
     aliases: other schemes that the parser accepts. The output shows `name`.
     products: other words for it in the names of images, Services, ports and variables.
-    nicknames: schemes that people try. They are too vague to identify a server in a stack.
+    nicknames: words that people try as schemes, or use in names. The gate rejects them.
     ports: the ports that identify it. The first one is the default.
     shared_ports: its ports that unrelated servers use, too. They count only with one of its names.
     native: the ports that applications use, but on which the probe can never be ready.

@@ -21,7 +21,10 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import servers
-from service_precheck.stack.suggest.hidden.suggestions import for_hidden_addresses
+from service_precheck.stack.suggest.hidden.suggestions import (
+    for_dropped_variables,
+    for_hidden_addresses,
+)
 from service_precheck.stack.suggest.risks.lost_fields import partly_read
 from service_precheck.stack.suggest.risks.reasons import risks
 from service_precheck.stack.suggest.targets.address import named_servers, public_host
@@ -98,6 +101,8 @@ def _guesses(
     hidden = for_hidden_addresses(workload, incomplete, decisions, stack)
     replaced = {found.evidence.name for found in hidden}
     suggestions = [found for found in known if found.evidence.name not in replaced] + hidden
+    handled = {name for found in (*known, *hidden) for name in found.names}
+    suggestions += for_dropped_variables(workload, handled, decisions, stack)
     for suggestion in filter(_is_variable_in_gate, suggestions):
         suggestion.reason = Reason.ALREADY_CHECKED
     return suggestions

@@ -37,6 +37,10 @@ class Reason(Enum):
 
     # We cannot write the target.
     UNKNOWN_ADDRESS = "the gate cannot get the host, or the port is unknown"
+    EXCLUDED_BY_NAME = (
+        "the variable's name suggests a credential, or an address to which the workload does not"
+        " connect; if it does, use wait-for"
+    )
     SEPARATE_TLS = "the URL is hidden, and another variable configures its TLS"
     SEPARATE_PASSWORD = "the URL is secret, and its password is in another variable"  # noqa: S105
     UNSTABLE_SOURCE = "the gate would need a Secret or ConfigMap whose name changes, or is unknown"

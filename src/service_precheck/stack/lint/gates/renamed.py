@@ -5,11 +5,10 @@ from __future__ import annotations
 from service_precheck.stack.lint.findings import Finding, Level, Rule, action_of, either
 from service_precheck.stack.model.containers.gates import has_gate_image
 from service_precheck.stack.model.containers.resolved import resolved_containers
-from service_precheck.stack.model.containers.settings import Meaning, key_named
 from service_precheck.stack.model.names.hosts import Place, intended_place
+from service_precheck.stack.model.names.keys import key_named
 from service_precheck.stack.model.needs.edges import Edge, address_edges, wait_edges
 from service_precheck.stack.model.needs.servers import server_of
-from service_precheck.stack.model.needs.store_names import names_database, store_in
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.creators import has_creator
@@ -67,7 +66,6 @@ def _shows_all_stores(workload: Workload, stack: Stack) -> bool:
             continue
         for name in container.declarations:
             key = key_named(name)
-            is_store = key.meaning is Meaning.HOST and (names_database(name) or store_in(key.stem))
-            if is_store and container.reveal(name) is None:
+            if key.is_address and key.names_store and container.reveal(name) is None:
                 return False
     return True

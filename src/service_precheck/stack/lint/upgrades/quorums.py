@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 
-from service_precheck.catalogue.lookup import services_in
 from service_precheck.catalogue.rows import MIN_QUORUM_SIZE
 from service_precheck.catalogue.services import SERVICES
 from service_precheck.stack.lint.findings import Finding, Rule
 from service_precheck.stack.model.names.hosts import MEMBER, service_at
+from service_precheck.stack.model.names.keys import products_in
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import services_of
@@ -44,8 +44,7 @@ def is_quorum(server: Workload, stack: Stack) -> bool:
 
 
 def _suggests_quorum(names: list[str], ports: list[int | None]) -> bool:
-    named = services_in(" ".join(names))
-    named += [known for known in SERVICES if set(known.nicknames).intersection(names)]
+    named = products_in(" ".join(names))
     at_ports = [known for known in SERVICES if set(known.ports).intersection(ports)]
     return any(known.has_quorum for known in named + at_ports)
 

@@ -13,13 +13,13 @@ from functools import cached_property
 
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind, Volume
+from service_precheck.stack.model.names.keys import Meaning, key_named
 from service_precheck.stack.model.objects.configs import Config, ConfigMap, Secret
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
 
 from .links import link_named, links_in, may_link
 from .secrets import SecretValue, secret_values
-from .settings import Meaning, key_named
 
 # Linux starts no program with a longer variable.
 MAX_VARIABLE_LENGTH = 128 * 1024
@@ -110,6 +110,12 @@ class ResolvedContainer:
             return None
         return ""
 
+    def partners(self, setting: str, meaning: Meaning) -> list[str]:
+        """Return the variables of the same connection, such as `DB_PORT` for `DB_HOST`."""
+        connection = key_named(setting).connection
+        keys = (key_named(name) for name in self.declarations if connection and name != setting)
+        return [key.name for key in keys if (key.connection, key.meaning) == (connection, meaning)]
+
     def _value_of(self, variable: EnvVar) -> str | SecretValue | None:
         if source := variable.source:
             return self.values_from(source).get(source.key, variable.value)
@@ -154,7 +160,7 @@ class ResolvedContainer:
         values = dict(self._all_secret_addresses if with_confidential else self.secret_addresses)
         known = ChainMap(values, self.links)
         for name, value in self.variables.items():
-            if key_named(name).meaning is not Meaning.LOGIN:
+            if key_named(name).meaning is not Meaning.CREDENTIAL:
                 values[name] = as_started(value, known)[:MAX_VARIABLE_LENGTH]
         return values
 

@@ -12,12 +12,13 @@ from dataclasses import dataclass, field, replace
 
 from service_precheck.stack.model.api.unknown import UNKNOWN
 from service_precheck.stack.model.names.hosts import service_at
+from service_precheck.stack.model.names.keys import Meaning, key_named
 from service_precheck.stack.model.objects.configs import Secret
 from service_precheck.stack.model.objects.stack import Stack, once_per_instance
 from service_precheck.stack.shell.expansion import SECRET_NAME
 from service_precheck.targets.parsing.grammar import lines
 
-from .settings import HOST_NAME, SERVER_SCHEME, Candidate, Meaning, candidates, key_named, port_in
+from .settings import HOST_NAME, SERVER_SCHEME, Candidate, candidates, port_in
 
 _SCHEME = rf"(?:http|{SERVER_SCHEME.pattern})[a-z\d+]*+"
 _SERVERS = rf"{HOST_NAME}(?::\d{{1,5}})?(?>(?:, ?{HOST_NAME}(?::\d{{1,5}})?)*)"
@@ -66,24 +67,25 @@ class SecretValue:
 
     def address(self, name: str, namespace: str, stack: Stack) -> str:
         """Return the value of the variable `name` as a port, hosts or `SCHEME://HOSTS`, or ""."""
-        if self.key.lower().endswith(("host", "port")) and not SECRET_NAME.search(name):
-            name = self.key
-        key, value = key_named(name), self._text.strip()
-        meaning = Meaning.OTHER if key.is_doubtful else key.meaning
-        if meaning in (Meaning.LOGIN, Meaning.UNUSED) or SECRET_NAME.search(name):
+        key, in_secret = key_named(name), key_named(self.key)
+        if in_secret.says_host or in_secret.meaning is Meaning.PORT:
+            key = in_secret
+        if key.is_skipped or SECRET_NAME.search(name) or SECRET_NAME.search(key.name):
             return ""
+        value = self._text.strip()
         if url := _URL.fullmatch(value):
             return url[1] + url[2]
-        if meaning is Meaning.PORT and port_in(value):
+        if key.meaning is Meaning.PORT and not key.is_doubtful and port_in(value):
             return value
         if not re.fullmatch(_SERVERS, value):
             return ""
-        if meaning is Meaning.HOST and (":" in value or "host" in name.lower()):
+        is_address = key.is_address and not key.is_doubtful
+        if is_address and (":" in value or key.says_host):
             return value
-        if meaning is Meaning.HOST and self.is_expected:
+        if is_address and self.is_expected:
             # Even if this is a password, it stays among the `confidential_hosts`.
             return value
-        if meaning is not Meaning.NAME and _is_service(value, namespace, stack):
+        if not key.is_name and _is_service(value, namespace, stack):
             return value
         return ""
 
@@ -114,7 +116,7 @@ class SecretValue:
                 continue
             port = found.port
             if port not in service.ports:
-                if not found.scheme and found.key.meaning is not Meaning.HOST:
+                if not found.scheme and not found.key.is_address:
                     continue
                 if may_be_login:
                     # `postgres:1234` may be a user and a password.

@@ -10,10 +10,10 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
-from enum import Enum, auto
 from functools import lru_cache
 
 from service_precheck.catalogue.services import SERVICES
+from service_precheck.stack.model.names.keys import Key, Meaning, key_named
 
 # A shorter word may be a part of an unrelated one, as `ecto` is of `vector`.
 MIN_DISTINCT_LENGTH = 5
@@ -32,38 +32,11 @@ def _server_schemes() -> Iterator[str]:
 
 
 MAX_PORT = 65535
-MAX_KEY_LENGTH = 200
 # With the underscore, the pattern never finds a host in a part of `shop_db`.
 HOST_NAME = r"[a-z0-9][a-z0-9_-]*+(?>(?:\.[a-z0-9][a-z0-9-]*+)*)"
 # Unlike `https://` and `s3://`, these never start a link or the name of a bucket.
 SERVER_SCHEME = re.compile("|".join(_server_schemes()))
 _STORAGE_SCHEMES = ("file", "gs", "s3", "s3a", "sqlite", "unix")
-
-# These patterns apply to keys in snake case.
-_HOST_KEY = re.compile(
-    r"(?P<stem>.*?)_?(?:host(?:_?name)?|server|addr|address(?:es)?|endpoint|url|uri|dsn|broker|seeds"
-    r"|nodes|contact_point|quorum|upstream|fqdn|data_source|^h)"
-    r"s?(?:_list)?(?P<number>_?\d{1,3})?"
-)
-_PORT_KEY = re.compile(r"(?P<stem>.*?)_?port(?:_number|_value)?(?P<number>_?\d{1,3})?")
-# People write these without a separator, as in `PGHOST`.
-_JOINED_PREFIX = re.compile(rf"(?:db|pg|sql|mail|smtp|{SERVER_SCHEME.pattern})$")
-_LOGIN_KEY = re.compile(
-    r"(?:pass(?:word|wd|phrase)?|pwd?|secret|token|key|salt|auth|credential|user(?:_?name)?|login"
-    r"|^u|^chown)s?(?:_\d+)?$|passw(?!.*(?:host|port|url|addr))"
-)
-# Databases and clusters often have the name of a Service.
-_NAME_KEY = re.compile(r"name|database$|db$|id$|label|config|cluster|account|class")
-_UNUSED_KEY = re.compile(
-    r"(?:^|_)(?:listen(?:ers?)?|bind|advertised?|announce|no_?proxy|non_proxy|allow(?:ed)?|trusted"
-    r"|whitelist|cors|origins?|redirect|callback|public|runbook|documentation|xmlns|audiences?"
-    r"|(?:ext|external|root|site|virtual|v)_?(?:url|host|hostname|endpoint)s?)(?:_|$)"
-    r"|(?:^|_)(?:image|description|summary|help|server_name|header|sans?)$"
-)
-# In `PUBLIC_API_DATABASE_URL`, the end outranks the word `public`.
-_DATABASE_KEY = re.compile(rf"_(?:db|database|{SERVER_SCHEME.pattern})_(?:host|url|uri|dsn)$")
-# Unlike `PROXY_PASS`, these are not passwords.
-_PROXY_DIRECTIVES = ("ProxyPass", "fastcgi_pass", "grpc_pass", "proxy_pass", "uwsgi_pass")
 
 _BLOCK_COMMENT = re.compile(r"<!--.*?(?:-->|\Z)|/\*(?<!\S..)[\s*].*?(?:\*/|\Z)", re.DOTALL)
 # A message that a script only prints counts as a comment.
@@ -98,30 +71,6 @@ _SERVER = re.compile(
 )
 
 
-class Meaning(Enum):
-    """The meaning of a key. UNUSED is for addresses to which a program does not connect."""
-
-    HOST = auto()
-    PORT = auto()
-    LOGIN = auto()
-    UNUSED = auto()
-    NAME = auto()
-    OTHER = auto()
-
-
-@dataclass(frozen=True)
-class Key:
-    """The name of a setting. A host and its port have the same `stem`, such as `db`.
-
-    is_doubtful: True if it may only end like an address, as `support` and `ghost` do.
-    """
-
-    name: str
-    meaning: Meaning
-    stem: str = ""
-    is_doubtful: bool = False
-
-
 @dataclass(frozen=True)
 class Candidate:
     """A word that may be a host.
@@ -139,32 +88,6 @@ class Candidate:
     section: str = ""
 
 
-@lru_cache(maxsize=8192)
-def key_named(name: str) -> Key:
-    """Return the key for a name in any style: `DB_HOST`, `--db-host`, `-Ddb.host` or `dbHost`."""
-    words = re.findall(
-        r"[A-Z]?[a-z\d]+|[A-Z\d]+(?![a-z])", name[-MAX_KEY_LENGTH:].removeprefix("-D")
-    )
-    snake = "_".join(words).lower()
-    if _UNUSED_KEY.search(snake) and not _DATABASE_KEY.search(snake):
-        return Key(name, Meaning.UNUSED)
-    if name in _PROXY_DIRECTIVES:
-        return Key(name, Meaning.HOST, name)
-    for meaning, pattern in ((Meaning.HOST, _HOST_KEY), (Meaning.PORT, _PORT_KEY)):
-        if match := pattern.fullmatch(snake):
-            is_word = not match["stem"] or snake[match.end("stem")] == "_"
-            is_doubtful = not is_word and not _JOINED_PREFIX.search(match["stem"])
-            return Key(name, meaning, "".join(match.groups("")), is_doubtful)
-    if _LOGIN_KEY.search(snake):
-        return Key(name, Meaning.LOGIN)
-    return Key(name, Meaning.NAME if _NAME_KEY.search(snake) else Meaning.OTHER)
-
-
-def letters(name: str) -> str:
-    """Return the letters and digits of a name in lower case, which all its spellings share."""
-    return re.sub("[^a-z0-9]", "", name.lower())
-
-
 def port_in(text: str) -> int | None:
     """Return the port if the text is one, or else None."""
     if re.fullmatch(r"[1-9][0-9]{0,4}", text) and int(text) <= MAX_PORT:
@@ -175,7 +98,7 @@ def port_in(text: str) -> int | None:
 @lru_cache(maxsize=8192)
 def candidates(text: str, name: str = "") -> tuple[Candidate, ...]:
     """Return the possible hosts in a file, in a command, or in the value of the variable `name`."""
-    if key_named(name).meaning in (Meaning.LOGIN, Meaning.UNUSED):
+    if key_named(name).is_skipped:
         return ()
     text = _UNKNOWN_DOMAIN.sub("", text)
     text = _COMMA_BEFORE_PORT.sub(r"\1:", text)
@@ -185,12 +108,12 @@ def candidates(text: str, name: str = "") -> tuple[Candidate, ...]:
     for number, (block, parent, written) in enumerate(_lines(text, name)):
         line = _DEFAULT.sub(r"\1", written) if "${" in written else written
         for key, value, group in _values(line, parent):
-            scope = (key.stem, block) if group is None else (key.stem, number, group)
+            scope = (key.connection, block) if group is None else (key.connection, number, group)
             if key.meaning is Meaning.PORT and ":" not in value:
                 ports[scope].add(value)
-            elif key.meaning not in (Meaning.LOGIN, Meaning.UNUSED):
+            elif not key.is_skipped:
                 # Only the key of a host can have a partner with the port.
-                found = hosts[scope] if key.meaning is Meaning.HOST else hosts[None]
+                found = hosts[scope] if key.is_address else hosts[None]
                 new = _in_value(key, value, is_one_line=is_one_line, is_sure=line == written)
                 found += (replace(candidate, section=parent) for candidate in new)
     paired: list[Candidate] = []
@@ -201,7 +124,7 @@ def candidates(text: str, name: str = "") -> tuple[Candidate, ...]:
 
 def _in_value(key: Key, value: str, *, is_one_line: bool, is_sure: bool) -> Iterator[Candidate]:
     """Yield the possible hosts in a value. In a file, a bare word needs a fitting key."""
-    may_be_bare = is_one_line or key.meaning is Meaning.HOST or key.name.startswith("--")
+    may_be_bare = is_one_line or key.is_address or key.name.startswith("--")
     for scheme, host, port in _servers(value):
         is_address = bool(scheme or port) or ".svc" in host
         if is_address or may_be_bare:
@@ -213,11 +136,11 @@ def in_variables(values: Mapping[str, str]) -> Iterator[tuple[str, Candidate]]:
     ports = defaultdict[str, set[str]](set)
     for name, value in values.items():
         key = key_named(name)
-        if key.meaning is Meaning.PORT and key.stem:
-            ports[key.stem].add(value)
+        if key.meaning is Meaning.PORT and key.connection:
+            ports[key.connection].add(value)
     for name, value in values.items():
         for found in candidates(value, name):
-            (paired,) = _with_port([found], ports[found.key.stem])
+            (paired,) = _with_port([found], ports[found.key.connection])
             yield name, paired
 
 
@@ -234,9 +157,9 @@ def _with_port(hosts: list[Candidate], ports: set[str]) -> list[Candidate]:
 
 def _takes_port(found: Candidate) -> bool:
     """Return True if another setting may contain the port of a host."""
-    if found.scheme or found.port is not None:
+    if found.scheme or found.port is not None or not found.key.is_address:
         return False
-    if found.key.stem or "host" in found.key.name:
+    if found.key.connection or found.key.says_host:
         return True
     # After `--server db`, `--port` may be the port on which the program listens.
     return not found.key.name.startswith("-")
@@ -295,10 +218,10 @@ def _opened_key(line: str) -> str:
 def _values(line: str, parent: str) -> Iterator[tuple[Key, str, int | None]]:
     """Yield each value in a line with its key, and with the number of its command or braces."""
     key = last_key = key_named(parent)
-    if key.meaning is Meaning.UNUSED:
+    if key.is_no_destination:
         return
     braces = commands = 0
-    list_key = key if key.meaning is Meaning.HOST else None
+    list_key = key if key.is_address else None
     for token in _TOKEN.finditer(line):
         assert token.lastgroup is not None
         word = token[token.lastgroup]
@@ -316,7 +239,7 @@ def _values(line: str, parent: str) -> Iterator[tuple[Key, str, int | None]]:
                 yield key, word, commands
             else:
                 yield key, word, braces or None
-            if key.meaning is not Meaning.UNUSED and key != list_key:
+            if not key.is_no_destination and key != list_key:
                 key = key_named("")
 
 
@@ -330,7 +253,7 @@ def _is_key(token: re.Match[str], *, is_among_hosts: bool) -> bool:
     word = token[0]
     is_directive = word.isidentifier() and token.string.startswith(f"{word} ")
     if is_directive and is_among_hosts:
-        return key_named(word).meaning is not Meaning.OTHER
+        return key_named(word).meaning is not Meaning.OTHER or key_named(word).is_skipped
     return is_directive
 
 

@@ -4,9 +4,8 @@
 |---|---|
 | `edges`, `evidence` | who needs whom, and how we know |
 | `waits`, `mentions` | what the containers of a workload wait for |
-| `addresses` | which servers the settings of a workload name |
+| `addresses` | which servers the settings of a workload name, and which it drops |
 | `servers` | whether an edge leads to a database, a queue, telemetry or another service |
-| `store_names` | which store a name such as `PG_HOST` suggests |
 | `migrations` | which Job migrates the database that a gate waits for |
 | `intent` | which workload a Service without pods is meant for |
 | `roles` | which role the gates of a service account need |

@@ -9,6 +9,7 @@ from dataclasses import replace
 from itertools import chain
 from pathlib import PurePosixPath
 
+from service_precheck.catalogue.lookup import STORES
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.containers.gates import has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import (
@@ -20,12 +21,11 @@ from service_precheck.stack.model.containers.secrets import SecretValue
 from service_precheck.stack.model.containers.settings import (
     SERVER_SCHEME,
     Candidate,
-    Meaning,
     candidates,
     in_variables,
-    key_named,
 )
 from service_precheck.stack.model.names.hosts import place_of, service_at, set_with_pod
+from service_precheck.stack.model.names.keys import ADDRESSES, Key, key_named, products_in
 from service_precheck.stack.model.names.spelling import is_typo, lookalikes
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.routers import Router
@@ -35,7 +35,6 @@ from service_precheck.stack.model.routing.selectors import servers
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 
 from .evidence import Evidence, Origin
-from .store_names import names_database, store_in
 
 # The servers that only one workload uses. Under None are those that all use.
 _ByUser = dict[Workload | None, list[Candidate]]
@@ -51,8 +50,6 @@ _NO_SERVER = re.compile(
     r"localhost(\..*)?|(127|0)\.[\d.]+|\d+\.\d+(\.\d+)?|kubernetes(\.default.*)?"
     r"|true|false|yes|no|on|off|none|null|nil|auto|default"
 )
-# `APP_HOST` is the application's own name.
-_OWN_STEMS = ("", "app", "base", "http", "server", "web")
 # `DATABASE_URL=shop.db` names a file.
 _STORE_FILES = (".conf", ".db", ".db3", ".duckdb", ".json", ".sock", ".sqlite", ".sqlite3")
 _DOCUMENTS = (".crt", ".html", ".md", ".pem", ".sql")
@@ -74,13 +71,13 @@ def addresses(workload: Workload, stack: Stack) -> Iterator[tuple[Candidate, Evi
 
 def _in_variables(values: dict[str, str], container: ResolvedContainer) -> Iterator[_Setting]:
     namespace, stack = container.workload.namespace, container.stack
-    own_stem = container.workload.name.rpartition("-")[2]
     for name, found in chain(in_variables(values), _despite_their_names(values, container)):
         server = _as_server(found, namespace, stack, is_setting=found.key.name == name)
         if server is None:
             continue
-        # In the workload `shop`, `SHOP_HOST` is its public name.
-        if found.key.stem == own_stem and not place_of(found.host, namespace, stack):
+        is_outside = not place_of(found.host, namespace, stack)
+        is_public_name = is_outside and _is_named_after(found.key, container.workload)
+        if is_public_name and not SERVER_SCHEME.search(found.scheme):
             continue
         origin = Origin.VARIABLE if name in container.variables else Origin.SECRET
         yield server, origin, name
@@ -90,13 +87,35 @@ def _in_variables(values: dict[str, str], container: ResolvedContainer) -> Itera
                 yield server, Origin.SECRET, name
 
 
+def _is_named_after(key: Key, workload: Workload) -> bool:
+    """Return True for `SHOP_HOST` in the workload `shop`."""
+    return key.is_address and key.connection == workload.name.rpartition("-")[2]
+
+
+def doubted_variables(container: ResolvedContainer) -> Iterator[str]:
+    """Yield the variables that look like a store's address, but whose names speak against it."""
+    for name in container.declarations:
+        key, value = key_named(name), container.reveal(name)
+        if not key.is_skipped and not _is_named_after(key, container.workload):
+            continue
+        hosts = [found for found in candidates(value or "") if not _NO_SERVER.fullmatch(found.host)]
+        has_store_word = key.category or any(known in STORES for known in products_in(name))
+        is_store_by_name = key.meaning in ADDRESSES and has_store_word and (value is None or hosts)
+        if is_store_by_name or any(map(_has_scheme_or_port_of_store, hosts)):
+            yield name
+
+
+def _has_scheme_or_port_of_store(found: Candidate) -> bool:
+    return any(store in products_in(found.scheme) or found.port in store.ports for store in STORES)
+
+
 def _despite_their_names(
     values: dict[str, str], container: ResolvedContainer
 ) -> Iterator[tuple[str, Candidate]]:
     """Yield the servers in variables such as `REDIS_PUBLIC_URL`. The value outranks the name."""
     workload, stack = container.workload, container.stack
     for name, value in values.items():
-        if key_named(name).meaning is not Meaning.UNUSED:
+        if not key_named(name).is_no_destination:
             continue
         for found in candidates(value):
             service = service_at(found.host, workload.namespace, stack)
@@ -104,7 +123,7 @@ def _despite_their_names(
                 continue
             if SERVER_SCHEME.search(found.scheme):
                 yield name, found
-            elif service and name.upper().endswith("HOST"):
+            elif service and key_named(name).ending == "host":
                 yield name, replace(found, key=key_named("host"), is_sure=False)
 
 
@@ -189,11 +208,11 @@ def _in_file(namespace: str, content: str, stack: Stack) -> _ByUser:
 
 def _with_default_port(found: Candidate, namespace: str, stack: Stack) -> Candidate:
     """Give a bare host outside the stack the port of the store that its key or section names."""
-    is_bare = found.key.meaning is Meaning.HOST and not found.scheme and found.port is None
+    is_bare = found.key.is_address and not found.scheme and found.port is None
     if not is_bare or "." not in found.host or service_at(found.host, namespace, stack):
         return found
-    store = store_in(f"{found.section} {found.key.stem}")
-    return replace(found, port=store.default_port) if store else found
+    store = key_named(f"{found.section} {found.key.name}").store
+    return replace(found, port=store.default_port) if store and not store.has_pages else found
 
 
 def _by_unique_word(workloads: set[Workload]) -> dict[str, Workload]:
@@ -229,7 +248,7 @@ def _as_server(
 
 
 def _is_clearly_host(found: Candidate) -> bool:
-    return bool(found.scheme) or ".svc" in found.host or found.key.meaning is Meaning.HOST
+    return bool(found.scheme) or ".svc" in found.host or found.key.is_address
 
 
 def _is_mere_word(found: Candidate, namespace: str, stack: Stack) -> bool:
@@ -247,9 +266,9 @@ def _has_likely_port(found: Candidate, service: Service) -> bool:
 
 def _may_name_service(found: Candidate) -> bool:
     """Return True if a setting hardly has the name of a Service by accident."""
-    if found.key.meaning is Meaning.NAME:
+    if found.key.is_name:
         return False
-    return not found.host.isalnum() or found.key.name.lower().endswith((found.host, "service"))
+    return not found.host.isalnum() or found.key.is_named_after(found.host)
 
 
 def _is_misspelt(found: Candidate, namespace: str, stack: Stack) -> bool:
@@ -267,7 +286,7 @@ def _is_other_server(found: Candidate, namespace: str, stack: Stack, *, is_setti
         return False
     if SERVER_SCHEME.search(found.scheme):
         return True
-    if key.meaning is not Meaning.HOST and not found.scheme:
+    if not key.is_address and not found.scheme:
         return has_port and ".svc" in host
     # In a file, `http://pool` may be a name that the file defines.
     is_complete = has_port or "." in host or (is_setting and found.scheme)
@@ -275,15 +294,9 @@ def _is_other_server(found: Candidate, namespace: str, stack: Stack, *, is_setti
         return True
     if not is_setting:
         return has_port and not found.scheme
-    is_named = key.name.lower().endswith(("host", "hosts", "endpoint")) or _is_for_store(found)
-    return key.stem not in _OWN_STEMS and (has_port or is_named)
-
-
-def _is_for_store(found: Candidate) -> bool:
-    """Return True for a bare host in a setting such as `REDIS_ADDR` or `DB_HOSTNAME`."""
-    if found.scheme or found.host.endswith(_STORE_FILES):
-        return False
-    return names_database(found.key.name) or store_in(found.key.stem) is not None
+    if key.names_store and not found.scheme and not host.endswith(_STORE_FILES):
+        return True
+    return key.is_other_server(has_port=has_port)
 
 
 @once_per_stack

@@ -14,7 +14,6 @@ from service_precheck.stack.model.containers.resolved import as_started
 from service_precheck.stack.model.containers.settings import (
     HOST_NAME,
     Candidate,
-    Meaning,
     candidates,
     in_variables,
     port_in,
@@ -94,7 +93,7 @@ class Mentions:
             is_service_name = (self._workload.namespace, values[name]) in self._stack.services
             if found.port or not is_service_name:
                 targets += self._likely_servers([_address(found)])
-            elif found.key.meaning is not Meaning.NAME:
+            elif not found.key.is_name:
                 targets += _targets([found.host])
         return targets
 

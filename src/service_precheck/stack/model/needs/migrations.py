@@ -11,6 +11,7 @@ from service_precheck.stack.model.containers.commands import commands_run
 from service_precheck.stack.model.containers.gates import gate, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
 from service_precheck.stack.model.names.hosts import service_at
+from service_precheck.stack.model.names.keys import Meaning, key_named
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
@@ -26,7 +27,6 @@ _SCHEMA_OPTIONS = ("column", "migration", "migration-dir")
 _SQL_URL = re.compile(
     r"(?:postgres|mysql|mariadb)[\w+]{0,20}://(?:[^\s/]*@)?(?P<host>[\w.-]+)(?::\d+)?/(?P<name>[\w-]+)"
 )
-_NAMES_DATABASE = re.compile(r"(DATABASE|DB)(_?NAME)?$")
 
 
 @dataclass(frozen=True)
@@ -171,7 +171,9 @@ def _database_names(workload: Workload, stack: Stack) -> set[str]:
         if is_gate(container.spec):
             continue
         values = {name: container.reveal(name) or "" for name in container.environment}
-        names.update(value for name, value in values.items() if _NAMES_DATABASE.search(name))
+        for name, value in values.items():
+            if key_named(name).meaning is Meaning.DATABASE_NAME:
+                names.add(value)
         for text in (*container.texts, *values.values()):
             names.update(url["name"] for url in _SQL_URL.finditer(text))
     return names - {""}

@@ -8,21 +8,26 @@ from service_precheck.catalogue.lookup import (
     STORES,
     default_port,
     service_named,
-    services_in,
     tls_schemes,
 )
 from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.catalogue.services import SERVICES
 from service_precheck.stack.model.api.networking import ServicePort
 from service_precheck.stack.model.containers.resolved import resolved_containers
-from service_precheck.stack.model.containers.settings import key_named, port_in
+from service_precheck.stack.model.containers.settings import port_in
+from service_precheck.stack.model.names.keys import (
+    Meaning,
+    key_named,
+    names_scheme,
+    products_in,
+    store_in,
+)
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.ports import service_port
 from service_precheck.stack.model.routing.route import backends
 
 from .edges import Edge
-from .store_names import names_database, store_beside, store_in
 
 _TELEMETRY = [known for known in SERVICES if known.category is Category.TELEMETRY]
 _WEB_SCHEMES = ("http", "https", "ws", "wss")
@@ -55,18 +60,13 @@ def server_of(edge: Edge, stack: Stack) -> Server:
     # An application may send its traces to a queue. For a collector, this queue is a store.
     if _names_telemetry(edge.evidence.name) and not _names_telemetry(edge.client.name):
         return Server(Category.TELEMETRY, port=port)
-    for known in services_in(edge.scheme):
+    for known in products_in(edge.scheme):
         if known.category.is_store:
             return _server(known, port or _usual_port(known, edge))
     if port or not edge.service or not edge.service.ports:
         return _at_port(edge, port, stack)
     servers = [_at_port(edge, offered, stack) for offered in edge.service.ports]
     return _most_likely(servers, edge.evidence.name)
-
-
-def names_scheme(name: str, scheme: str) -> bool:
-    """Return True if a name has a word for a scheme, as `MARIADB_USER` has for `mysql`."""
-    return any(known.name == scheme for known in services_in(name))
 
 
 def _server(known: KnownService, port: int | None) -> Server:
@@ -76,7 +76,7 @@ def _server(known: KnownService, port: int | None) -> Server:
 
 
 def _names_telemetry(name: str) -> bool:
-    return any(known.category is Category.TELEMETRY for known in services_in(name))
+    return any(known.category is Category.TELEMETRY for known in products_in(name))
 
 
 def _port_of(edge: Edge) -> int | None:
@@ -159,7 +159,7 @@ def _at_port(edge: Edge, port: int | None, stack: Stack) -> Server:
         return _server(store, port or store.default_port)
     if _names_telemetry(clues.names):
         return Server(Category.TELEMETRY, port=port)
-    if not edge.scheme and names_database(edge.evidence.name):
+    if not edge.scheme and key_named(edge.evidence.name).category is Category.DATABASE:
         return Server(Category.DATABASE, port=port)
     return Server(Category.SERVICE, port=port)
 
@@ -167,7 +167,7 @@ def _at_port(edge: Edge, port: int | None, stack: Stack) -> Server:
 def _store_by_port(edge: Edge, port: int | None, clues: _Clues) -> KnownService | None:
     """Return the store that usually has the port of the Service, or that of its pods."""
     ports = {port, clues.pod_port}
-    named = services_in(f"{clues.names} {edge.evidence.name}")
+    named = products_in(f"{clues.names} {edge.evidence.name}")
     for store in STORES:
         if ports.intersection(store.ports):
             return store
@@ -196,12 +196,15 @@ def _store_by_settings(edge: Edge, stack: Stack) -> KnownService | None:
     if edge.service and not edge.service.is_external:
         return None
     setting = edge.evidence.name
-    for container in resolved_containers(edge.client, stack):
-        if container.name != edge.evidence.container:
-            continue
-        if store := store_beside(setting, container):
-            return store
-    if store := store_in(key_named(setting).stem):
-        return store
+    stores = [
+        store_in(container.reveal(name) or "")
+        for container in resolved_containers(edge.client, stack)
+        if container.name == edge.evidence.container
+        for name in container.partners(setting, Meaning.DRIVER)
+    ]
+    stores.append(key_named(setting).store)
     # At an unusual port, the host `rabbitmq` may serve its web page.
-    return None if edge.port else store_in(edge.address.partition(".")[0])
+    if not edge.port:
+        stores.append(store_in(edge.address.partition(".")[0]))
+    # A server with pages is often behind an Ingress, at another port.
+    return next((store for store in stores if store and not store.has_pages), None)

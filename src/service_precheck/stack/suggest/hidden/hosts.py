@@ -11,14 +11,14 @@ from service_precheck.stack.model.api.unknown import UNKNOWN
 from service_precheck.stack.model.containers.resolved import VARIABLE, ResolvedContainer, as_started
 from service_precheck.stack.model.containers.settings import port_in
 from service_precheck.stack.model.names.hosts import LOCAL
+from service_precheck.stack.model.names.keys import Meaning, words_in
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.start.membership import lineage
 from service_precheck.stack.suggest.risks.stores import has_database_proxy
 from service_precheck.stack.suggest.targets.check import Strength, TargetCheck
-from service_precheck.stack.suggest.targets.connection import port_variable, words_in
 from service_precheck.targets.parsing.variables import is_secret
 
-from .addresses import HiddenAddress, Shape, shared_reference
+from .addresses import HiddenAddress, shared_reference
 
 _FLUX_VARIABLE = re.compile(r"\$\{(\w+)(?::?[-=][\w.-]*)?\}")
 _PART = r"(?>(?:[\w.-]|\$\([\w.-]+\)|\$\{\w+(?::?[-=][\w.-]*)?\})+)"
@@ -42,7 +42,7 @@ def host_checks(address: HiddenAddress) -> list[TargetCheck]:
     if server is None:
         return []
     host, port, scheme = server["host"], server["port"], server["scheme"]
-    if not scheme and address.shape is Shape.URL:
+    if not scheme and address.meaning is Meaning.URL:
         # The variable in the place of the host may contain a password.
         return []
     if host in LOCAL:
@@ -73,10 +73,10 @@ def _with_literals(name: str, container: ResolvedContainer) -> str:
 
 
 def _port_setting(address: HiddenAddress) -> str:
-    name = port_variable(address.name, address.container)
-    port = _with_literals(name, address.container)
-    if port_in(port) or VARIABLE.fullmatch(port) or _FLUX_VARIABLE.fullmatch(port):
-        return port
+    for name in address.container.partners(address.name, Meaning.PORT):
+        port = _with_literals(name, address.container)
+        if port_in(port) or VARIABLE.fullmatch(port) or _FLUX_VARIABLE.fullmatch(port):
+            return port
     return ""
 
 
@@ -89,10 +89,10 @@ def _with_default_ports(host: str, scheme: str | None, address: HiddenAddress) -
         return [f"{host}:{default_port(name)}" for name in _USUAL_STORES.get(address.category, ())]
     if store.port_depends_on_driver:
         return []
-    if address.shape is Shape.ADDRESS and store.has_pages:
+    if address.meaning is Meaning.ADDRESS and store.has_pages:
         # A managed service has an endpoint such as `https://HOST`, with another port.
         return [f"{host}#status=200-499", f"tcp://{host}", f"{host}:{store.default_port}"]
-    if address.shape is Shape.ADDRESS:
+    if address.meaning is Meaning.ADDRESS:
         return [f"tcp://{host}", f"{host}:{store.default_port}"]
     return [f"{host}:{store.default_port}"]
 

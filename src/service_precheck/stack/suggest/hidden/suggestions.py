@@ -13,8 +13,10 @@ from service_precheck.stack.model.api.unknown import UNKNOWN
 from service_precheck.stack.model.containers.gates import has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
 from service_precheck.stack.model.containers.secrets import SecretValue
-from service_precheck.stack.model.containers.settings import Meaning, candidates, key_named
+from service_precheck.stack.model.containers.settings import candidates
 from service_precheck.stack.model.names.hosts import LOCAL
+from service_precheck.stack.model.names.keys import Meaning, key_named
+from service_precheck.stack.model.needs.addresses import doubted_variables
 from service_precheck.stack.model.needs.evidence import Evidence, Origin
 from service_precheck.stack.model.needs.servers import Server
 from service_precheck.stack.model.objects.stack import Stack
@@ -30,7 +32,7 @@ from service_precheck.stack.suggest.targets.choice import url_check
 from service_precheck.stack.suggest.targets.connection import Connection
 from service_precheck.targets.parsing.grammar import parse_all
 
-from .addresses import HiddenAddress, Shape, store_address
+from .addresses import HiddenAddress, store_address
 from .hosts import host_checks
 
 
@@ -44,25 +46,47 @@ def for_hidden_addresses(
         if address := store_address(variable, container):
             addresses.setdefault(variable.source or variable.name, address)
         elif variable.source and decisions.about({variable.name}).is_wanted:
-            address = HiddenAddress(variable, container, Shape.URL, Category.SERVICE, None)
+            address = HiddenAddress(variable, container, Meaning.URL, Category.SERVICE, None)
             addresses.setdefault(variable.source, address)
-        elif variable.source and key_named(variable.name).meaning is Meaning.HOST:
-            name, evidence = variable.name, _evidence(variable, container)
-            reason = decisions.about({name}).reason or Reason.UNKNOWN_KIND
-            suggestions.append(Suggestion(workload, name, evidence, names={name}, reason=reason))
+        elif variable.source and key_named(variable.name).is_address:
+            suggestions.append(_left_out(variable, container, decisions, Reason.UNKNOWN_KIND))
 
     # A host besides a URL of the same kind most likely names the same server.
     with_url = set()
-    for address in sorted(addresses.values(), key=lambda address: address.shape is not Shape.URL):
+    for address in sorted(
+        addresses.values(), key=lambda address: address.meaning is not Meaning.URL
+    ):
         kind = address.category, address.scheme
         suggestion = _suggestion(address, decisions)
-        is_repeated = address.shape is not Shape.URL and kind in with_url
+        is_repeated = address.meaning is not Meaning.URL and kind in with_url
         if is_repeated and not suggestion.decision.is_wanted:
             suggestion.reason = suggestion.reason or Reason.ALREADY_CHECKED
         suggestions.append(suggestion)
-        if address.shape is Shape.URL and not suggestion.reason:
+        if address.meaning is Meaning.URL and not suggestion.reason:
             with_url.add(kind)
     return suggestions
+
+
+def for_dropped_variables(
+    workload: Workload, handled: set[str], decisions: Decisions, stack: Stack
+) -> list[Suggestion]:
+    """Return a reason for each address of a store that only the name of its variable excludes."""
+    dropped = {
+        name: _left_out(container.declarations[name], container, decisions, Reason.EXCLUDED_BY_NAME)
+        for container in resolved_containers(workload, stack)
+        if not has_gate_image(container.spec)
+        for name in doubted_variables(container)
+        if name not in handled
+    }
+    return list(dropped.values())
+
+
+def _left_out(
+    variable: EnvVar, container: ResolvedContainer, decisions: Decisions, reason: Reason
+) -> Suggestion:
+    name, evidence = variable.name, _evidence(variable, container)
+    reason = decisions.about({name}).reason or reason
+    return Suggestion(container.workload, name, evidence, names={name}, reason=reason)
 
 
 def _hidden_variables(
@@ -130,7 +154,7 @@ def _suggestion(address: HiddenAddress, decisions: Decisions) -> Suggestion:
 
 def _checks(address: HiddenAddress, server: Server) -> list[TargetCheck] | Reason:
     """Return the check of a whole URL, or else alternative checks of its host."""
-    if address.shape is not Shape.URL:
+    if address.meaning is not Meaning.URL:
         return host_checks(address)
     # Without a `store`, the scheme is a mere guess.
     known = server if address.store else replace(server, scheme="")

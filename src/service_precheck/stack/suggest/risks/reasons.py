@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_container
 from service_precheck.stack.model.names.hosts import Place, intended_place, lacking_svc
+from service_precheck.stack.model.names.keys import Meaning
 from service_precheck.stack.model.names.spelling import namesakes
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.needs.servers import Server
-from service_precheck.stack.model.needs.switches import is_turned_off
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
@@ -28,11 +29,14 @@ from service_precheck.stack.model.routing.faults import (
 from service_precheck.stack.model.routing.policies import blocking_egress
 from service_precheck.stack.model.routing.route import Outside, Route, route
 from service_precheck.stack.suggest.reasons import Reason
+from service_precheck.targets.drivers.demands import OFF
 
 from .lost_fields import partly_read
 from .mesh import has_late_proxy
 from .order import is_created_in_time, may_run_alone, risks_of_order
 from .stores import may_serve_itself, risks_between_stores
+
+_EMBEDDED = re.compile(r"(?i)sqlite|\b(?:h2|memory)\b")
 
 
 def risks(edge: Edge, server: Server, client: Workload, stack: Stack) -> Iterator[Reason]:
@@ -64,12 +68,20 @@ def _of_client(setting: str, container: ResolvedContainer) -> Iterator[Reason]:
     client, stack = container.workload, container.stack
     if client in partly_read(stack):
         yield Reason.INVALID_FIELD
-    if is_turned_off(setting, container):
+    if _is_turned_off(setting, container):
         yield Reason.TURNED_OFF
     if may_run_alone(client):
         yield Reason.EARLY_HOOK
     if has_late_proxy(client, stack):
         yield Reason.MESH
+
+
+def _is_turned_off(setting: str, container: ResolvedContainer) -> bool:
+    """Return True for `DB_TYPE=sqlite` or `REDIS_ENABLED=false`. Charts set the address anyway."""
+    switches = map(container.reveal, container.partners(setting, Meaning.SWITCH))
+    drivers = map(container.reveal, container.partners(setting, Meaning.DRIVER))
+    is_off = any(value is not None and value.lower() in OFF for value in switches)
+    return is_off or any(_EMBEDDED.search(value or "") for value in drivers)
 
 
 def _is_likely_store(edge: Edge, server: Server) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from service_precheck.stack.model.containers.resolved import resolved_container
 from service_precheck.stack.model.names.hosts import place_of
+from service_precheck.stack.model.names.keys import Meaning
 from service_precheck.stack.model.needs.edges import Edge, address_edges
 from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.needs.servers import Server, server_of
@@ -11,7 +12,7 @@ from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 
 from .check import Strength, TargetCheck
-from .connection import Connection, port_variable
+from .connection import Connection
 from .sharing import shared_variables
 
 
@@ -68,6 +69,7 @@ def _may_have_other_port(edge: Edge, connection: Connection) -> bool:
         return True
     if edge.port or edge.service:
         return False
-    if not edge.scheme and container.reveal(port_variable(connection.name, container)) is None:
+    ports = container.partners(connection.name, Meaning.PORT)
+    if not edge.scheme and None in map(container.reveal, ports):
         return True
     return f"{edge.address}:$" in (container.reveal(connection.name) or "")

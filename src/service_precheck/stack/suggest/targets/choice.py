@@ -13,9 +13,10 @@ from service_precheck.core.errors import OperatorError
 from service_precheck.stack.model.api.unknown import UNKNOWN
 from service_precheck.stack.model.containers.resolved import VARIABLE, ResolvedContainer
 from service_precheck.stack.model.containers.secrets import revealed
+from service_precheck.stack.model.names.keys import names_scheme
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin
-from service_precheck.stack.model.needs.servers import Server, names_scheme
+from service_precheck.stack.model.needs.servers import Server
 from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.stack.model.producers.servers import operated_server
 from service_precheck.stack.model.routing.route import Route, route

@@ -1,0 +1,262 @@
+"""Interpret the name of a variable, an option or a setting. No other module guesses from these.
+
+A name has an ending, which says what the value is, and words before it, which say what the value
+is for: `SHOP_DB_HOST` is the host of the connection `shopdb`, which leads to a database.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, replace
+from enum import Enum, auto
+from functools import cached_property, lru_cache
+
+from service_precheck.catalogue.rows import Category, KnownService
+from service_precheck.catalogue.services import SERVICES
+
+
+class Meaning(Enum):
+    """What the value of a setting is."""
+
+    URL = auto()
+    HOST = auto()
+    # A host, `HOST:PORT`, a URL or a list of these
+    ADDRESS = auto()
+    PORT = auto()
+    CREDENTIAL = auto()
+    # `DB_TYPE` names the product at `DB_HOST`.
+    DRIVER = auto()
+    SWITCH = auto()
+    # Databases, clusters and other things often have the name of a Service.
+    DATABASE_NAME = auto()
+    NAME = auto()
+    OTHER = auto()
+
+
+def _endings(meaning: Meaning, words: str, *suffixes: str) -> dict[str, Meaning]:
+    return {word + suffix: meaning for word in words.split() for suffix in ("", *suffixes)}
+
+
+MAX_NAME_LENGTH = 200
+ADDRESSES = (Meaning.URL, Meaning.HOST, Meaning.ADDRESS)
+_PLURALS = ("s", "list", "slist")
+_ENDINGS = {
+    **_endings(Meaning.URL, "url uri dsn datasource", *_PLURALS),
+    **_endings(Meaning.ADDRESS, "host hostname server fqdn addr address addresses", *_PLURALS),
+    **_endings(Meaning.ADDRESS, "endpoint broker seeds nodes contactpoint quorum", *_PLURALS),
+    **_endings(Meaning.ADDRESS, "upstream", *_PLURALS),
+    # In the singular, these are only a host.
+    **_endings(Meaning.HOST, "host hostname server fqdn"),
+    **_endings(Meaning.PORT, "port", "number", "value"),
+    **_endings(Meaning.CREDENTIAL, "pass passphrase pw pwd salt secret token key", "s", "file"),
+    **_endings(Meaning.CREDENTIAL, "auth credential credentials user username login", "s", "file"),
+    **_endings(Meaning.DRIVER, "adapter backend client connection dialect driver engine"),
+    **_endings(Meaning.DRIVER, "type vendor"),
+    **_endings(Meaning.SWITCH, "enable enabled"),
+    **_endings(Meaning.DATABASE_NAME, "db database", "name"),
+    "id": Meaning.NAME,
+}
+# These count only after a store: in `REDIS_IP`, but not in `POD_IP`.
+_STORE_ENDINGS = _endings(Meaning.URL, "conn str string connectionstring") | {"ip": Meaning.HOST}
+_WHOLE_NAMES = {"h": Meaning.HOST, "u": Meaning.CREDENTIAL, "chown": Meaning.CREDENTIAL}
+# Unlike `PROXY_PASS`, these are not passwords.
+_PROXY_DIRECTIVES = ("ProxyPass", "fastcgi_pass", "grpc_pass", "proxy_pass", "uwsgi_pass")
+
+_PRODUCTS = {word: known for known in SERVICES for word in (*known.words, *known.nicknames)}
+_CATEGORIES = {
+    **dict.fromkeys(("db", "database", "databases", "datasource"), Category.DATABASE),
+    **dict.fromkeys(("jdbc", "rds", "sql"), Category.DATABASE),
+    **dict.fromkeys(("broker", "mq"), Category.QUEUE),
+    "cache": Category.CACHE,
+}
+# After these words, a name still means the store itself, unlike `mongo-express` or `KAFKA_UI`.
+_QUALIFIER = re.compile(
+    r"conn(ect(ion)?)?|bootstrap|cluster|server|service|svc|config|default|main|master|primary|ha"
+    r"|direct|headless|replicas?|read(er|only)?|writer?|r[ow]|pool(er)?|internal|private|a?sync"
+    r"|prisma|alchemy|sessions?|queue|url|\d+"
+)
+# `APP_HOST` is the application's own name.
+_OWN_CONNECTIONS = ("", "app", "base", "http", "server", "web")
+
+# These may be anywhere in a name whose words are joined with underscores.
+_NAME = re.compile("name|label|config|cluster|account|class")
+_TLS = re.compile(r"(?:^|_)(?:ssl|tls)|(?:ssl|tls|(?:^|_)(?:ca|certs?|secure))(?:_|$)")
+_NO_DESTINATION = re.compile(
+    r"(?:^|_)(?:listen(?:ers?)?|bind|advertised?|announce|no_?proxy|non_proxy|allow(?:ed)?|trusted"
+    r"|whitelist|cors|origins?|redirect|callback|public|runbook|documentation|xmlns|audiences?"
+    r"|(?:ext|external|root|site|virtual|v)_?(?:url|host|hostname|endpoint)s?)(?:_|$)"
+    r"|(?:^|_)(?:image|description|summary|help|server_name|header|sans?)$"
+)
+
+
+@dataclass(frozen=True)
+class Key:
+    """What the name of a setting says.
+
+    subject: the words that say what an address, a port, a driver or a switch is for.
+    ending: the word that gives the meaning.
+    is_doubtful: True if it may only end like an address, as `support` and `ghost` do.
+    """
+
+    name: str
+    words: tuple[str, ...]
+    meaning: Meaning = Meaning.OTHER
+    subject: tuple[str, ...] = ()
+    ending: str = ""
+    is_doubtful: bool = False
+
+    @cached_property
+    def connection(self) -> str:
+        """What a host shares with its port, its driver and its switch, such as `db`; or ""."""
+        return "".join(self.subject)
+
+    @cached_property
+    def store(self) -> KnownService | None:
+        """The product that the subject names: in `REDIS_URL`, but not in `REDIS_BACKUP_URL`."""
+        return store_in(" ".join(self.subject))
+
+    @cached_property
+    def category(self) -> Category | None:
+        """The category that the subject names with a general word, as in `DB_HOST`."""
+        # Error trackers and mailers have a DSN, too, but they say so.
+        if self.name == "DSN" or self.words[-1:] == ("datasource",):
+            return Category.DATABASE
+        words = [word for word in self.subject if not _QUALIFIER.fullmatch(word)]
+        return _CATEGORIES.get(words[-1]) if words else None
+
+    @property
+    def names_store(self) -> bool:
+        """True if the subject is a database, or a store whose name implies its port."""
+        return self.category is Category.DATABASE or bool(self.store and not self.store.has_pages)
+
+    @cached_property
+    def is_no_destination(self) -> bool:
+        """True for an address to which a program does not connect, such as `LISTEN_ADDR`."""
+        # In `PUBLIC_API_DATABASE_URL`, the end outranks the word `public`.
+        if self.names_store and self.meaning in (Meaning.URL, Meaning.HOST):
+            return False
+        return bool(_NO_DESTINATION.search("_".join(self.words)))
+
+    @property
+    def is_skipped(self) -> bool:
+        """True if the name speaks against looking for a server in the value."""
+        return self.meaning is Meaning.CREDENTIAL or self.is_no_destination
+
+    @property
+    def is_address(self) -> bool:
+        """True if the value should be the address of a server."""
+        return self.meaning in ADDRESSES and not self.is_no_destination
+
+    @property
+    def is_name(self) -> bool:
+        """True if the value should be the name of something other than a server."""
+        return self.meaning in (Meaning.NAME, Meaning.DATABASE_NAME)
+
+    @property
+    def is_tls(self) -> bool:
+        """True if the setting may configure TLS, whatever else it means."""
+        return bool(_TLS.search("_".join(self.words)))
+
+    @property
+    def says_host(self) -> bool:
+        """True for `DB_HOST`. A vaguer name, such as `WALLET_ADDRESS`, may contain a secret."""
+        return self.ending.startswith("host")
+
+    def is_other_server(self, *, has_port: bool) -> bool:
+        """Return True if an unknown host in this setting is not the application's own name."""
+        is_named = self.ending in ("host", "hosts", "endpoint")
+        return self.connection not in _OWN_CONNECTIONS and (has_port or is_named)
+
+    def is_named_after(self, host: str) -> bool:
+        """Return True for the host `cart` in `CART` or in `CART_SERVICE`."""
+        return "".join(self.words).endswith((host, "service"))
+
+    def may_configure(self, address: Key, scheme: str, category: Category) -> bool:
+        """Return True if it starts like an address, or has a word for this kind of server."""
+        if address.connection and "".join(self.words).startswith(address.connection):
+            return True
+        if category is Category.DATABASE and category in map(_CATEGORIES.get, self.words):
+            return True
+        return names_scheme(self.name, scheme)
+
+
+@lru_cache(maxsize=8192)
+def key_named(name: str) -> Key:
+    """Return the key for a name in any style: `DB_HOST`, `--db-host`, `-Ddb.host` or `dbHost`."""
+    key = Key(name, words_in(name[-MAX_NAME_LENGTH:].removeprefix("-D")))
+    letters = "".join(key.words)
+    if name in _PROXY_DIRECTIVES:
+        return replace(key, meaning=Meaning.ADDRESS, subject=key.words)
+    if letters in _WHOLE_NAMES:
+        return replace(key, meaning=_WHOLE_NAMES[letters])
+    found = _by_ending(key, _ENDINGS, after=re.compile(r"\d+"))
+    if found.meaning in (*ADDRESSES, Meaning.PORT):
+        return found
+    if found.meaning is Meaning.CREDENTIAL or "passw" in letters:
+        return replace(key, meaning=Meaning.CREDENTIAL)
+    if key.words[:1] in (("enable",), ("use",)):
+        return replace(key, meaning=Meaning.SWITCH, subject=key.words[1:])
+    if found.meaning in (Meaning.DRIVER, Meaning.SWITCH):
+        return found
+    if found.is_name:
+        return replace(key, meaning=found.meaning)
+    # A store's address has more forms, such as `DB_CONN` and `DB_HOST_READ`.
+    found = _by_ending(key, _ENDINGS | _STORE_ENDINGS, after=_QUALIFIER)
+    is_store = found.meaning in ADDRESSES and (found.store or found.category)
+    if is_store and not _NAME.search(key.words[-1]):
+        return replace(found, is_doubtful=True)
+    return replace(key, meaning=Meaning.NAME) if _NAME.search(letters) else key
+
+
+def _by_ending(key: Key, endings: dict[str, Meaning], after: re.Pattern[str]) -> Key:
+    """Give a key the meaning of its longest ending. The words of `after` may follow this."""
+    end = len(key.words)
+    while end and key.words[end - 1] not in endings and after.fullmatch(key.words[end - 1]):
+        end -= 1
+    words = list(key.words[:end])
+    # An ending may be two words, as in `HOST_NAME`, or a part of one, as in `PGHOST`.
+    tail = "".join(words[-2:])
+    ending = next((tail[start:] for start in range(len(tail)) if tail[start:] in endings), "")
+    if not ending:
+        return key
+    last = words.pop()
+    if len(last) < len(ending):
+        last = words.pop() + last
+    joined = last.removesuffix(ending)
+    is_doubtful = joined not in ("", "mail", *_CATEGORIES, *_PRODUCTS)
+    subject = (*words, *words_in(joined), *key.words[end:])
+    return Key(key.name, key.words, endings[ending], subject, ending, is_doubtful)
+
+
+def words_in(name: str) -> tuple[str, ...]:
+    """Return the words and numbers of a name in lower case. `MySQL` and `neo4j` are one word."""
+    words: list[str] = []
+    for part in re.findall(r"[A-Za-z\d]+", name):
+        is_product = part.lower() in _PRODUCTS
+        for word in [part] if is_product else re.findall(r"[A-Z]?[a-z\d]+|[A-Z\d]+(?![a-z])", part):
+            words += [word] if word.lower() in _PRODUCTS else re.findall(r"\d+|\D+", word)
+    return tuple(word.lower() for word in words)
+
+
+def products_in(name: str) -> list[KnownService]:
+    """Return the products in the name of a setting, an image or a scheme, in catalogue order."""
+    names = {known.name for known in map(_product, words_in(name)) if known}
+    return [known for known in SERVICES if known.name in names]
+
+
+def names_scheme(name: str, scheme: str) -> bool:
+    """Return True if a name has a word for a scheme, as `MARIADB_USER` has for `mysql`."""
+    return any(known.name == scheme for known in products_in(name))
+
+
+def store_in(name: str) -> KnownService | None:
+    """Return the store at the end of a host or a driver, as in `shop-postgres16-rw`, or None."""
+    for word in reversed(words_in(name)):
+        if word not in _CATEGORIES and not _QUALIFIER.fullmatch(word):
+            known = _product(word)
+            return known if known and known.category.is_store else None
+    return None
+
+
+def _product(word: str) -> KnownService | None:
+    return _PRODUCTS.get(word) or _PRODUCTS.get(word.removesuffix("db"))

@@ -1,0 +1,35 @@
+"""What the name of a variable, an option or a setting says."""
+
+from __future__ import annotations
+
+import pytest
+
+from service_precheck.stack.model.names.keys import Meaning, key_named
+
+
+@pytest.mark.parametrize(
+    ("name", "meaning", "connection", "store"),
+    [
+        ("SHOP_DB_HOST", Meaning.HOST, "shopdb", ""),
+        ("-Dshop.db.port", Meaning.PORT, "shopdb", ""),
+        ("shopDbType", Meaning.DRIVER, "shopdb", ""),
+        ("PGHOST", Meaning.HOST, "pg", "postgresql"),
+        ("Shop__MySQL__HostName", Meaning.HOST, "shopmysql", "mysql"),
+        ("POSTGRES16_DB_URL_2", Meaning.URL, "postgres16db2", "postgresql"),
+        ("--kafka-broker-list", Meaning.ADDRESS, "kafka", "kafka"),
+        ("REDIS_HOST_READ", Meaning.HOST, "redisread", "redis"),
+        ("REDIS_BACKUP_URL", Meaning.URL, "redisbackup", ""),
+        ("REDIS_IP", Meaning.HOST, "redis", "redis"),
+        ("POD_IP", Meaning.OTHER, "", ""),
+        ("USE_REDIS", Meaning.SWITCH, "redis", "redis"),
+        ("DB_USER_FILE", Meaning.CREDENTIAL, "", ""),
+        ("PROXY_PASS", Meaning.CREDENTIAL, "", ""),
+        ("PGDATABASE", Meaning.DATABASE_NAME, "", ""),
+        ("KAFKA_SERVER_CONFIG", Meaning.NAME, "", ""),
+    ],
+)
+def test_key(name: str, meaning: Meaning, connection: str, store: str) -> None:
+    """In any style, a name gives a meaning, a connection and perhaps a product."""
+    key = key_named(name)
+    assert (key.meaning, key.connection) == (meaning, connection)
+    assert (key.store.name if key.store else "") == store
