@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.cli import graph, lint
-from service_precheck.stack.model.api.unknown import UNKNOWN
+from service_precheck.stack.model.api.unknown import MARK
 from service_precheck.stack.model.needs.edges import needs
 from service_precheck.stack.model.objects.configs import Secret
 from service_precheck.stack.model.objects.stack import Stack
@@ -35,7 +35,7 @@ def content(stack: Stack, namespace: str = "default") -> str:
     """Return the Secret `settings`, with `?` for unknown parts, and `...` for unknown keys."""
     secret = stack.named("secret", namespace, "settings")
     assert isinstance(secret, Secret)
-    items = [f"{name}={UNKNOWN.sub('?', text or '?')}" for name, text in secret.reveal().items()]
+    items = [f"{name}={(text or '?').replace(MARK, '?')}" for name, text in secret.reveal().items()]
     return " ".join(items if secret.is_complete else [*items, "..."])
 
 
@@ -113,7 +113,7 @@ def test_nothing_else_is_shown(tmp_path: Path, capsys: pytest.CaptureFixture[str
         command.run([str(tmp_path), "--output=json"], {})
     output += "".join(capsys.readouterr())
     assert "hunter2" not in output
-    assert "UNKNOWN" not in output
+    assert MARK not in output
 
 
 def test_flux_defaults(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from service_precheck.stack.lint.rules import findings
-from service_precheck.stack.model.api.unknown import UNKNOWN
+from service_precheck.stack.model.api.unknown import MARK
 from service_precheck.stack.model.needs.edges import needs
 from service_precheck.stack.model.needs.servers import server_of
 from service_precheck.stack.model.objects.configs import Secret
@@ -252,7 +252,7 @@ def test_secret_value(name: str, spec: str, source: str, expected: str) -> None:
     secret_name, secret_key = source.split("/")
     secret = stack_of(name, spec).named("secret", "default", secret_name)
     assert isinstance(secret, Secret)
-    assert UNKNOWN.sub("?", secret.reveal()[secret_key] or "") == expected
+    assert (secret.reveal()[secret_key] or "").replace(MARK, "?") == expected
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@
 | `names` | which object a name means, or was meant to; what the name of a setting says |
 | `objects` | the objects of a stack, and the table of workload kinds |
 | `operators` | the table of what operators create |
-| `api` | the fields of Kubernetes's API that we read, and their conversion from JSON |
+| `api` | the fields of Kubernetes's API that we read, their conversion, and unknown values |
 
 A folder imports only those below it.
 """

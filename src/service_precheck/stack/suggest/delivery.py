@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from service_precheck.stack.model.api.charts import Installer
-from service_precheck.stack.model.containers.resolved import MASKED
+from service_precheck.stack.model.api.unknown import has_unknown_part
 from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
@@ -97,7 +97,7 @@ def why_undeliverable(suggestion: Suggestion, stack: Stack) -> Reason | None:
     workload = suggestion.workload
     if delivery_of(workload.template_owner, stack) is Delivery.NONE:
         return Reason.HELM_HOOK
-    if MASKED in workload.name:
+    if has_unknown_part(workload.name):
         return Reason.RANDOM_NAME
     if not all(has_stable_source(item, workload, stack) for item in suggestion.variables):
         return Reason.UNSTABLE_SOURCE

@@ -9,9 +9,10 @@ from service_precheck.stack.inputs.documents import InvalidYaml, load_values, wi
 from service_precheck.stack.inputs.helm.render import Helm
 from service_precheck.stack.inputs.manifests import Content, ManifestFiles
 from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.unknown import has_unknown_part
 
 from .checkouts import Checkouts
-from .generators import UNKNOWN_LABEL, Generators, kind_of
+from .generators import Generators, kind_of
 from .spec import GUESSED
 from .templates import NotGenerated, Templates, merged
 
@@ -55,4 +56,4 @@ def _application(filled: Json, owner: Document) -> Document:
 
 def _has_known_place(application: Document) -> bool:
     namespace = text(application.manifest, "spec", "destination", "namespace")
-    return UNKNOWN_LABEL not in namespace
+    return not has_unknown_part(namespace)

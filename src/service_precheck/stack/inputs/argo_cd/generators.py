@@ -16,7 +16,7 @@ from service_precheck.stack.inputs.manifests import ManifestFiles, decoded
 from service_precheck.stack.model.api.conversion import convert
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import LabelSelector, matches
-from service_precheck.stack.model.containers.resolved import MASKED
+from service_precheck.stack.model.api.unknown import MARK
 
 from .checkouts import Checkouts
 from .patterns import matches_file, matches_folder, tree
@@ -24,8 +24,6 @@ from .templates import NotGenerated, Templates, flattened, merged
 
 # Limits the runs of generators and their results together, because matrices multiply both.
 MAX_STEPS = 10_000
-# Stands for a label of a cluster, which only Argo CD knows.
-UNKNOWN_LABEL = f"$({MASKED})"
 
 
 def kind_of(generator: Json) -> str:
@@ -90,7 +88,7 @@ class Generators:
         self.has_guessed = True
         # The template may ask for any label or annotation.
         pattern = r'metadata\.(?:labels|annotations)(?:\.| +")([\w./-]+)'
-        keys = dict.fromkeys(re.findall(pattern, str(self._owner.manifest)), UNKNOWN_LABEL)
+        keys = dict.fromkeys(re.findall(pattern, str(self._owner.manifest)), MARK)
         yield {
             "name": "in-cluster",
             "nameNormalized": "in-cluster",

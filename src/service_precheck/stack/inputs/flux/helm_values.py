@@ -9,11 +9,11 @@ import re
 from collections.abc import Mapping
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
-from service_precheck.stack.inputs.helm.masks import CIPHERTEXT, MASK
+from service_precheck.stack.inputs.helm.masks import CIPHERTEXT
 from service_precheck.stack.inputs.helm.requests import Parameter, SecretValues, Values
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.api.unknown import UNKNOWN
+from service_precheck.stack.model.api.unknown import HELM_MARK, to_helm
 from service_precheck.stack.model.objects.configs import Config, ConfigMap, Secret
 
 _SPECIAL = re.compile(r"[\\,]|^\{")
@@ -43,7 +43,7 @@ class ReleaseValues:
             elif quoted := _QUOTED.fullmatch(value):
                 value, is_string = quoted[2], True
             self.parameters.append(Parameter(path, value, is_string, is_secret))
-        elif value == MASK:
+        elif value == HELM_MARK:
             self.lacks_values = True
         else:
             self.values.append(SecretValues(value) if is_secret else value)
@@ -60,5 +60,5 @@ def _value_in(config: Config | None, key: str) -> str:
     elif isinstance(config, ConfigMap):
         value = config.values.get(key)
     if value is None or CIPHERTEXT.fullmatch(value):
-        return MASK
-    return UNKNOWN.sub(MASK, value)
+        return HELM_MARK
+    return to_helm(value)

@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from .masks import MASK
+from service_precheck.stack.model.api.unknown import HELM_MARK
 
 # `or` returns its first argument, so it takes the place of a function with any arguments.
-_TEXT = f"or `{MASK}`"
-_CERTIFICATE = f"or (dict `Cert` `{MASK}` `Key` `{MASK}`)"
+_TEXT = f"or `{HELM_MARK}`"
+_CERTIFICATE = f"or (dict `Cert` `{HELM_MARK}` `Key` `{HELM_MARK}`)"
 # The functions that depend on chance or on the time. See https://masterminds.github.io/sprig/.
 _STAND_INS = {
     **dict.fromkeys(("randAlpha", "randAlphaNum", "randAscii", "randBytes", "randNumeric"), _TEXT),
@@ -21,7 +21,7 @@ _STAND_INS = {
     "now": "(toDate `2006` `2000`)",
     "randInt": "min",
     "shuffle": "print",
-    "uuidv4": f"(print `{MASK}`)",
+    "uuidv4": f"(print `{HELM_MARK}`)",
 }
 _FUNCTION = re.compile(rf"(?<=[\s({{|=])(?:{'|'.join(_STAND_INS)})(?![^\s)|}}])")
 # A comment or a string. Each pattern matches even without its end, which keeps the time linear.

@@ -17,10 +17,11 @@ from service_precheck.stack.inputs.documents import dump
 from service_precheck.stack.inputs.gaps import shown_path
 from service_precheck.stack.inputs.manifests import CHART_FILE, decoded
 from service_precheck.stack.inputs.renderer import Word
+from service_precheck.stack.model.api.unknown import HELM_MARK
 
 from .chart import Chart, InvalidChart, fields_in
 from .cleaning import repeatable
-from .masks import CIPHERTEXT, MASK, masked
+from .masks import CIPHERTEXT, masked
 from .requests import ChartRequest, Parameter, SecretValues, Values, ValuesFile
 
 # Without a cluster, some builds of Helm assume Kubernetes 1.20.
@@ -41,7 +42,7 @@ VARIABLES: dict[str, Word] = dict.fromkeys(
     ("HELM_CACHE_HOME", "HELM_CONFIG_HOME", "HELM_DATA_HOME", "HELM_PLUGINS"), PurePath("home")
 )
 _ARCHIVE = PurePath("chart.tgz")
-_UNKNOWN = re.compile(rf"\$\{{\w|\$ARGOCD_|{MASK}")
+_UNKNOWN = re.compile(rf"\$\{{\w|\$ARGOCD_|{HELM_MARK}")
 
 
 @dataclass(frozen=True)
@@ -101,7 +102,7 @@ class Command:
                 source = values
             case _:
                 source = dump([values]).decode()
-        return CIPHERTEXT.sub(MASK, source)
+        return CIPHERTEXT.sub(HELM_MARK, source)
 
     def _read(self, file: ValuesFile) -> bytes:
         path = self.request.path_of(file)

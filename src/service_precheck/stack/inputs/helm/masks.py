@@ -1,23 +1,18 @@
 """Keep secret values away from charts, which can print them anywhere and in any encoding.
 
-Helm gets `MASK` instead. In its output, this word becomes a value that the model treats as unknown.
+Helm gets a mark instead, which the model treats as unknown.
 """
 
 from __future__ import annotations
 
-import base64
 import re
 
 from service_precheck.kubernetes.objects import Json, part
-from service_precheck.stack.model.api.unknown import unknown
-from service_precheck.stack.model.containers.resolved import MASKED
+from service_precheck.stack.model.api.unknown import HELM_MARK, from_helm
 from service_precheck.stack.model.containers.secrets import SecretValue
 from service_precheck.stack.model.objects.configs import decoded_value
 from service_precheck.stack.model.objects.stack import Stack
 
-# It is valid in names, in URLs and in YAML, and `urlquery` does not change it.
-MASK = "x0masked0"
-_MASK = re.compile(f"{MASK}|{MASK.upper()}|{base64.b64encode(MASK.encode()).decode()}")
 _DOTTED_HOST = re.compile(r"(?<![\w-])[\w-]++\.[\w.-]+")
 CIPHERTEXT = re.compile(r"ENC\[AES256_GCM,[^][]*+\]")
 
@@ -32,47 +27,48 @@ def masked(value: object, key: str = "") -> object:
         return value
     written = str(value)
     address = SecretValue(written, "").address(key, "", Stack([]))
-    address = _DOTTED_HOST.sub(lambda host: host[0] if ".svc." in f"{host[0]}." else MASK, address)
+    address = _DOTTED_HOST.sub(
+        lambda host: host[0] if ".svc." in f"{host[0]}." else HELM_MARK, address
+    )
     if address == written:
         return value
     if "://" in address:
         return _masked_url(written.strip(), address)
-    return address or MASK
+    return address or HELM_MARK
 
 
 def _masked_url(url: str, address: str) -> str:
     scheme, _, servers = address.partition("://")
-    login = f"{MASK}:{MASK}@" if "@" in url else ""
-    path = "" if url.endswith(servers) else f"/{MASK}"
+    login = f"{HELM_MARK}:{HELM_MARK}@" if "@" in url else ""
+    path = "" if url.endswith(servers) else f"/{HELM_MARK}"
     # A parameter may demand TLS, so the planner must see that there are some.
-    query = f"?{MASK}" if re.search("[?;]", url) else ""
+    query = f"?{HELM_MARK}" if re.search("[?;]", url) else ""
     return f"{scheme}://{login}{servers}{path}{query}"
 
 
-def with_unknown_values(manifest: Json, place: str) -> Json:
-    """Return a rendered object without `MASK`. `place` tells its release apart from others."""
+def with_unknown_values(manifest: Json) -> Json:
+    """Return a rendered object with the model's marks in the place of Helm's."""
     if manifest.get("kind") == "Secret":
-        manifest = _secret_with_unknown_values(manifest, place)
-    if _MASK.search(str(manifest)):
-        manifest = part(_with_variables(manifest))
-    return manifest
+        manifest = _with_decoded_marks(manifest)
+    text = str(manifest)
+    return manifest if from_helm(text) == text else part(_with_marks(manifest))
 
 
-def _secret_with_unknown_values(secret: Json, place: str) -> Json:
+def _with_decoded_marks(secret: Json) -> Json:
     data, string_data = dict(part(secret, "data")), dict(part(secret, "stringData"))
     values = {key: decoded_value(str(value)) or value for key, value in data.items()}
     for key, value in (values | string_data).items():
-        if isinstance(value, str) and _MASK.search(value):
+        if isinstance(value, str) and from_helm(value) != value:
             data.pop(key, None)
-            string_data[key] = _MASK.sub(unknown(place, key), value)
+            string_data[key] = value
     return secret | {"data": data, "stringData": string_data}
 
 
-def _with_variables(value: object) -> object:
+def _with_marks(value: object) -> object:
     if isinstance(value, dict):
-        return {name: _with_variables(item) for name, item in value.items()}
+        return {name: _with_marks(item) for name, item in value.items()}
     if isinstance(value, list):
-        return list(map(_with_variables, value))
+        return list(map(_with_marks, value))
     if isinstance(value, str):
-        return _MASK.sub(f"$({MASKED})", value)
+        return from_helm(value)
     return value

@@ -143,7 +143,7 @@ def _content(manifests: list[Json], chart: Chart, request: ChartRequest) -> Cont
     )
     content = Content(gaps={_not_found(member, request) for member in missing})
     for manifest in manifests:
-        known = with_unknown_values(manifest, origin.release_name)
+        known = with_unknown_values(manifest)
         document = Document(known, request.namespace, request.source, chart=origin)
         if document.api_version and document.kind not in ("", MISSING_KIND):
             content.documents.append(document)

@@ -11,12 +11,12 @@ import re
 
 from service_precheck.kubernetes.objects import Json, part, text
 from service_precheck.stack.inputs.documents import lowered
-from service_precheck.stack.model.containers.resolved import MASKED
+from service_precheck.stack.model.api.unknown import MARK
 
 _ANNOTATION = "precheck-mask"
 _MASK_PATH = f"metadata.annotations.{_ANNOTATION}"
 _VALUES = re.compile(r"\W*(data|stringData)\b")
-_METADATA = {"name": "any", "annotations": {_ANNOTATION: f"$({MASKED})"}}
+_METADATA = {"name": "any", "annotations": {_ANNOTATION: MARK}}
 # Adds the annotation. A source that names no kind may also be a ConfigMap.
 MASK_PATCH: Json = {
     "target": {"kind": "Secret|ConfigMap"},

@@ -12,7 +12,7 @@ from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.containers.commands import GATES
 from service_precheck.stack.model.containers.gates import has_gate_image
 from service_precheck.stack.model.containers.resolved import VARIABLE, ResolvedContainer
-from service_precheck.stack.model.containers.secrets import SecretValue
+from service_precheck.stack.model.containers.secrets import revealed
 from service_precheck.targets.parsing.variables import is_secret
 
 # Only the variables from Secrets and unknown ones are still in a rendered manifest.
@@ -65,9 +65,7 @@ def _gate_arguments(container: Container) -> list[str]:
 def _inserted(word: str, container: ResolvedContainer) -> Iterator[str]:
     """Yield the names of the secret variables that Kubernetes replaces in an argument."""
     for use in VARIABLE.finditer(word.replace("$$", "")):
-        value = container.environment.get(use[1], "")
-        if isinstance(value, SecretValue):
-            value = value.reveal()
+        value = revealed(container.environment.get(use[1], ""))
         if container.may_set(use[1]) and _may_be_secret(use, value):
             yield use[1]
 

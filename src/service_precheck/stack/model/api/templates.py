@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from .unknown import unknown
+from .unknown import MARK
 
 _ACTION = re.compile(r"\{\{(.*?)(?:\}\}|\Z)", re.DOTALL)
 # `.host` or `index . "pooler-host"`
@@ -17,7 +17,7 @@ _SILENT = re.compile(r"/\*|\$\w+ *:?=")
 MAX_INPUT_LENGTH = 1000
 
 
-def rendered(template: str, inputs: Mapping[str, str], origin: object) -> str:
+def rendered(template: str, inputs: Mapping[str, str]) -> str:
     """Return a template's text. Each block, and each action but a known input, becomes a mark."""
     first, *rest = _ACTION.split(template)
     pieces = [first]
@@ -27,7 +27,7 @@ def rendered(template: str, inputs: Mapping[str, str], origin: object) -> str:
         if depth == 0:
             if written.startswith("-"):
                 pieces[-1] = pieces[-1].rstrip()
-            pieces.append(_output(action, inputs, origin))
+            pieces.append(_output(action, inputs))
         if _BLOCK.match(action):
             depth += 1
         elif action == "end":
@@ -37,11 +37,11 @@ def rendered(template: str, inputs: Mapping[str, str], origin: object) -> str:
     return "".join(pieces)
 
 
-def _output(action: str, inputs: Mapping[str, str], origin: object) -> str:
+def _output(action: str, inputs: Mapping[str, str]) -> str:
     if _SILENT.match(action):
         return ""
     if use := _INPUT.fullmatch(action):
         value = inputs.get(use[1] or use[2])
         if value and len(value) <= MAX_INPUT_LENGTH:
             return value
-    return unknown(origin, action)
+    return MARK

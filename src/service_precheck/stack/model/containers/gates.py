@@ -37,7 +37,7 @@ _OPTIONS = re.compile(r"#[^,]*")
 _OPTION_NAME_VARIABLE = re.compile(f"#[^#=]*{REFERENCE.pattern}")
 # The value of an option such as `#password-env=`.
 _NAMED_VARIABLE = re.compile(r"-env=([^#,)\s]+)")
-# A variable in a form that the parser accepts almost anywhere.
+# A variable in a form that the parser accepts almost anywhere. Only `_unknown_options` sees it.
 _STAND_IN = re.compile(r"___([\w.-]+?)___")
 _MADE_UP_URL = "postgresql://user@host/database"
 

@@ -13,23 +13,22 @@ from functools import cached_property
 
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind, Volume
+from service_precheck.stack.model.api.unknown import MARK_VARIABLE, Unknown
 from service_precheck.stack.model.names.keys import Meaning, key_named
 from service_precheck.stack.model.objects.configs import Config, ConfigMap, Secret
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
 
 from .links import link_named, links_in, may_link
-from .secrets import SecretValue, secret_values
+from .secrets import SecretValue, Value, revealed, secret_values
 
 # Linux starts no program with a longer variable.
 MAX_VARIABLE_LENGTH = 128 * 1024
-# This variable takes the place of a value in a rendered object that is secret or unknown.
-MASKED = "MASKED"
 VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
 # The container runtime sets these variables.
 _AUTOMATIC = ("HOME", "HOSTNAME", "PATH")
 
-Values = Mapping[str, str | SecretValue]
+Values = Mapping[str, Value]
 
 
 @dataclass(frozen=True, eq=False)
@@ -88,27 +87,23 @@ class ResolvedContainer:
 
     @cached_property
     def environment(self) -> Values:
-        """The variables whose values are in the stack."""
-        found = {}
-        for name, variable in self.declarations.items():
-            value = self._value_of(variable)
-            if value is not None:
-                found[name] = value
-        return found
+        """The value of each variable that has a value or a source."""
+        return {
+            name: self._value_of(variable)
+            for name, variable in self.declarations.items()
+            if variable.value is not None or variable.value_from
+        }
 
     def reveal(self, name: str) -> str | None:
         """Return the text of a variable: "" if it is not declared, and None if it is unknown.
 
         No part of it may reach any output.
         """
-        value = self.environment.get(name)
+        value = self.environment.get(name, "")
         if isinstance(value, str):
             return value
-        if value and value.reveal():
-            return value.reveal()
-        if self.declarations.get(name, EnvVar()).value_from:
-            return None
-        return ""
+        # Something else may fill an empty value of a Secret.
+        return revealed(value) or None
 
     def partners(self, setting: str, meaning: Meaning) -> list[str]:
         """Return the variables of the same connection, such as `DB_PORT` for `DB_HOST`."""
@@ -116,12 +111,13 @@ class ResolvedContainer:
         keys = (key_named(name) for name in self.declarations if connection and name != setting)
         return [key.name for key in keys if (key.connection, key.meaning) == (connection, meaning)]
 
-    def _value_of(self, variable: EnvVar) -> str | SecretValue | None:
+    def _value_of(self, variable: EnvVar) -> Value:
+        written = Unknown() if variable.value is None else variable.value
         if source := variable.source:
-            return self.values_from(source).get(source.key, variable.value)
+            return self.values_from(source).get(source.key, written)
         if variable.field_path == "metadata.namespace":
             return self.workload.namespace
-        return variable.value
+        return written
 
     @cached_property
     def variables(self) -> dict[str, str]:
@@ -167,7 +163,7 @@ class ResolvedContainer:
     @cached_property
     def mounted(self) -> Values:
         """The paths and contents of the files from ConfigMaps and Secrets."""
-        found: dict[str, str | SecretValue] = {}
+        found: dict[str, Value] = {}
         for mount in self.spec.volume_mounts:
             contents = self._files_in(self.workload.pod.volume(mount.name))
             if mount.sub_path:
@@ -178,7 +174,7 @@ class ResolvedContainer:
         return found
 
     def _files_in(self, volume: Volume) -> Values:
-        contents: dict[str, str | SecretValue] = {}
+        contents: dict[str, Value] = {}
         for source in volume.sources:
             values = self.values_from(source)
             if not source.items:
@@ -224,7 +220,7 @@ class ResolvedContainer:
 
         With `as_port`, a service link that contains a URL does not count.
         """
-        if name in (*_AUTOMATIC, MASKED) or self.may_set(name):
+        if name in (*_AUTOMATIC, MARK_VARIABLE) or self.may_set(name):
             return True
         link = link_named(name)
         if link is None or (as_port and link.is_url):

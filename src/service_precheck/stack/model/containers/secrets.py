@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
-from service_precheck.stack.model.api.unknown import UNKNOWN
+from service_precheck.stack.model.api.unknown import MARK, Unknown, has_unknown_part
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.names.keys import Meaning, key_named
 from service_precheck.stack.model.objects.configs import Secret
@@ -27,39 +27,26 @@ _URL = re.compile(
     rf"((?:jdbc:)?{_SCHEME}://)"
     rf"(?:[^\s?;/]*@|[^\s?;/:]*+:(?!\d++[/,])[^\s?;]*@)?({_SERVERS})(?:[/?;][^\s@]*+)?"
 )
-_URL_START = re.compile(rf"\s*(?:jdbc:)?(?P<scheme>{_SCHEME})://(?P<authority>[^/?;]*)")
+_URL_START = re.compile(rf"\s*(?:jdbc:)?{_SCHEME}://(?P<authority>[^/?;]*)")
 
 
 @dataclass(frozen=True)
 class SecretValue:
-    """One value of a Secret. Its text is empty if it is encrypted or binary.
+    """One value of a Secret. Its text is empty if it is binary.
 
-    is_encrypted: True if the whole value is unknown, also if a store or an operator provides it.
     is_expected: True if it comes from a template. Its text may have marks for unknown parts.
     """
 
     _text: str = field(repr=False)
     key: str
-    is_encrypted: bool = False
     is_expected: bool = False
-
-    @property
-    def is_partial(self) -> bool:
-        """True if some parts of the text are unknown."""
-        return bool(UNKNOWN.search(self._text))
-
-    @property
-    def scheme(self) -> str:
-        """The scheme, if the value is the URL of a known kind of server, or else ""."""
-        start = _URL_START.match(self._text)
-        return start["scheme"] if start else ""
 
     @property
     def hides_host(self) -> bool:
         """True if the value, taken as an address, has an unknown host or port."""
         start = _URL_START.match(self._text)
         servers = start["authority"].rpartition("@")[2] if start else self._text
-        return self.is_encrypted or "${" in servers or bool(UNKNOWN.search(servers))
+        return "${" in servers or has_unknown_part(servers)
 
     def reveal(self) -> str:
         """Return the whole text, for comparisons. No part of it may reach any output."""
@@ -108,7 +95,7 @@ class SecretValue:
 
     def services(self, name: str, namespace: str, stack: Stack) -> Iterator[Candidate]:
         """Yield the Services in a value of any form. `name` is that of the variable or file."""
-        value = self.address(name, namespace, stack) or UNKNOWN.sub("${UNKNOWN}", self._text)
+        value = self.address(name, namespace, stack) or self._text
         may_be_login = "@" in value or SECRET_NAME.search(value)
         for found in candidates(value, name):
             service = service_at(found.host, namespace, stack)
@@ -125,8 +112,14 @@ class SecretValue:
             yield Candidate(key_named("host"), found.host, port, scheme)
 
 
-def revealed(value: str | SecretValue) -> str:
-    """Return the text of any variable or file. No part of it may reach any output."""
+# The value of a variable or a file is public text, from a Secret, or unknown.
+Value = str | SecretValue | Unknown
+
+
+def revealed(value: Value) -> str:
+    """Return the text of any value, or "" if it is unknown. No part of it may reach any output."""
+    if isinstance(value, Unknown):
+        return ""
     return value if isinstance(value, str) else value.reveal()
 
 
@@ -140,12 +133,12 @@ def _is_service(address: str, namespace: str, stack: Stack) -> bool:
 
 
 @once_per_instance
-def secret_values(secret: Secret) -> dict[str, SecretValue]:
+def secret_values(secret: Secret) -> dict[str, Value]:
     """Return the values of a Secret."""
-    values = {}
+    values: dict[str, Value] = {}
     for key, text in secret.reveal().items():
-        if text is None or UNKNOWN.fullmatch(text.strip()):
-            values[key] = SecretValue("", key, is_encrypted=True)
+        if text is None or text.strip() == MARK:
+            values[key] = Unknown()
         else:
             values[key] = SecretValue(text, key, is_expected=bool(secret.expected_from))
     return values

@@ -46,7 +46,7 @@ _COMMENT = re.compile(
 _XML_PROPERTY = re.compile(r"<name>([\w.-]++)</name>\s*+<value>")
 _DEFAULT = re.compile(r"\$\{(?!env:)[\w.]++:[-=]?([^${}]*+)\}")
 # A Service's name resolves without the cluster's domain, which is often a variable.
-_UNKNOWN_DOMAIN = re.compile(r"(?<=\.svc)\.\$\{[^${}]*+\}")
+_UNKNOWN_DOMAIN = re.compile(r"(?<=\.svc)\.\$(?:\{[^${}]*+\}|\(\w++\))")
 # SQL Server's connection strings have a comma before the port.
 _COMMA_BEFORE_PORT = re.compile(r"((?:Server|Data Source)=[\w.:-]++),(?=\d++;)")
 # Other lines contain no address, which saves most of the time on large files.

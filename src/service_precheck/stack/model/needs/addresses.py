@@ -160,7 +160,7 @@ def _in_files(container: ResolvedContainer) -> Iterator[_Setting]:
         if isinstance(content, SecretValue):
             for server in content.services(PurePosixPath(path).name, workload.namespace, stack):
                 yield server, Origin.SECRET, path
-        elif not path.endswith(_DOCUMENTS):
+        elif isinstance(content, str) and not path.endswith(_DOCUMENTS):
             users = _in_file(workload.namespace, content, stack)
             for server in (*users.get(None, ()), *users.get(workload, ())):
                 yield server, Origin.FILE, path

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from service_precheck.stack.model.api.conversion import Fields
 from service_precheck.stack.model.api.meta import ObjectMeta
+from service_precheck.stack.model.api.unknown import MARK
 
 from .products import (
     Number,
@@ -16,7 +17,6 @@ from .products import (
     Switch,
     Template,
     app_labels,
-    generated,
 )
 
 # See api/v1alpha1 in github.com/mariadb-operator/mariadb-operator.
@@ -53,7 +53,7 @@ def _mariadb(meta: ObjectMeta, spec: _MariaDbSpec) -> Products:
     if not root and not spec.root_empty_password:
         root = _PasswordRef(f"{meta.name}-root", "password", generate=True)
     secrets = [
-        Secret(password.name, {password.key: generated(meta, password.name, password.key)})
+        Secret(password.name, {password.key: MARK})
         for password in (root, spec.password_secret_key_ref)
         if password and password.generate
     ]
@@ -78,7 +78,7 @@ def _xtradb(meta: ObjectMeta, spec: _XtraDbSpec) -> Products:
         services.append(Service(f"{meta.name}-haproxy", pods))
     if spec.proxysql.enabled:
         services.append(Service(f"{meta.name}-proxysql", pods))
-    secret = Secret(spec.secrets_name or f"{meta.name}-secrets", {"root": generated(meta, "root")})
+    secret = Secret(spec.secrets_name or f"{meta.name}-secrets", {"root": MARK})
     return Products([pods], services, [secret], is_stopped=spec.pause)
 
 

@@ -6,6 +6,7 @@ import msgspec
 
 from service_precheck.stack.model.api.conversion import Fields
 from service_precheck.stack.model.api.meta import ObjectMeta
+from service_precheck.stack.model.api.unknown import MARK
 
 from .products import (
     Number,
@@ -16,7 +17,6 @@ from .products import (
     Secret,
     Service,
     app_labels,
-    generated,
     valid_name,
 )
 
@@ -75,13 +75,12 @@ def _mongodb(meta: ObjectMeta, spec: _MongoDbSpec) -> Products:
     for user in spec.users:
         if user.connection_string_secret_namespace:
             continue
-        password = generated(meta, user.name, "password")
         path = f"{user.db}?replicaSet={meta.name}&ssl={'true' if tls.enabled else 'false'}"
         values = {
             "username": user.name,
-            "password": password,
-            "connectionString.standard": f"mongodb://{user.name}:{password}@{host}:{port}/{path}",
-            "connectionString.standardSrv": f"mongodb+srv://{user.name}:{password}@{host}/{path}",
+            "password": MARK,
+            "connectionString.standard": f"mongodb://{user.name}:{MARK}@{host}:{port}/{path}",
+            "connectionString.standardSrv": f"mongodb+srv://{user.name}:{MARK}@{host}/{path}",
         }
         name = user.connection_string_secret_name or f"{meta.name}-{user.db}-{user.name}"
         secrets.append(Secret(valid_name(name), values, is_complete=True))
@@ -171,7 +170,7 @@ def _elasticsearch(meta: ObjectMeta, spec: _ElasticsearchSpec) -> Products:
     }
     pods = Pods(meta.name, labels, {"https": 9200})
     secrets = [
-        Secret(f"{meta.name}-es-elastic-user", {"elastic": generated(meta, "password")}),
+        Secret(f"{meta.name}-es-elastic-user", {"elastic": MARK}),
         Secret(f"{meta.name}-es-http-certs-public"),
     ]
     services = [Service(f"{meta.name}-es-http", pods)]

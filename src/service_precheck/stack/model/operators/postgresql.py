@@ -11,6 +11,7 @@ import msgspec
 from service_precheck.stack.model.api.conversion import Fields
 from service_precheck.stack.model.api.meta import ObjectMeta
 from service_precheck.stack.model.api.templates import rendered
+from service_precheck.stack.model.api.unknown import MARK
 
 from .products import (
     Named,
@@ -24,16 +25,15 @@ from .products import (
     Switch,
     Template,
     app_labels,
-    generated,
     valid_name,
 )
 
 
-def _urls(prefix: str, user: str, password: str, address: str, database: str) -> dict[str, str]:
+def _urls(prefix: str, user: str, address: str, database: str) -> dict[str, str]:
     return {
-        f"{prefix}uri": f"postgresql://{user}:{password}@{address}/{database}",
+        f"{prefix}uri": f"postgresql://{user}:{MARK}@{address}/{database}",
         f"{prefix}jdbc-uri": (
-            f"jdbc:postgresql://{address}/{database}?password={password}&user={user}"
+            f"jdbc:postgresql://{address}/{database}?password={MARK}&user={user}"
         ),
     }
 
@@ -130,19 +130,16 @@ def _cnpg_secrets(meta: ObjectMeta, spec: _CnpgSpec) -> list[Secret]:
 
 def _cnpg_credentials(meta: ObjectMeta, suffix: str, user: str, database: str) -> Secret:
     host = f"{meta.name}-rw"
-    password = generated(meta, user, "password")
     values = {
         "username": user,
         "user": user,
-        "password": password,
+        "password": MARK,
         "dbname": database,
         "host": host,
         "port": "5432",
-        "pgpass": generated(meta, user, "pgpass"),
-        **_urls("", user, password, f"{host}.{meta.namespace}:5432", database),
-        **_urls(
-            "fqdn-", user, password, f"{host}.{meta.namespace}.svc.cluster.local:5432", database
-        ),
+        "pgpass": MARK,
+        **_urls("", user, f"{host}.{meta.namespace}:5432", database),
+        **_urls("fqdn-", user, f"{host}.{meta.namespace}.svc.cluster.local:5432", database),
     }
     return Secret(f"{meta.name}-{suffix}", values, is_complete=True)
 
@@ -222,11 +219,10 @@ def _pgo(meta: ObjectMeta, spec: _PgoSpec) -> Products:
 
 
 def _pgo_credentials(meta: ObjectMeta, spec: _PgoSpec, user: _PgoUser) -> Secret:
-    password = generated(meta, user.name, "password")
     values = {
         "user": user.name,
-        "password": password,
-        "verifier": generated(meta, user.name, "verifier"),
+        "password": MARK,
+        "verifier": MARK,
     }
     servers = [("", f"{meta.name}-primary.{meta.namespace}.svc", spec.port)]
     if bouncer := spec.proxy.pg_bouncer:
@@ -235,7 +231,7 @@ def _pgo_credentials(meta: ObjectMeta, spec: _PgoSpec, user: _PgoUser) -> Secret
         values |= {f"{prefix}host": host, f"{prefix}port": str(port)}
         if user.databases:
             values["dbname"] = user.databases[0]
-            values |= _urls(prefix, user.name, password, f"{host}:{port}", user.databases[0])
+            values |= _urls(prefix, user.name, f"{host}:{port}", user.databases[0])
     return Secret(user.secret_name or valid_name(f"{meta.name}-pguser-{user.name}"), values)
 
 
@@ -266,7 +262,7 @@ def _zalando(meta: ObjectMeta, spec: _ZalandoSpec) -> Products:
     secrets = [
         Secret(
             valid_name(f"{user}.{meta.name}.credentials.postgresql.acid.zalan.do"),
-            {"username": user, "password": generated(meta, user, "password")},
+            {"username": user, "password": MARK},
         )
         for user in ("postgres", *spec.users)
     ]
@@ -286,19 +282,13 @@ def _postgres_user(meta: ObjectMeta, spec: _PostgresUserSpec) -> Products:
     if not spec.secret_name:
         return Products()
     name = f"{spec.secret_name}-{meta.name}"
-    host, database = generated(meta, "host"), generated(meta, "database")
-    role, password = generated(meta, "role"), generated(meta, "password")
     values = {
-        "POSTGRES_URL": f"postgresql://{role}:{password}@{host}/{database}",
-        "POSTGRES_JDBC_URL": f"jdbc:postgresql://{host}/{database}",
-        "HOST": host,
-        "DATABASE_NAME": database,
-        "ROLE": role,
-        "LOGIN": generated(meta, "login"),
-        "PASSWORD": password,
+        "POSTGRES_URL": f"postgresql://{MARK}:{MARK}@{MARK}/{MARK}",
+        "POSTGRES_JDBC_URL": f"jdbc:postgresql://{MARK}/{MARK}",
+        **dict.fromkeys(("HOST", "DATABASE_NAME", "ROLE", "LOGIN", "PASSWORD"), MARK),
     }
     for key, template in spec.secret_template.items():
-        values[key] = rendered(template, {}, origin=name)
+        values[key] = rendered(template, {})
     return Products(secrets=[Secret(name, values)])
 
 

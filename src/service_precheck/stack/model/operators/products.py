@@ -8,7 +8,6 @@ from typing import Any, Generic, TypeVar
 
 from service_precheck.stack.model.api.conversion import Fields
 from service_precheck.stack.model.api.meta import Labels, ObjectMeta
-from service_precheck.stack.model.api.unknown import unknown
 
 Spec = TypeVar("Spec", bound=Fields)
 # A variable such as `${PORT}` stays as text, so that we do not assume the default in its place.
@@ -112,11 +111,6 @@ class Template(Fields, frozen=True):
 def app_labels(**values: str) -> dict[str, str]:
     """Return Kubernetes's recommended labels, such as `app.kubernetes.io/part-of` for `part_of`."""
     return {f"app.kubernetes.io/{key.replace('_', '-')}": value for key, value in values.items()}
-
-
-def generated(meta: ObjectMeta, *purpose: str) -> str:
-    """Return the mark for a value that the operator will choose, such as a user's password."""
-    return unknown(meta.namespace, meta.name, *purpose)
 
 
 def valid_name(name: str) -> str:

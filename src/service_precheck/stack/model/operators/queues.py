@@ -6,6 +6,7 @@ import msgspec
 
 from service_precheck.stack.model.api.conversion import Fields
 from service_precheck.stack.model.api.meta import ObjectMeta
+from service_precheck.stack.model.api.unknown import MARK
 
 from .products import (
     Number,
@@ -17,7 +18,6 @@ from .products import (
     Service,
     Template,
     app_labels,
-    generated,
 )
 
 # See internal/resource in github.com/rabbitmq/cluster-operator.
@@ -52,13 +52,12 @@ def _rabbitmq(meta: ObjectMeta, spec: _RabbitMqSpec) -> Products:
 def _rabbitmq_credentials(meta: ObjectMeta, tls: _RabbitMqTls) -> Secret:
     scheme, port = ("amqps", "5671") if tls.secret_name else ("amqp", "5672")
     host = f"{meta.name}.{meta.namespace}.svc"
-    user, password = generated(meta, "user"), generated(meta, "password")
     values = {
-        "username": user,
-        "password": password,
+        "username": MARK,
+        "password": MARK,
         "host": host,
         "port": port,
-        "connection_string": f"{scheme}://{user}:{password}@{host}:{port}/",
+        "connection_string": f"{scheme}://{MARK}:{MARK}@{host}:{port}/",
     }
     return Secret(f"{meta.name}-default-user", values)
 

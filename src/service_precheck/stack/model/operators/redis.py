@@ -11,6 +11,7 @@ import msgspec
 from service_precheck.stack.model.api.conversion import Fields
 from service_precheck.stack.model.api.meta import Labels, ObjectMeta
 from service_precheck.stack.model.api.sources import EnvVar
+from service_precheck.stack.model.api.unknown import MARK
 
 from .products import (
     Named,
@@ -22,7 +23,6 @@ from .products import (
     Secret,
     Service,
     app_labels,
-    generated,
 )
 
 # An option or a variable with one of these words may make a server refuse anonymous clients.
@@ -126,7 +126,7 @@ def _valkey(meta: ObjectMeta, spec: _ValkeySpec) -> Products:
     pods = Pods(meta.name, labels, {"tcp-valkey": 6379})
     secrets = []
     if not spec.anonymous_auth and not spec.service_password:
-        secrets.append(Secret(meta.name, {"password": generated(meta, "password")}))
+        secrets.append(Secret(meta.name, {"password": MARK}))
     services = [Service(meta.name, pods)]
     return Products([pods], services, secrets, demands_tls=spec.tls, is_open=spec.anonymous_auth)
 

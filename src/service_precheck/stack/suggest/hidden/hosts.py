@@ -7,7 +7,6 @@ import re
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.catalogue.rows import Category
 from service_precheck.stack.model.api.sources import EnvVar
-from service_precheck.stack.model.api.unknown import UNKNOWN
 from service_precheck.stack.model.containers.resolved import VARIABLE, ResolvedContainer, as_started
 from service_precheck.stack.model.containers.settings import port_in
 from service_precheck.stack.model.names.hosts import LOCAL
@@ -99,8 +98,6 @@ def _with_default_ports(host: str, scheme: str | None, address: HiddenAddress) -
 
 def _check(target: str, address: HiddenAddress) -> TargetCheck | None:
     """Return the check for a target with the variables of Kubernetes or Flux."""
-    if UNKNOWN.search(target):
-        return None
     if _FLUX_VARIABLE.search(target):
         return _through_flux(target, address)
     variables = [shared_reference(name, address.container) for name in VARIABLE.findall(target)]

@@ -9,7 +9,7 @@ from service_precheck.catalogue.lookup import default_port
 from service_precheck.catalogue.rows import Category
 from service_precheck.core.errors import OperatorError
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind
-from service_precheck.stack.model.api.unknown import UNKNOWN
+from service_precheck.stack.model.api.unknown import Unknown
 from service_precheck.stack.model.containers.gates import has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
 from service_precheck.stack.model.containers.secrets import SecretValue
@@ -107,15 +107,15 @@ def _hidden_variables(
 
 
 def _is_hidden(variable: EnvVar, container: ResolvedContainer) -> bool:
-    value = container.environment.get(variable.name)
-    if value is None:
+    value = container.environment.get(variable.name, "")
+    if isinstance(value, Unknown):
         return variable.source is not None
     if isinstance(value, SecretValue):
         return value.hides_host
     if any(found.host in LOCAL for found in candidates(value, variable.name)):
         # Only the proxy knows the real server.
         return has_database_proxy(container.workload)
-    return "$" in value or bool(UNKNOWN.search(value))
+    return "$" in value
 
 
 def _evidence(variable: EnvVar, container: ResolvedContainer) -> Evidence:

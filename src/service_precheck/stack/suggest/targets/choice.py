@@ -10,7 +10,6 @@ from dataclasses import replace
 
 from service_precheck.catalogue.lookup import login_rules, service_named
 from service_precheck.core.errors import OperatorError
-from service_precheck.stack.model.api.unknown import UNKNOWN
 from service_precheck.stack.model.containers.resolved import VARIABLE, ResolvedContainer
 from service_precheck.stack.model.containers.secrets import revealed
 from service_precheck.stack.model.names.keys import names_scheme
@@ -91,7 +90,7 @@ def _is_valid_url(connection: Connection) -> bool:
     if name in container.variables:
         url = container.expanded().get(name, url)
     # A number can replace any unknown part: a password, a host or a port.
-    example = UNKNOWN.sub("100", VARIABLE.sub("100", url))
+    example = VARIABLE.sub("100", url)
     try:
         group = parse_all([("env(URL)", "")], {"URL": example}, probed=False)
     except OperatorError:

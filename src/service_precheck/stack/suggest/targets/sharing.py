@@ -8,9 +8,9 @@ import msgspec
 
 from service_precheck.stack.model.api.charts import Installer
 from service_precheck.stack.model.api.sources import EnvVar, VolumeMount
+from service_precheck.stack.model.api.unknown import has_unknown_part
 from service_precheck.stack.model.containers.gates import is_gate
 from service_precheck.stack.model.containers.resolved import (
-    MASKED,
     VARIABLE,
     ResolvedContainer,
     as_started,
@@ -71,7 +71,7 @@ def has_stable_source(variable: EnvVar, workload: Workload, stack: Stack) -> boo
     source = variable.source
     if source is None:
         return True
-    if MASKED in source.name:
+    if has_unknown_part(source.name):
         return False
     if workload.chart is None or workload.chart.installer is Installer.KUSTOMIZE:
         return True

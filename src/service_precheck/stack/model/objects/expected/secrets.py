@@ -16,7 +16,7 @@ from service_precheck.stack.model.api.secret_operators import (
     StoreRef,
 )
 from service_precheck.stack.model.api.templates import rendered
-from service_precheck.stack.model.api.unknown import unknown
+from service_precheck.stack.model.api.unknown import MARK
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.configs import ConfigMap, Secret
 from service_precheck.stack.model.objects.operators.secret_producers import (
@@ -88,7 +88,7 @@ class _Forecast:
         if target.template.merge_policy == "Merge" or not has_templates:
             content.add(fetched)
         templates = self._templates(target.template, namespace)
-        content.add(_rendered(templates, fetched.values, producer))
+        content.add(_rendered(templates, fetched.values))
         self.add(producer, namespace, producer.secret_name, content)
 
     def secrets(self) -> Iterator[Secret]:
@@ -112,8 +112,7 @@ class _Forecast:
         for key in spec.data:
             store = key.source_ref.store_ref or spec.secret_store_ref
             copied = self._copied(store, namespace, key.remote_ref.key)
-            hidden = unknown(store, key.remote_ref)
-            content.values[key.secret_key] = copied.get(key.remote_ref.property, hidden)
+            content.values[key.secret_key] = copied.get(key.remote_ref.property, MARK)
         return content
 
     def _copied(self, wanted: StoreRef, namespace: str, name: str) -> Mapping[str, str]:
@@ -142,18 +141,18 @@ class _Forecast:
 
 
 def _sealed(sealed: SealedSecret) -> _Content:
-    values = {key: unknown(sealed.reference, key) for key in sealed.spec.encrypted_data}
+    values = dict.fromkeys(sealed.spec.encrypted_data, MARK)
     content = _Content(values, is_complete=not sealed.is_patch)
-    content.add(_rendered(_Content(sealed.spec.template.texts), values, sealed))
+    content.add(_rendered(_Content(sealed.spec.template.texts), values))
     return content
 
 
-def _rendered(templates: _Content, inputs: Mapping[str, str], producer: Object) -> _Content:
+def _rendered(templates: _Content, inputs: Mapping[str, str]) -> _Content:
     content = _Content(is_complete=templates.is_complete)
     for key, template in templates.values.items():
         if "{" in key:
             # The key is a template or a variable itself.
             content.is_complete = False
         else:
-            content.values[key] = rendered(template, inputs, producer.reference)
+            content.values[key] = rendered(template, inputs)
     return content
