@@ -52,7 +52,8 @@ def test_link_comes_up(
 
     With `link`, the gate waits until the replica has copied all data from its primary.
     """
-    primary = enter(make(*SOON))
+    # The primary sends no data until the gate has seen the replica without a link.
+    primary = enter(make("--repl-diskless-sync-delay", "600"))
     primary.client().set("copied", "1")
     replica = replica_of(primary)
     started = gate("--output", "json", "-v", f"redis://{replica.place}#link#key=copied")
@@ -60,6 +61,7 @@ def test_link_comes_up(
     assert ask(f"redis://{replica.place}").ready
     started.wait_output("has no link to its primary")
     assert ask(f"redis://{replica.place}#role=replica").ready
+    primary.client().config_set("repl-diskless-sync-delay", "0")
     seen = opened(started, lambda: follows(replica))
     assert "replica-lag" in seen
     assert seen <= {"refused", "replica-lag", "starting"}
@@ -370,6 +372,8 @@ def test_failover(enter: Enter, gate: Callable[..., Gate], ask: Ask) -> None:
     primary = enter(Redis("--repl-diskless-sync-delay", "0"))
     replica = enter(replica_of(primary))
     replica.daemon.wait_until(lambda: follows(replica))
+    # The sentinel cannot promote the replica until the gate has seen the outage.
+    replica.client().config_set("replica-priority", "0")
     sentinel = enter(Sentinel(primary))
     sentinel.daemon.wait_until(lambda: "+slave slave" in sentinel.log, 20)
     target = f"redis://{sentinel.place}#sentinel={NAME}"
@@ -385,6 +389,7 @@ def test_failover(enter: Enter, gate: Callable[..., Gate], ask: Ask) -> None:
     started.wait_output(
         f"reports that {primary.place}, the primary of {NAME}, is down (flags s_down"
     )
+    replica.client().config_set("replica-priority", "100")
     seen = opened(started, lambda: writes(named(sentinel)))
     assert "no-leader" in seen
     assert seen <= {"refused", "no-leader", "read-only"}
