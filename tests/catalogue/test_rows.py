@@ -14,7 +14,7 @@ from service_precheck.catalogue.services import SERVICES
 from service_precheck.cli import graph, lint
 from service_precheck.targets import schemes
 from service_precheck.targets.parsing.grammar import parse
-from tests.stack.test_suggest import LIMIT, Object, gates, pod, server, suggested
+from tests.stack.test_suggest import Object, checks, gates, pod, server, suggested
 
 PROBED = [row for row in SERVICES if row.probe]
 STORES = [row for row in SERVICES if row.category.is_store]
@@ -97,7 +97,7 @@ def test_suggest(row: KnownService, tmp_path: Path) -> None:
     if row.login:
         expected = f"{row.name}://{expected}"
     component = suggested(tmp_path, stack(row.name, row.default_port))
-    assert gates(component)["app"]["args"] == [expected + LIMIT]
+    assert checks(gates(component)["app"]) == [expected]
 
 
 @each([row for row in STORES if row.urls_name_servers])

@@ -368,7 +368,7 @@ def test_gate_during_start(client: Client) -> None:
     assert done.status == 0, done.stderr
     assert found["hits"]["total"]["value"] == 1
     events = [json.loads(line) for line in done.stdout.splitlines()]
-    starting = [event["seen"] for event in events if event.get("cause") == "starting"]
+    starting = [event.get("seen", "") for event in events if event.get("cause") == "starting"]
     assert any("Security not initialized" in seen for seen in starting), starting
     causes = {event.get("cause") for event in events} - {None}
     assert causes <= {"refused", "starting", "not-ready", "closed-early", "no-reply"}

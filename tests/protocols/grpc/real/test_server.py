@@ -88,7 +88,7 @@ def test_no_health_service(ask: Ask) -> None:
         verdict = ask(f"grpc://{bare.address}")
     assert verdict.cause == "unsupported"
     assert "no health service" in verdict.seen
-    assert "tcp://" in verdict.hint
+    assert "checks only that the port is open" in verdict.hint
 
 
 @pytest.mark.parametrize(
