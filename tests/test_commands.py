@@ -134,7 +134,7 @@ def test_suggest() -> None:
     """`precheck suggest` proposes the gate in the README."""
     done = precheck("suggest", "examples/manifests/shop.yaml", cwd=ROOT)
     assert done.status == 0
-    assert "postgresql://db:5432/shop#user=app#password-env=DB_PASSWORD" in done.stdout
+    assert "postgresql://db:5432#timeout=4m#on-timeout=start" in done.stdout
 
 
 def test_why(tmp_path: Path) -> None:

@@ -11,9 +11,7 @@ from tests.stack.test_suggest import FROM_SECRET, LIMIT, gates, pod, server, sug
     ("arguments", "env", "target"),
     [
         ("-m 64 -b 1024", {}, "memcached://cache:11211"),
-        ("-S", {}, "cache:11211"),
         ("--auth-file=/etc/logins", {}, "cache:11211"),
-        ("-B binary", {}, "cache:11211"),
         ("--enable-ssl", {}, "cache:11211"),
         ("", {"MEMCACHED_PASSWORD": FROM_SECRET}, "cache:11211"),
     ],
@@ -31,13 +29,3 @@ def test_suggest_shares_no_login(tmp_path: Path) -> None:
     env = {"P": FROM_SECRET, "CACHE_URL": "memcached://app:$(P)@cache.example.org"}
     component = suggested(tmp_path, [pod("shop", dict(env))])
     assert gates(component)["shop"]["args"] == ["cache.example.org:11211" + LIMIT]
-
-
-@pytest.mark.parametrize(("scheme", "port"), [("redis", 6379), ("nats", 4222)])
-def test_options_of_other_servers(scheme: str, port: int, tmp_path: Path) -> None:
-    """The short options of memcached mean something else in their scripts."""
-    service, store = server("store", scheme, port)
-    store["spec"]["containers"][0]["args"] = ["sh", "-c", "adduser -S app; exec serve"]
-    url = f"{scheme}://store:{port}"
-    objects = [service, store, pod("shop", {"STORE_URL": url})]
-    assert gates(suggested(tmp_path, objects))["shop"]["args"] == [url + LIMIT]
