@@ -26,7 +26,6 @@ from service_precheck.stack.inputs.kustomize.loading import Layers
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.objects.expected.products import with_expected
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.parsing import class_for, parse_object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
@@ -125,10 +124,6 @@ def _relevant(stacks: list[Stack]) -> list[Stack]:
 def _runs_something(stack: Stack) -> bool:
     parts = (*stack.workloads, *stack.releases, *stack.services.values())
     return any(not resource.expected_from for resource in parts)
-
-
-def _deploys_something(stack: Stack) -> bool:
-    return bool(stack.workloads or stack.releases or stack.services or stack.all(Application))
 
 
 def _operand(given: str) -> str:
