@@ -103,6 +103,26 @@ def test_variables_and_mounts_of_a_written_target() -> None:
     assert gate["volumeMounts"] == [mounts[0] | {"readOnly": True}]
 
 
+def test_files_of_a_written_target() -> None:
+    """The gate needs a volume with them, and follows the init container that fills it."""
+    shop = pod("shop", LOGIN)
+    decisions = {"wait-for": ["postgresql://app@db/shop#migration-dir=/sql"]}
+    with pytest.raises(OperatorError, match="has no volume"):
+        gate_of(shop, decisions)
+    mounts = shop["spec"]["containers"][0]["volumeMounts"] = [{"name": "a", "mountPath": "/sql"}]
+    shop["spec"]["volumes"] = [{"name": "a", "emptyDir": {}}]
+    shop["spec"]["initContainers"] = [{"name": "copy", "image": "shop", "volumeMounts": mounts}]
+    # This function returns the last init container.
+    assert gate_of(shop, decisions)["name"] == "precheck"
+
+
+def test_variables_of_libpq() -> None:
+    """Only a target that may lead to PostgreSQL gets them."""
+    shop = pod("shop", {"REDIS_URL": FROM_SECRET, "MAIN_URL": FROM_SECRET, "PGSSLMODE": "require"})
+    for name, count in (("REDIS_URL", 1), ("MAIN_URL", 2)):
+        assert len(gate_of(shop, {"ignore": ["*"], "wait-for": [f"env({name})"]})["env"]) == count
+
+
 def test_variable_of_an_unknown_secret() -> None:
     """Only `envFrom` can provide a variable from a Secret whose keys the input does not show."""
     shop = pod("shop", {})
@@ -130,7 +150,12 @@ def test_unusable_variable(env: Object, problem: str) -> None:
         ("workloads:\n  a/b/c: {}\n  a/b/c: {}", 3, "appears twice"),
         ("workloads:\n  a/b/c:\n    ignore: db", 3, "not a list"),
         ("workloads:\n  a/b/c:\n    ignore: ['redis://:hunter2@a']", 3, "belongs in wait-for"),
-        ("workloads:\n  a/b/c:\n    wait-for: ['redis://:hunter2@a#tmeout=1']", 3, "timeout"),
+        ("workloads:\n  a/b/c:\n    wait-for: ['redis://a#tmeout=1']", 3, "timeout"),
+        ("workloads:\n  a/b/c:\n    wait-for: ['env(A)#timeout=banana']", 3, "banana"),
+        ("workloads:\n  a/b/c:\n    wait-for: ['--config=env(A)']", 3, "not a target"),
+        ("workloads:\n  a/b/c:\n    wait-for: ['redis://:hunter2@a']", 3, "command line"),
+        ("workloads:\n  a/b/c:\n    wait-for: ['redis://a#password=hunter2']", 3, "command line"),
+        ("workloads:\n  a/b/c:\n    wait-for: ['$(HOST):80']", 3, "command line"),
         ("charts:\n  a: {values: [/etc/passwd]}", 2, "not a relative path"),
         ("charts:\n  a: {release: --post-renderer=a}", 2, "not a release name"),
         ("\nredis://:hunter2@a: 1", 2, "unknown key"),

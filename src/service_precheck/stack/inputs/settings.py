@@ -31,6 +31,7 @@ RELEASE_NAME = re.compile(rf"(?!.{{{MAX_RELEASE_NAME}}}.)[a-z0-9](?:[a-z0-9.-]*[
 RELEASE_ADVICE = f"use up to {MAX_RELEASE_NAME} lower-case letters, digits, hyphens and dots"
 # Messages show only such names. Any other text may be a misplaced secret.
 _NAME = re.compile(r"[\w./*?\[\]-]{1,200}")
+_PASSWORD = re.compile(r"://[^/@:]*:[^/@]+@|(?i:password|pwd)=[^#&;,) ]")
 _TIMEOUT_OPTION = re.compile("#(?:on-)?timeout=[^#,)]*")
 
 
@@ -159,8 +160,16 @@ class _Reader:
 
     def _target(self, node: yaml.Node) -> WrittenTarget:
         text, source = self._text(node).strip(), self._source(node)
+        if text.startswith("-"):
+            raise self._error("this is an option, not a target", "write a target", node)
+        if _PASSWORD.search(REFERENCE.sub("", text)) or "$(" in text:
+            problem = "this would put a password or a variable into the gate's command line"
+            raise self._error(problem, "write #password-env=NAME or env(NAME)", node)
         checked = text
         if REFERENCE.search(text):
+            for option in _TIMEOUT_OPTION.findall(text):
+                timeout = "" if option.startswith("#timeout") else "#timeout=1"
+                parse_all([(f"host:1{timeout}{option}", source)], probed=False)
             # With these options, the parser reports only the errors that no value can correct.
             checked = f"{_TIMEOUT_OPTION.sub('', text)}#timeout=1#on-timeout=start"
         root = parse_all([(checked, source)], probed=False, excuses=True)

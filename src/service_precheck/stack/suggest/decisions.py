@@ -10,6 +10,7 @@ from service_precheck.stack.inputs.settings import FILE_NAME, Pattern, Settings,
 from service_precheck.stack.model.api.sources import EnvFrom, EnvVar
 from service_precheck.stack.model.containers.gates import is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
+from service_precheck.stack.model.names.keys import names_scheme, products_in
 from service_precheck.stack.model.needs.evidence import Evidence, Origin
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
@@ -26,7 +27,10 @@ from .reasons import Reason
 from .suggestion import Decision, Plans, Suggestion
 
 _SECRET_VARIABLE = re.compile(r"-env=([\w.-]+)")
-_MAY_BE_POSTGRESQL = re.compile(r"postgres|(?:^|[(, ])env\(")
+_WHOLE_VARIABLE = re.compile(r"(?:^|[(, ])env\(")
+_FILE = re.compile(r"(?:(?:-file|-dir|-socket|#ca|#cert|#key)=|file://|unix://)(/[^#,) ]+)")
+# Each container has these, from the gate's image or from Kubernetes.
+_COMMON_FOLDERS = ("/etc/ssl/", "/var/run/secrets/")
 
 
 class Decisions:
@@ -90,7 +94,12 @@ def _best_container(
 def _written_check(target: WrittenTarget, container: ResolvedContainer) -> TargetCheck:
     """Return a target with the variables and mounts that it names. Raises OperatorError."""
     names = _variable_names(target)
-    if _MAY_BE_POSTGRESQL.search(target.text):
+    for path in _FILE.findall(target.text):
+        if not shared_mount(path, container) and not path.startswith(_COMMON_FOLDERS):
+            problem = f"{container.workload} has no volume with a file that this target names"
+            advice = "mount one in its container, because the gate cannot read its image"
+            raise OperatorError((Mistake("", problem, advice, target.source),))
+    if _may_be_postgresql(target.text):
         names += (name for name in LIBPQ_VARIABLES if name in container.declarations)
     variables: list[EnvVar] = []
     env_from: list[EnvFrom] = []
@@ -103,6 +112,13 @@ def _written_check(target: WrittenTarget, container: ResolvedContainer) -> Targe
     mounts = (shared_mount(path, container) for text in texts for path in paths_in(text))
     # The target may log in, so it counts as much as a URL.
     return TargetCheck(target.text, Strength.URL, "", variables, [*filter(None, mounts)], env_from)
+
+
+def _may_be_postgresql(target: str) -> bool:
+    """Return True if a target names PostgreSQL, or is a variable that names no other product."""
+    if names_scheme(target, "postgresql"):
+        return True
+    return bool(_WHOLE_VARIABLE.search(target)) and not products_in(target.partition("#")[0])
 
 
 def _variables_for(name: str, target: WrittenTarget, container: ResolvedContainer) -> list[EnvVar]:

@@ -43,12 +43,18 @@ def gate_position(gate: list[Suggestion]) -> int:
 
 
 def earliest_position(suggestion: Suggestion, stack: Stack) -> int:
-    """Return the number of init containers up to the last one that may create a target's user."""
+    """Return the number of init containers up to the last one that a target may need.
+
+    Such a container may create the target's user, or copy its files into a shared volume.
+    """
     workload = suggestion.workload
     position = 0
     if Strength.URL in suggestion.strengths:
+        names = {mount.name for check in suggestion.checks.values() for mount in check.mounts}
+        writable = {name for name in names if not workload.pod.volume(name).sources}
         for number, spec in enumerate(workload.pod.init_containers, 1):
-            if _may_create_user(resolved_container(spec.name, workload, stack)):
+            may_copy = any(mount.name in writable for mount in spec.volume_mounts)
+            if may_copy or _may_create_user(resolved_container(spec.name, workload, stack)):
                 position = number
     return position
 
