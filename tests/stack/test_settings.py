@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 import jsonschema
@@ -27,6 +28,7 @@ from tests.stack.test_suggest import (
     run,
     suggested,
 )
+from tests.stack.test_suggest_limits import key
 
 Capture = pytest.CaptureFixture[str]
 SHOP = pod("shop", LOGIN | {"CACHE_HOST": "cache", "API_URL": "http://api"})
@@ -73,11 +75,30 @@ def test_decisions(decisions: Object, targets: list[str]) -> None:
     assert gate_of(SHOP, decisions)["args"] == targets
 
 
-def test_require_overrules_a_risk() -> None:
-    """The user may know that a mesh lets the gate through."""
-    meshed = pod("shop", LOGIN, annotations={"linkerd.io/inject": "enabled"})
-    assert gate_of(meshed, {})["args"] == []
-    assert gate_of(meshed, {"require": ["db"]})["args"] == [ANONYMOUS]
+@pytest.mark.parametrize("decisions", [{"require": ["db"]}, {"wait-for": [ANONYMOUS]}])
+@pytest.mark.parametrize(
+    ("annotations", "risk"),
+    [
+        ({"linkerd.io/inject": "enabled"}, "mesh"),
+        ({"argocd.argoproj.io/sync-wave": "-1"}, "deadlock"),
+    ],
+)
+def test_overruled_risk(decisions: Object, annotations: Object, risk: str, capsys: Capture) -> None:
+    """The user may know better, but gets a warning."""
+    shop = pod("shop", LOGIN, annotations=annotations)
+    assert gate_of(shop, {})["args"] == []
+    assert "warning" not in capsys.readouterr().err
+    assert gate_of(shop, decisions)["args"] == [ANONYMOUS]
+    assert re.search(rf"(?s)warning: .*{risk}", capsys.readouterr().err)
+
+
+@pytest.mark.parametrize(
+    "env", [{"REDIS_ADDR": key("a")}, {"REDIS_PUBLIC_HOST": "a.example.org"}], ids=["form", "name"]
+)
+def test_required_without_a_target(env: Object, capsys: Capture) -> None:
+    """A wrong guess without a timeout would never start, so the summary asks for the target."""
+    assert gate_of(pod("shop", env), {"require": list(env)})["args"] == []
+    assert "wait-for" in capsys.readouterr().err
 
 
 def test_wildcards_and_the_image() -> None:

@@ -80,9 +80,9 @@ def plan(
         suggestion.reason = why_undeliverable(suggestion, stack) or suggestion.reason
     trial = TrialStart(suggestions, stack)
     for suggestion in trial.waiting_for(partly_read(stack)):
-        suggestion.reason = Reason.INVALID_FIELD
+        suggestion.note_risk(Reason.INVALID_FIELD)
     for suggestion in trial.on_cycles():
-        suggestion.reason = Reason.DEADLOCK
+        suggestion.note_risk(Reason.DEADLOCK)
     for suggestion in suggestions:
         if not suggestion.decision.is_wanted:
             is_database = suggestion.category is Category.DATABASE
@@ -236,8 +236,10 @@ def _add_checks(suggestion: Suggestion, listed: _Alternatives, stack: Stack) -> 
     connection = Connection(listed.evidence.name, server, container)
     risk = None
     for edge in listed.edges:
-        if not suggestion.decision.is_wanted:
-            risk = _first_risk(edge, server, workload, stack)
+        risk = _first_risk(edge, server, workload, stack)
+        if suggestion.decision.is_wanted:
+            suggestion.note_risk(risk)
+            risk = None
         if not risk and server.port and (check := choose(edge, connection)):
             suggestion.checks[f"{edge.address}:{server.port}"] = check
     if not suggestion.checks:

@@ -18,7 +18,7 @@ class Reason(Enum):
     TURNED_OFF = "another setting turns this dependency off"
     SHARED_SETTINGS = "the workload is a backing service itself, and may not use this address"
 
-    # The target might never become ready. `require` overrules these, and all but two above.
+    # The target might never become ready. The user can overrule these, and gets a warning.
     OWN_PODS = "the address may lead to the workload's own pods"
     PEER = "the server is a peer, which may need this workload"
     DEADLOCK = "waiting for it could cause a deadlock"
@@ -40,6 +40,9 @@ class Reason(Enum):
     EXCLUDED_BY_NAME = (
         "the variable's name suggests a credential, or an address to which the workload does not"
         " connect; if it does, use wait-for"
+    )
+    UNKNOWN_FORM = (
+        "the hidden value may be a host, HOST:PORT or a URL; write its target in wait-for"
     )
     SEPARATE_TLS = "the URL is hidden, and another variable configures its TLS"
     SEPARATE_PASSWORD = "the URL is secret, and its password is in another variable"  # noqa: S105

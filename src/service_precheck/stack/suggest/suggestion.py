@@ -50,6 +50,7 @@ class Suggestion:
     scheme: the server's scheme, even if the gate checks only its port; or "" if it is unknown.
     names: all hosts and variables by which `.precheck.yaml` can refer to it.
     checks: one for each `HOST:PORT` that the setting lists for this Service. Any one is enough.
+    overruled: the reason to leave it out, if the user wants it anyway.
     is_hidden: True if only the running pod knows the address. The keys of `checks` are targets.
     time_limit: the seconds after which the workload starts anyway, or None to wait for ever.
     earliest_position: the number of init containers that must run before the check.
@@ -66,11 +67,19 @@ class Suggestion:
     decision: Decision = Decision.NONE
     checks: dict[str, TargetCheck] = field(default_factory=dict)
     reason: Reason | None = None
+    overruled: Reason | None = None
     is_hidden: bool = False
     time_limit: float | None = None
     earliest_position: int = 0
     migration: Workload | None = None
     resources: GateResources = field(default_factory=GateResources)
+
+    def note_risk(self, risk: Reason | None) -> None:
+        """Leave a guess out because of a risk. If the user wants the target, only keep the risk."""
+        if self.decision.is_wanted:
+            self.overruled = self.overruled or risk
+        else:
+            self.reason = risk
 
     @property
     def target(self) -> str:

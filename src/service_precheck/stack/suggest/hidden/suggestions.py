@@ -85,8 +85,10 @@ def _left_out(
     variable: EnvVar, container: ResolvedContainer, decisions: Decisions, reason: Reason
 ) -> Suggestion:
     name, evidence = variable.name, _evidence(variable, container)
-    reason = decisions.about({name}).reason or reason
-    return Suggestion(container.workload, name, evidence, names={name}, reason=reason)
+    decision = decisions.about({name})
+    suggestion = Suggestion(container.workload, name, evidence, names={name}, decision=decision)
+    suggestion.reason = decision.reason or reason
+    return suggestion
 
 
 def _hidden_variables(
@@ -137,14 +139,18 @@ def _suggestion(address: HiddenAddress, decisions: Decisions) -> Suggestion:
         decisions.about({name}),
         is_hidden=True,
     )
-    if not suggestion.decision.is_wanted:
-        risk = next(risks_of_hidden_server(name, server, container), None)
-        suggestion.reason = suggestion.decision.reason or risk
+    suggestion.reason = suggestion.decision.reason
+    if not suggestion.reason:
+        suggestion.note_risk(next(risks_of_hidden_server(name, server, container), None))
     if suggestion.reason:
         return suggestion
     checks = _checks(address, server)
     if isinstance(checks, Reason):
         suggestion.reason = checks
+        return suggestion
+    if suggestion.decision.is_wanted and address.meaning is Meaning.ADDRESS and len(checks) > 1:
+        # Only a timeout excuses the alternatives that do not fit the value.
+        suggestion.reason = Reason.UNKNOWN_FORM
         return suggestion
     suggestion.checks = {check.target: check for check in checks if _is_excusable(check.target)}
     if not suggestion.checks:

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
+from itertools import chain
 from textwrap import wrap
 
 from service_precheck.core.text import counted, escaped
 from service_precheck.stack.inputs.repository import Inputs
+from service_precheck.stack.inputs.settings import FILE_NAME
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.suggest.delivery import (
     Promise,
@@ -35,6 +37,14 @@ def summary(promise: Promise, inputs: Inputs) -> Iterator[str]:
     for reason, workloads in refused.items():
         count = counted(len(set(workloads)), "workload")
         yield from note(f"skipped {count}: {reason.value}", map(full_name, workloads))
+    risky = defaultdict[Reason, list[str]](list)
+    for suggestion in chain(*promise.gates.values()):
+        if suggestion.overruled:
+            risky[suggestion.overruled].append(
+                f"{full_name(suggestion.workload)} -> {suggestion.name}"
+            )
+    for reason, waits in risky.items():
+        yield from note(f"warning: {FILE_NAME} asks for these waits, but {reason.value}", waits)
     immutable = [workload for stack, workload in promise.gates if rejects_patch(workload, stack)]
     if immutable:
         warning = "Jobs and Pods are immutable; if these exist, recreate them to add their gates"
