@@ -50,7 +50,7 @@ def _component(slots: list[Slot], boundary: Boundary) -> dict[Path, str]:
     """Return an overlay's Component, and then the kustomization that lists it."""
     home, file = slots[0].home, slots[0].file
     if boundary.has_entry(home, COMPONENT.parent.name):
-        is_ours = boundary.is_file(file) and SIGNATURE in _editable_text(file, boundary)
+        is_ours = boundary.is_file(file) and SIGNATURE.search(_editable_text(file, boundary))
         if not is_ours:
             raise _Refused(Reason.FOREIGN)
     names = [name for name in KUSTOMIZATIONS if boundary.has_entry(home, name)]

@@ -5,12 +5,10 @@ They go into a Component of the outermost overlay, which the fewest clusters sha
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from urllib.parse import quote
 
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import Inputs
@@ -19,11 +17,11 @@ from service_precheck.stack.model.objects.operators.applications import Applicat
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.suggest.delivery import carrier_of
+from service_precheck.stack.suggest.output.component import headed_patch, key_of
 from service_precheck.stack.suggest.output.patches import (
     Gates,
     can_merge,
     gates_by_carrier,
-    patch_item,
     patch_key,
 )
 from service_precheck.stack.suggest.reasons import Reason
@@ -32,8 +30,6 @@ from service_precheck.stack.suggest.suggestion import Plans, gates_in
 from .scope import Scope, file_of, home_of
 
 COMPONENT = Path("precheck", "kustomization.yaml")
-# In a Component, this comment precedes the patch for each object, and ends with its key.
-_HEADING = "# Gate for "
 # An earlier run may have seen these parts, with other options or with a network.
 _PASSING_GAPS = {Unseen.CHART, Unseen.UNAVAILABLE, Unseen.OTHER_VERSION, Unseen.REMOTE}
 
@@ -79,11 +75,6 @@ class Slot:
         return self.uses[0].lines if self.uses else ""
 
 
-def keys_in(component: str) -> list[str]:
-    """Return the keys of the slots in the text of an earlier Component."""
-    return re.findall(rf"(?m)^ *{_HEADING}(\S+)", component)
-
-
 def find_slots(plans: Plans, image: str, earlier: list[tuple[Path, str]]) -> list[Slot]:
     """Return a slot for each carrier with a gate, and for the file and key of each old patch."""
     slots = {place: Slot(*place) for place in earlier}
@@ -103,14 +94,9 @@ def _uses(plans: Plans, image: str, stack: Stack) -> Iterator[tuple[tuple[Path, 
     namesakes = Counter(builds.values())
     for carrier, gates in carriers.items():
         is_unique = namesakes[builds[carrier]] == 1
-        name = "/".join(patch_key(carrier)).lower()
-        key = quote(name if is_unique else f"{carrier.namespace}/{name}")
         file = carrier.overlay / COMPONENT if carrier.overlay else file_of(carrier)
-        lines = ""
-        if gates:
-            item = patch_item(carrier, gates, image, stack, is_unique=is_unique)
-            lines = f"{_HEADING}{key}\n{item}"
-        yield (file, key), Use(stack, carrier, gates, lines)
+        lines = headed_patch(carrier, gates, image, stack, is_unique=is_unique) if gates else ""
+        yield (file, key_of(carrier, is_unique=is_unique)), Use(stack, carrier, gates, lines)
 
 
 @dataclass(frozen=True)

@@ -17,13 +17,13 @@ from service_precheck.stack.suggest.delivery import (
     carrier_of,
     rejects_patch,
 )
-from service_precheck.stack.suggest.output.component import SIGNATURE, component_with
+from service_precheck.stack.suggest.output.component import SIGNATURE, component_with, keys_in
 from service_precheck.stack.suggest.reasons import Reason
 from service_precheck.stack.suggest.suggestion import Suggestion, gates_in, share_cpu
 
 from .edits import edited_files
 from .scope import Scope, file_of, home_of, used_paths
-from .slots import COMPONENT, Slot, Survey, find_slots, keys_in
+from .slots import COMPONENT, Slot, Survey, find_slots
 from .trial import Surprise, surprises
 
 Planner = Callable[[Stack], list[Suggestion]]
@@ -116,7 +116,7 @@ def _own_components(inputs: Inputs, boundary: Boundary) -> dict[Path, str]:
             text = boundary.read(folder / COMPONENT).decode()
         except (OSError, UnicodeDecodeError):
             continue
-        if SIGNATURE in text:
+        if SIGNATURE.search(text):
             texts[folder / COMPONENT] = text
     return texts
 
