@@ -14,6 +14,7 @@ from service_precheck.core.text import counted, escaped
 from service_precheck.stack.inputs.reader import Reader
 from service_precheck.stack.inputs.repository import Inputs
 from service_precheck.stack.inputs.settings import FILE_NAME, Settings, read_settings
+from service_precheck.stack.model.containers.gates import is_gate
 from service_precheck.stack.suggest.decisions import unmatched_names
 from service_precheck.stack.suggest.delivery import Promise
 from service_precheck.stack.suggest.output.component import component, promise_of_component
@@ -86,6 +87,9 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
             problem = "--write and --check need files, not a cluster"
             raise OperatorError((Mistake("", problem, "remove the option, and save the output"),))
         stack = from_cluster(SYNTAX.program, parsed, _KINDS_IN_CLUSTER)
+        if any(is_gate(item) for workload in stack.workloads for item in workload.containers):
+            warning = "the output lacks the gates that are deployed; keep their files"
+            print_error(f"{SYNTAX.program}: {warning}\n")
         return _print(parsed, Inputs([stack], [], {}), read_settings(Path.cwd()))
     reader = reader_for(SYNTAX.program, parsed)
     if writes:
