@@ -102,8 +102,8 @@ def test_nothing_is_left_behind(
     state = Path(subprocess.check_output(where, cwd=checkout, text=True).strip())
     assert state != STATE
     before = machine()
-    test_file = "tests/cluster/test_basics.py"
-    words = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", test_file]
+    selection = "-m", "cluster", "tests/cluster/test_basics.py"
+    words = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *selection]
     with subprocess.Popen(
         words, cwd=checkout, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
     ) as tests:
