@@ -36,6 +36,15 @@ def test_a_cause_that_returns_gets_advice() -> None:
     assert [cause for _, _, cause in lasting(simulation)] == [Cause.STARTING, Cause.REFUSED]
 
 
+def test_causes_that_alternate_get_advice_once() -> None:
+    """Otherwise, the log would get a hint every few seconds."""
+    starting = Verdict(Cause.STARTING, "is starting")
+    with Simulation() as simulation:
+        simulation.script("a", lambda t: starting if t // 8 % 2 else DOWN)
+        simulation.run("x://a", timeout=100.0)
+    assert len(lasting(simulation)) == 2
+
+
 @pytest.mark.parametrize(
     "target", ["x://down#optional", "any(x://down, x://up)", "x://down#timeout=1s#on-timeout=start"]
 )

@@ -31,6 +31,8 @@ class _NodeHistory:
         self.reason: Reason | None = None
         # When the node last had each reason, since its status last changed.
         self.times: dict[Reason, float] = {}
+        # The causes that have lasted, since its status last changed.
+        self.lasted: set[Cause | None] = set()
 
     def set_status(self, *, ready: bool, failed: bool, excused: bool) -> None:
         if (ready, failed, excused) == (self.ready, self.failed, self.excused):
@@ -40,6 +42,7 @@ class _NodeHistory:
         self.excused = excused
         self.reason = None
         self.times.clear()
+        self.lasted.clear()
 
 
 class ChangeFilter:
@@ -61,7 +64,10 @@ class ChangeFilter:
         while self.next_lasting <= now:
             node = next(iter(self._lasting_at))
             del self._lasting_at[node]
-            if node.cause() and all(n.blocks and not n.plan.optional for n in upwards(node)):
+            lasted = self._histories[node].lasted
+            is_new = node.cause() and node.cause() not in lasted
+            if is_new and all(n.blocks and not n.plan.optional for n in upwards(node)):
+                lasted.add(node.cause())
                 yield self._tree.state(node)
 
     def news(self, changed: Node) -> Iterator[State]:
