@@ -134,7 +134,7 @@ def _settings(paths: list[str], values: Sequence[str], release: str) -> Settings
     """Return the repository's settings. The options replace those of a chart."""
     boundary = boundary_for(paths)
     folder = boundary.operands[0]
-    settings = read_settings(folder)
+    settings = read_settings(boundary)
     if not values and not release:
         return settings
     option = Masked("--values" if values else "--release")

@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Mapping
 from functools import partial
-from pathlib import Path
 
 from service_precheck.command_line import Arguments
 from service_precheck.core.errors import Masked, Mistake, OperatorError
 from service_precheck.core.project import IMAGE, IS_PUBLISHED, VERSION
 from service_precheck.core.text import counted, escaped
+from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.reader import Reader
 from service_precheck.stack.inputs.repository import Inputs
 from service_precheck.stack.inputs.settings import FILE_NAME, Settings, read_settings
@@ -90,7 +90,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         if any(is_gate(item) for workload in stack.workloads for item in workload.containers):
             warning = "the output lacks the gates that are deployed; keep their files"
             print_error(f"{SYNTAX.program}: {warning}\n")
-        return _print(parsed, Inputs([stack], [], {}), read_settings(Path.cwd()))
+        return _print(parsed, Inputs([stack], [], {}), read_settings(Boundary(["."])))
     reader = reader_for(SYNTAX.program, parsed)
     if writes:
         return _write(parsed, reader)

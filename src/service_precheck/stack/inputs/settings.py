@@ -89,13 +89,17 @@ class Settings:
                 yield f"{pattern.source}: warning: {pattern.text} matches no workload in the input"
 
 
-def read_settings(operand: Path) -> Settings:
-    """Return the settings for a path in the input. Raises OperatorError.
+def read_settings(operands: Boundary) -> Settings:
+    """Return the settings for the first path in the input. Raises OperatorError.
 
     The file is at the root of the Git repository. Without one, it is in the path's own folder.
     """
-    start = Path.cwd() if operand == STDIN else operand
-    root = git_root(start) or (start if os.path.isdir(start) else start.parent)
+    start = operands.operands[0]
+    if start == STDIN:
+        start = Path.cwd()
+    elif not operands.is_folder(start):
+        start = start.parent
+    root = git_root(start) or start
     boundary, file = Boundary([str(root)]), root / FILE_NAME
     if not boundary.has_entry(root, FILE_NAME):
         return Settings()
