@@ -94,7 +94,7 @@ def test_runtime_is_detected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
 @pytest.mark.slow
 def test_a_pod_s_log_leads_to_the_remedy_for_pods() -> None:
     """The command in the log gives the right remedy on a laptop, too."""
-    log = run("127.0.0.1:1", "--timeout=1s", env={"KUBERNETES_SERVICE_HOST": "127.0.0.1"}).stderr
+    log = run("127.0.0.2:1", "--timeout=1s", env={"KUBERNETES_SERVICE_HOST": "127.0.0.1"}).stderr
     words = log.partition("What to do: precheck ")[2].split()
     assert "targetPort" in call(*words).stdout
     here = call("causes", "refused").stdout

@@ -78,6 +78,9 @@ class Quiet(Record):
     def changed(self, state: object) -> None:
         """Do nothing."""
 
+    def lasted(self, state: object) -> None:
+        """Do nothing."""
+
 
 class Nothing(list[float]):
     """A list that stays empty."""

@@ -26,6 +26,12 @@ from tests.net.dns.simulated import ROUND_TRIP, Clock, Zone, denial, found, make
 SPACING = 0.025
 
 
+@pytest.fixture(autouse=True)
+def without_confirmations(monkeypatch: pytest.MonkeyPatch) -> None:
+    """These tests count the queries until the first answer. Others cover the queries after it."""
+    monkeypatch.setattr("service_precheck.net.dns.replicas.CONFIRMATIONS", 0)
+
+
 class Names(Simulation):
     """A simulated gate that looks up the names of its targets.
 

@@ -49,6 +49,8 @@ def repository(tree: bytes, step: int = 3) -> str:
     with (
         unpacked(files_in(tree) | _PLANTED),
         mock.patch.multiple(programs, find=str, run=_echo),
+        # Only the main thread may set the handlers of signals.
+        mock.patch("service_precheck.system.signals.postponed", contextlib.nullcontext),
         contextlib.redirect_stdout(output),
         contextlib.redirect_stderr(output),
     ):

@@ -75,10 +75,9 @@ def test_links_work_on_the_package_index(copy: Path) -> None:
 
 def test_suggest_writes_the_image(copy: Path, tmp_path: Path) -> None:
     """`suggest --write` needs no `--image`, and pins its own version."""
-    manifest = Path(shutil.copy(ROOT / "examples/manifests/shop.yaml", tmp_path))
-    done = precheck(copy, "suggest", "--write", tmp_path)
-    assert done.returncode == 0, done.stderr
-    assert f"image: {IMAGE}:{VERSION}\n" in manifest.read_text()
+    manifest = shutil.copy(ROOT / "examples/manifests/shop.yaml", tmp_path)
+    assert precheck(copy, "suggest", "--write", tmp_path).returncode == 0
+    assert f"image: {IMAGE}:{VERSION}\n" in precheck(copy, "suggest", manifest).stdout
 
 
 @pytest.mark.parametrize(

@@ -25,6 +25,12 @@ per_example = settings(
 )
 
 
+@pytest.fixture(autouse=True)
+def without_confirmations(monkeypatch: pytest.MonkeyPatch) -> None:
+    """These tests count the queries until the first answer. Others cover the queries after it."""
+    monkeypatch.setattr("service_precheck.net.dns.replicas.CONFIRMATIONS", 0)
+
+
 def poll(clock: Clock, zone: Zone, duration: float, draw: float = 0.0) -> Wait:
     return wait(clock, make_resolver(zone), NAME, duration, rtypes=(message.A,), draw=draw)
 

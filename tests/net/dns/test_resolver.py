@@ -18,6 +18,7 @@ from service_precheck.net.dns import message
 from service_precheck.net.dns.config import Files
 from service_precheck.net.dns.denials import LEARNING_PAUSES_SECONDS, NEAR_EXPIRY_SECONDS
 from service_precheck.net.dns.exchange import Server
+from service_precheck.net.dns.replicas import CONFIRMATIONS
 from service_precheck.net.dns.resolver import Found, Resolver
 from service_precheck.system import clock
 from tests.bed.fixtures import Enter
@@ -347,7 +348,7 @@ def test_threads_share_the_end_of_a_cached_denial(monkeypatch: pytest.MonkeyPatc
     time.sleep(LEARNING_PAUSES_SECONDS[0] - NEAR_EXPIRY_SECONDS / 2)
     first, other = _find_twice(resolver)
     assert first == other
-    assert servers.queries == 2
+    assert servers.queries == 2 + CONFIRMATIONS
 
 
 def _note_waiting_threads(monkeypatch: pytest.MonkeyPatch, servers: Slow) -> None:
