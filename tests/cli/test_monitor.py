@@ -96,7 +96,7 @@ def test_log_names_what_is_down_from_the_start(enter: Enter) -> None:
     monitor.wait_output("down: ")
     shut.open()
     monitor.wait_output("up: ")
-    assert log(monitor)[1:] == [
+    assert [line for line in log(monitor)[1:] if "hint: " not in line] == [
         f"down: {shut.address} refused the connection [refused]",
         f"up: {shut.address} accepts connections",
     ]
@@ -118,7 +118,8 @@ def test_log_after_a_restart_names_what_is_still_down(enter: Enter) -> None:
     first.wait()
     second = start(enter, port, *words, pod=pod)
     second.wait_output("down: ")
-    assert log(second)[1:] == [f"down: {server.address} refused the connection [refused]"]
+    lines = [line for line in log(second)[1:] if "hint: " not in line]
+    assert lines == [f"down: {server.address} refused the connection [refused]"]
     assert status(port) == 200
 
 

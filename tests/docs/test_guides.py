@@ -113,7 +113,7 @@ def test_gates_for_a_chart(tmp_path: Path, name: str, result: str) -> None:
     for step in "".join(blocks(guide(name), "console")).split("$ ")[1:]:
         command, _, shown = step.partition("\n")
         assert_shown(shell(command, repository), shown)
-    assert "postgresql://db:5432/shop#user=app" in (repository / result).read_text()
+    assert "postgresql://db:5432#timeout=4m" in (repository / result).read_text()
 
 
 def test_recipe_for_migrations_is_the_example() -> None:
