@@ -240,6 +240,8 @@ def test_every_module_imports(start: Start) -> None:
         if path.name != "__main__.py" and not path.is_relative_to(SOURCE / "integrations"):
             parts = path.relative_to(SOURCE.parent).with_suffix("").parts
             names |= {".".join(parts).removesuffix(".__init__"), *imported(path)}
+    # The monitor imports a server only if it runs in that server.
+    names = {name for name in names if not name.startswith(("celery", "gunicorn"))}
     with start("-I", "-c", IMPORT_MODULES, *sorted(names), entrypoint=[PYTHON]) as python:
         done = python.wait()
     assert (done.status, done.stderr) == (0, ""), done

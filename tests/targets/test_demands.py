@@ -135,7 +135,8 @@ def test_variables(ending: str, environment: dict[str, str], options: str) -> No
         ("postgresql://app:own@db", False),
         ("host=db user=app password=''", False),
         (f"{PG}#password-file=/run/secret", False),
-        (f"{PG}#aws-iam#aws-region=eu-west-1", False),
+        # The fast tests run without botocore.
+        pytest.param(f"{PG}#aws-iam#aws-region=eu-west-1", False, marks=pytest.mark.slow),
         (MY, False),
     ],
 )
