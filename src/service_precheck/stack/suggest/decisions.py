@@ -14,7 +14,6 @@ from service_precheck.stack.model.names.keys import names_scheme, products_in
 from service_precheck.stack.model.needs.evidence import Evidence, Origin
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
-from service_precheck.stack.suggest.risks.mesh import has_late_proxy
 from service_precheck.stack.suggest.targets.check import Strength, TargetCheck
 from service_precheck.stack.suggest.targets.sharing import (
     LIBPQ_VARIABLES,
@@ -67,8 +66,6 @@ class Decisions:
             evidence = Evidence(Origin.FILE, container.name, FILE_NAME)
             suggestion = Suggestion(self._workload, "wait-for", evidence, decision=Decision.WRITE)
             suggestion.checks[target.text] = _written_check(target, container)
-            if has_late_proxy(self._workload, stack):
-                suggestion.note_risk(Reason.MESH)
             if target.text in present:
                 suggestion.reason = Reason.ALREADY_CHECKED
             yield suggestion

@@ -26,6 +26,7 @@ from service_precheck.stack.suggest.hidden.suggestions import (
     for_hidden_addresses,
 )
 from service_precheck.stack.suggest.risks.lost_fields import partly_read
+from service_precheck.stack.suggest.risks.mesh import has_late_proxy
 from service_precheck.stack.suggest.risks.reasons import risks
 from service_precheck.stack.suggest.targets.address import named_servers, public_host
 from service_precheck.stack.suggest.targets.choice import choose
@@ -72,7 +73,10 @@ def plan(
     for workload, *_ in stack.template_users.values():
         decisions = Decisions(workload, settings)
         suggestions += _guesses(workload, decisions, stack, with_services=with_services)
-        suggestions += decisions.written(stack)
+        for written in decisions.written(stack):
+            if has_late_proxy(workload, stack):
+                written.note_risk(Reason.MESH)
+            suggestions.append(written)
     for suggestion in suggestions:
         suggestion.resources = gate_resources(suggestion.workload, stack)
         if not suggestion.reason and not suggestion.resources.has_enough_memory:
