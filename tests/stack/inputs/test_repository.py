@@ -318,12 +318,12 @@ def test_a_helmfile_is_not_read(name: str) -> None:
 
 def test_a_submodule_that_git_has_not_fetched() -> None:
     """Its paths are not read. They are errors only if the submodule is there, and lacks them."""
-    Path("shared").mkdir()
+    Path("common").mkdir()
     files = {
         ".git/HEAD": "",
-        ".gitmodules": '[submodule "shared"]\n\tpath = shared\n',
-        "flux.yaml": [flux("a", "./a"), flux("b", "./shared/b")],
-        "a/": {"resources": ["../shared/base"]},
+        ".gitmodules": '[submodule "common"]\n\tpath = common\n',
+        "flux.yaml": [flux("a", "./a"), flux("b", "./common/b")],
+        "a/": {"resources": ["../common/base"]},
     }
     assert read(files).broken == []
-    assert len(read({"shared/README": ""}).broken) == 2
+    assert len(read({"common/README": ""}).broken) == 2
