@@ -96,10 +96,10 @@ def test_log_names_what_is_down_from_the_start(enter: Enter) -> None:
     monitor.wait_output("down: ")
     shut.open()
     monitor.wait_output("up: ")
-    assert [line for line in log(monitor)[1:] if "hint: " not in line] == [
-        f"down: {shut.address} refused the connection [refused]",
-        f"up: {shut.address} accepts connections",
-    ]
+    down, hint, up = log(monitor)[1:]
+    assert down == f"down: {shut.address} refused the connection [refused]"
+    assert hint.startswith("  hint: localhost is this pod")
+    assert up == f"up: {shut.address} accepts connections"
 
 
 @pytest.mark.system
@@ -118,8 +118,9 @@ def test_log_after_a_restart_names_what_is_still_down(enter: Enter) -> None:
     first.wait()
     second = start(enter, port, *words, pod=pod)
     second.wait_output("down: ")
-    lines = [line for line in log(second)[1:] if "hint: " not in line]
-    assert lines == [f"down: {server.address} refused the connection [refused]"]
+    down, hint = log(second)[1:]
+    assert down == f"down: {server.address} refused the connection [refused]"
+    assert hint.startswith("  hint: localhost is this pod")
     assert status(port) == 200
 
 
