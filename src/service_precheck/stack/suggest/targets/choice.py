@@ -61,7 +61,7 @@ def url_check(connection: Connection) -> TargetCheck | Reason:
     variables = shared_variables(name, container)
     if variables is None:
         return Reason.UNKNOWN_ADDRESS
-    if connection.tls_variable:
+    if connection.has_separate_tls:
         # The gate must never be less careful with a password than the application.
         return Reason.SEPARATE_TLS
     url = container.reveal(name)
@@ -117,7 +117,7 @@ def _obstacle(edge: Edge, connection: Connection) -> str:
     rules, stack = login_rules(connection.server.scheme), connection.container.stack
     if rules.negotiates_tls:
         return ""
-    if connection.tls_variable or set(edge.scheme.split("+")) & set(TLS_SCHEMES):
+    if connection.has_separate_tls or set(edge.scheme.split("+")) & set(TLS_SCHEMES):
         return "the application uses TLS"
     url = connection.container.reveal(connection.name) or ""
     if not rules.is_optional and ("@" in url or connection.has_separate_credentials):

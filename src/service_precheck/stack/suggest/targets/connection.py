@@ -45,10 +45,10 @@ class Connection:
         return any(self.container.reveal(name) != "" for name in names)
 
     @property
-    def tls_variable(self) -> str:
-        """The name of another variable that may require TLS, or ""."""
+    def has_separate_tls(self) -> bool:
+        """True if another variable may require TLS."""
         for key in self._keys:
             value = self.container.reveal(key.name)
             if key.is_tls and (value is None or value.lower() not in _WITHOUT_DEMAND):
-                return key.name
-        return ""
+                return True
+        return False
