@@ -507,7 +507,7 @@ def test_yaml_splits_at_commas() -> None:
     ],
 )
 def test_a_value_is_only_an_address(text: str, value: str) -> None:
-    """Whoever can change the application's address cannot make the gate run a program or open."""
+    """A changed address cannot make the gate run a program or open."""
     with pytest.raises(OperatorError, match=r"variable V contains a (program|group)"):
         parse_all([(text, "")], {"V": value, "START": "ex"})
 

@@ -90,7 +90,7 @@ class ChangeFilter:
                 return
             history.reason = reason
             if now - last_time < RECENT_CAUSE_SECONDS:
-                # This is no news, but the cause may last this time.
+                # The log has shown this cause recently, but this time it may last.
                 self._lasting_at.setdefault(node, now + LASTING_SECONDS)
                 continue
             self._lasting_at.pop(node, None)

@@ -63,7 +63,7 @@ def test_a_domain_that_hides_a_name(
 
 @pytest.mark.parametrize("domain", ["healthy", "resolver-timeout", "192.0.2.1"])
 def test_a_domain_that_does_no_proven_harm(monkeypatch: pytest.MonkeyPatch, domain: str) -> None:
-    """There is no warning if the domain denies the name, is slow, or has the same address."""
+    """The gate does not warn if the domain denies the name, is slow, or has the same address."""
     assert warnings(monkeypatch, domain, VENDOR) == []
 
 
@@ -73,7 +73,7 @@ def test_a_domain_that_does_no_proven_harm(monkeypatch: pytest.MonkeyPatch, doma
 def test_a_name_that_never_reaches_the_domain(
     monkeypatch: pytest.MonkeyPatch, name: str, ndots: int
 ) -> None:
-    """There is no warning if the C library finds the name first, as it does after each remedy."""
+    """The gate does not warn if the C library finds the name first, as after each remedy."""
     assert warnings(monkeypatch, WILDCARD, name, ndots=ndots) == []
 
 

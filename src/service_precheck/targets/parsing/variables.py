@@ -180,7 +180,7 @@ def _check_value(value: str, subject: str, part: str, before: str, after: str) -
 def _check_start(variable: re.Match[str], before: str, value: str, after: str) -> Problem | None:
     """Return a problem if a value would make a target a program, a group or a negation.
 
-    The value is the application's setting. Whoever can change it must not control the gate.
+    The value is the application's setting. Changing it must not give control of the gate.
     """
     start = _NOT_AN_ADDRESS.match(before + value + after)
     if start is None or start.end() <= len(before):
