@@ -27,7 +27,7 @@ WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1); \
 
 BIN := .venv/bin
 SUITE :=
-TEST_SUITES := fast slow lowest newest system services image docker cluster
+TEST_SUITES := fast slow lowest newest system services image docker cluster operator
 BENCH_SUITES := local cluster outages
 # Expands to SUITE, or to the first of the suites $(1) if SUITE is empty.
 suite = $(or $(filter $(or $(SUITE),$(firstword $(1))),$(1)),unknown)
@@ -136,7 +136,8 @@ PYTEST = $(BIN)/python -m pytest
 SERVERS = @$(BIN)/python -m tools.servers
 # These options leave out the suites that have folders of their own.
 LOCAL_TESTS = -n $(WORKERS) --dist worksteal \
-	--ignore=tests/image --ignore=tests/docker --ignore=tests/cluster --ignore-glob='*/real'
+	--ignore=tests/image --ignore=tests/docker --ignore=tests/cluster --ignore=tests/operator \
+	--ignore-glob='*/real'
 # The tests of the code that uses libraries.
 LIBRARY_TESTS = $(LOCAL_TESTS) -m 'not system' tests/cli tests/report tests/stack/shell \
 	tests/net/test_http1.py tests/net/test_http2.py tests/net/test_tls.py \
@@ -175,6 +176,10 @@ test-docker: dist/image.stamp
 test-cluster: dist/image.stamp
 	$(SERVERS) cluster
 	$(PYTEST) tests/cluster -n 3 --dist loadfile -m cluster $(ARGS)
+
+test-operator: dist/image.stamp
+	$(SERVERS) operator
+	$(PYTEST) tests/operator -m operator $(ARGS)
 
 test-unknown:
 	$(error "$(SUITE)" is not a suite; use one of: $(TEST_SUITES))

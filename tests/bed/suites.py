@@ -24,6 +24,7 @@ class Suite(enum.StrEnum):
     IMAGE = enum.auto()
     DOCKER = enum.auto()
     CLUSTER = enum.auto()
+    OPERATOR = enum.auto()
 
 
 FOLDERS = {
@@ -32,6 +33,7 @@ FOLDERS = {
     "image": Suite.IMAGE,
     "docker": Suite.DOCKER,
     "cluster": Suite.CLUSTER,
+    "operator": Suite.OPERATOR,
 }
 _MODULE_MARK = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.(slow|system)\b", re.MULTILINE)
 

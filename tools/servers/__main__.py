@@ -6,7 +6,7 @@ import os
 import subprocess
 import sys
 
-from tools.cluster import hadoop
+from tools.cluster import cloudnative_pg, hadoop
 from tools.cluster import services as cluster_services
 
 from . import chroot, conda, debian, golang, keycloak, maven, npm
@@ -48,6 +48,11 @@ def cluster() -> None:
     hadoop.install()
 
 
+def operator() -> None:
+    cluster()
+    cloudnative_pg.install()
+
+
 def go() -> None:
     """Build the servers that are written in Go, in the order in which CI needs them."""
     golang.coredns()
@@ -72,6 +77,7 @@ SETS = {
     "python": python,
     "services": services,
     "cluster": cluster,
+    "operator": operator,
     "docker": docker,
     "go": go,
     "image": image,

@@ -24,6 +24,9 @@ COREDNS_PLUGINS = (
 ETCD = "v3.6.6"
 MIGRATE = "v4.20.1"
 NATS = "v2.15.3"
+CLOUDNATIVE_PG = "v1.30.2"
+CLOUDNATIVE_PG_MANIFEST = cache() / f"cnpg-{CLOUDNATIVE_PG.removeprefix('v')}.yaml"
+MINIFLUX = "v2.3.5"
 # These versions belong to Flux 2.9.
 FLUX = {
     "helm-controller": "v1.6.4",
@@ -67,6 +70,16 @@ def nats() -> None:
     _build("nats-server", NATS, "a minute", _nats)
 
 
+def cloudnative_pg() -> None:
+    """Build the CloudNativePG operator, and keep its release manifest."""
+    _build("cloudnative-pg", CLOUDNATIVE_PG, "some minutes", _cloudnative_pg)
+
+
+def miniflux() -> None:
+    """Build Miniflux, a feed reader that needs PostgreSQL."""
+    _build("miniflux", MINIFLUX, "a minute", _miniflux)
+
+
 def flux() -> None:
     """Build two of Flux's controllers, and get the custom resource definitions that they need."""
     for name in FLUX_CONTROLLERS:
@@ -102,6 +115,20 @@ def _migrate(go: str, work: Path, _: str) -> None:
 
 def _nats(go: str, work: Path, _: str) -> None:
     _run(go, work, "install", f"github.com/nats-io/nats-server/v2@{NATS}")
+
+
+def _cloudnative_pg(go: str, work: Path, name: str) -> None:
+    module = "github.com/cloudnative-pg/cloudnative-pg"
+    _run(go, work, "install", f"{module}/cmd/manager@{CLOUDNATIVE_PG}")
+    Path(work, "manager").rename(work / name)
+    download = _run(go, work, "mod", "download", "-json", f"{module}@{CLOUDNATIVE_PG}")
+    release = Path(json.loads(download)["Dir"], "releases", CLOUDNATIVE_PG_MANIFEST.name)
+    CLOUDNATIVE_PG_MANIFEST.write_text(release.read_text())
+
+
+def _miniflux(go: str, work: Path, name: str) -> None:
+    _run(go, work, "install", f"miniflux.app/v2@{MINIFLUX}")
+    Path(work, "miniflux.app").rename(work / name)
 
 
 def _etcd(go: str, work: Path, name: str) -> None:
