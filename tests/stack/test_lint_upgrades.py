@@ -295,3 +295,27 @@ def test_the_cluster_ips_of_all_members() -> None:
     names = [f"zk-announce-{number}" for number in range(3)]
     script = "\n".join(f"until getent hosts {name} >> /servers; do sleep 1; done" for name in names)
     assert found(scripted(script), *(service(name, "zk") for name in names)) == []
+
+
+@pytest.mark.parametrize(
+    ("target", "instances", "is_unsafe"),
+    [
+        ("kube://cluster.postgresql.cnpg.io/pg", 3, True),
+        ("kube://default/clusters.postgresql.cnpg.io/pg", 2, True),
+        ("kube://cluster.postgresql.cnpg.io/pg", 1, False),
+        ("kube://cluster.postgresql.cnpg.io/pg#exists", 3, False),
+        ("kube://cluster.cluster.x-k8s.io/pg", 3, False),
+        ("postgresql://pg-rw", 3, False),
+    ],
+)
+def test_all_instances_of_a_database(target: str, instances: int, is_unsafe: bool) -> None:
+    """One lost replica would block each new pod, so the advice is the primary's Service."""
+    database = {
+        "apiVersion": "postgresql.cnpg.io/v1",
+        "kind": "Cluster",
+        "metadata": {"name": "pg"},
+        "spec": {"instances": instances},
+    }
+    found = findings(graph_of(workload("web", target), database))
+    remedies = [finding.remedy for finding in found if finding.rule == "rollout"]
+    assert remedies == ["if the primary is enough, write postgresql://pg-rw"] * is_unsafe

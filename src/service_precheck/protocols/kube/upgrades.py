@@ -6,7 +6,7 @@ from datetime import datetime
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import counted, duration
 from service_precheck.core.verdict import Verdict
-from service_precheck.kubernetes.objects import Json, number, text
+from service_precheck.kubernetes.objects import Json, number, text, values_at
 
 # The field of the status in which each kind counts its ready pods, of any version.
 _READY_PODS = {
@@ -41,5 +41,20 @@ def with_serving_pods(verdict: Verdict, kind: str, workload: Json, path: str) ->
     hint = (
         f"if one ready pod of any version is enough, wait for its Service, or write {safe}, "
         "which no longer checks the rollout"
+    )
+    return verdict.replace(seen=seen, hint=hint, urgent=True)
+
+
+def with_serving_primary(verdict: Verdict, cluster: Json) -> Verdict:
+    """Add that an unready cluster of CloudNativePG serves, if its primary does."""
+    primary = text(cluster, "status", "currentPrimary")
+    is_settled = primary == text(cluster, "status", "targetPrimary")
+    if not is_settled or primary not in values_at(cluster, "status.instancesStatus.healthy.*"):
+        return verdict
+    seen = f"{verdict.seen}; meanwhile, it serves with its primary {printable(primary, 80)}"
+    service = printable(text(cluster, "metadata", "name"), 80) + "-rw"
+    hint = (
+        f"if the primary is enough, wait for the application's URL or for postgresql://{service}, "
+        "which no longer check the replicas"
     )
     return verdict.replace(seen=seen, hint=hint, urgent=True)

@@ -17,7 +17,7 @@ from service_precheck.kubernetes.rules import is_past_deadline, judge
 from .fields import compare_fields, compare_keys
 from .history import History
 from .options import Criterion, Spec
-from .upgrades import with_age, with_serving_pods
+from .upgrades import with_age, with_serving_pods, with_serving_primary
 
 # Somebody may have deleted a missing job while it ran, or Kubernetes may have deleted it after its
 # time to live.
@@ -153,6 +153,8 @@ class View:
         # With `#failed=fail`, the user asks about the rollout itself.
         if verdict.ready or not spec.name or spec.failed == "fail":
             return verdict
+        if (kind.name, kind.group) == ("cluster", "postgresql.cnpg.io"):
+            return with_serving_primary(verdict, resource)
         path = f"{spec.namespace}/{spec.kind}/{spec.name}".removeprefix("/")
         return with_serving_pods(verdict, kind.name, resource, path)
 

@@ -11,7 +11,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from .jobs import check_job
 from .quorums import check_count, check_members
 from .requirements import unlimited_waits
-from .rollouts import check_rollout
+from .rollouts import check_replicas, check_rollout
 
 
 def check_upgrades(workload: Workload, stack: Stack) -> Iterator[Finding]:
@@ -20,5 +20,6 @@ def check_upgrades(workload: Workload, stack: Stack) -> Iterator[Finding]:
     for required in all_required:
         yield from check_job(required, stack)
         yield from check_rollout(required, stack)
+        yield from check_replicas(required, stack)
         yield from check_count(required, stack)
     yield from check_members(all_required, stack)

@@ -8,6 +8,7 @@ from service_precheck.stack.lint.findings import Finding, Rule
 from service_precheck.stack.lint.replicas import is_autoscaled
 from service_precheck.stack.model.names.targets import named_by
 from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.operators.stores import StoreResource
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
@@ -41,6 +42,27 @@ def check_rollout(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
         yield quorum_warning(required, server.name, server.replicas, safe)
         return
     yield _rollout_warning(required, str(server), safe)
+
+
+def check_replicas(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
+    """Yield a warning if a target needs all instances of an operator's database."""
+    spec = required.spec
+    if spec is None or spec.exists or spec.conditions or spec.paths:
+        return
+    namespace = spec.namespace or required.client.namespace
+    for database in stack.all(StoreResource):
+        service = database.creates.primary_service
+        is_named = (database.namespace, database.name) == (namespace, spec.name)
+        if service and is_named and database.is_of_kind(spec.kind):
+            host = (
+                service if namespace == required.client.namespace else f"{service}.{namespace}.svc"
+            )
+            problem = (
+                f"it waits for all instances of {database}, so it cannot start while a replica "
+                "is lost, for example during a node drain"
+            )
+            remedy = f"if the primary is enough, {required.advice(f'{database.scheme}://{host}')}"
+            yield required.warning(Rule.ROLLOUT, problem, remedy)
 
 
 def _check_outside_files(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:

@@ -72,6 +72,7 @@ class _Managed(Fields, frozen=True):
 
 
 class _CnpgSpec(Fields, frozen=True):
+    instances: Number = 1
     bootstrap: _Bootstrap = _Bootstrap()
     replica: Switch = Switch()
     enable_superuser_access: bool = False
@@ -97,6 +98,7 @@ def _cnpg(meta: ObjectMeta, spec: _CnpgSpec) -> Products:
         _cnpg_services(pods, spec.managed.services),
         _cnpg_secrets(meta, spec),
         is_stopped=meta.annotations.get("cnpg.io/hibernation") == "on",
+        primary_service="" if spec.instances == 1 else f"{meta.name}-rw",
     )
 
 

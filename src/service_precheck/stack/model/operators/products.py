@@ -58,6 +58,7 @@ class Products:
     demands_tls: True if the server may refuse clients without TLS.
     is_open: True if the server certainly accepts clients without credentials.
     is_stopped: True if the operator runs no pods.
+    primary_service: the Service that serves even if the object is not ready for lack of a replica.
     """
 
     pods: Sequence[Pods] = ()
@@ -66,6 +67,7 @@ class Products:
     demands_tls: bool = False
     is_open: bool = False
     is_stopped: bool = False
+    primary_service: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -19,10 +19,16 @@ class StoreResource(CustomResource):
         super().__init__(document)
         known = OPERATOR_KINDS[self.reference.full_kind]
         self.scheme = known.scheme
+        self._kind_names = (known.kind.lower(), known.plural)
         meta = msgspec.structs.replace(self.metadata, name=self.name, namespace=self.namespace)
         # Another version of the operator may give a field another type, so that is not an error.
         spec = self._try_to_read(known.spec, "spec")
         self.creates = known.products(meta, spec) if self.name else Products()
+
+    def is_of_kind(self, word: str) -> bool:
+        """Return True if a word such as `clusters.postgresql.cnpg.io` names the object's kind."""
+        name, _, group = word.lower().partition(".")
+        return name in self._kind_names and group.endswith(self.reference.group)
 
     @property
     def products(self) -> list[Reference]:
