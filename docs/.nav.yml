@@ -28,6 +28,7 @@ nav:
       - Track your calls: guides/calls.md
   - Reference:
       - reference/targets.md
+      - reference/annotation.md
       - reference/migrations.md
       - reference/commands.md
       - reference/causes.md

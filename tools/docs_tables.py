@@ -29,7 +29,18 @@ from typing import TYPE_CHECKING
 
 import yaml
 
-from service_precheck.cli import check, demo, explain, graph, lint, monitor, rbac, suggest, why
+from service_precheck.cli import (
+    check,
+    demo,
+    explain,
+    graph,
+    lint,
+    monitor,
+    policy,
+    rbac,
+    suggest,
+    why,
+)
 from service_precheck.command_line import GATE_OPTIONS, VERBS, spellings, variable
 from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.model.operators.table import OPERATOR_KINDS
@@ -55,6 +66,7 @@ VERB_OPTIONS = {
     "why": why.OPTIONS,
     "monitor": monitor.OPTIONS,
     "graph": graph.OPTIONS,
+    "policy": policy.OPTIONS,
     "rbac": rbac.OPTIONS,
     "suggest": suggest.OPTIONS,
     "demo": demo.OPTIONS,

@@ -15,13 +15,16 @@ from service_precheck.core.errors import Masked, Mistake, MistakeKind, closest
 from service_precheck.core.runtime import Runtime
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import DURATION, FLAG, PATH, Wrong, choice
+from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, Wrong, choice
 
 GATE = "service-precheck"
 VARIABLE_PREFIX = "PRECHECK_"
 # The kubelet reads a container's termination message from this file.
 TERMINATION_LOG = "/dev/termination-log"
 HELP_COLUMNS = 80
+# The policy of `precheck policy` passes this annotation of a pod to the gate, as one argument.
+WAIT_FOR = "service-precheck/wait-for"
+ANNOTATION_PREFIX = "--annotation="
 
 FROM = Option(
     "from", PATH, "read targets from a file, one per line; - means standard input", many=True
@@ -45,6 +48,12 @@ GATE_OPTIONS = (
     Option("verbose", FLAG, "show every attempt", False),
     Option("quiet", FLAG, "show only failures", False),
     FROM,
+    Option(
+        "annotation",
+        TEXT,
+        "read targets from a pod's annotation, and ignore the gate's variables, which belong to "
+        "the application; the admission policy sets this option",
+    ),
     Option("allow-empty", FLAG, "open the gate if there are no targets", False),
     Option("keep-waiting", FLAG, "keep waiting if a Job, a rollout or a query has failed", False),
     Option("ready-file", PATH, "create this file and keep running, for Docker's health check"),
@@ -65,6 +74,7 @@ VERBS = {
     "lint": "find mistakes about waiting in manifests",
     "graph": "show who needs whom, and in which order a stack can start",
     "suggest": "write the gates that manifests lack",
+    "policy": "print the admission policy that adds gates to annotated pods",
     "rbac": "print the smallest Role that your kube: targets need",
     "causes": "explain a cause and what to do about it",
     "completion": "print a completion script for bash or zsh",

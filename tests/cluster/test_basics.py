@@ -128,8 +128,14 @@ def test_dns_denies_only_missing_namespaces(namespace: Namespace) -> None:
 @pytest.mark.smoke
 def test_the_first_example(namespace: Namespace) -> None:
     """The commands of the Kubernetes guide start a pod, show its wait, and open its gate."""
+    follow_guide(namespace, "Add the gate as an init container")
+
+
+def follow_guide(namespace: Namespace, heading: str) -> None:
+    """Run the kubectl commands in one section of the Kubernetes guide, and compare the log."""
     page = guide("kubernetes")
-    apply, logs, create, wait = (line[1:] for line in commands(page) if line[0] == "kubectl")
+    section = page.partition(f"## {heading}")[2].partition("\n## ")[0]
+    apply, logs, create, wait = (line[1:] for line in commands(section) if line[0] == "kubectl")
     namespace.apply(ROOT / apply[-1])
     (shown,) = normalized(blocks(page, "text")[0].replace(".default.", ".namespace."))
 

@@ -1,138 +1,301 @@
-"""The policies of `precheck suggest --output policy`, for the Helm sources of Argo CD.
-
-Argo CD does not run here. Helm installs the charts of its Applications.
-"""
+"""The admission policy of `precheck policy`, which adds a gate to annotated pods."""
 
 from __future__ import annotations
 
 import json
 import subprocess
+import sys
 from collections.abc import Iterator
-from copy import deepcopy
 from pathlib import Path
 
+import msgspec
 import pytest
 import yaml
 
-from tests.cluster.bed import Namespace, Object, new, until
+from service_precheck.command_line import WAIT_FOR
+from service_precheck.stack.model.api import injection
+from service_precheck.stack.model.api.containers import Container
+from service_precheck.stack.model.api.injection import CONTAINER, DEFAULT_CONTAINER
+from service_precheck.stack.model.api.pods import PodTemplate
+from tests.bed.daemon import Daemon
+from tests.bed.ports import free_port
+from tests.bed.tls import Authority
+from tests.cluster import webhook
+from tests.cluster.bed import EXAMPLES, Namespace, Object, gate_result, new, until
 from tests.cluster.charts import story
-from tests.cluster.test_injection import admitted, order
-from tests.stack.charts import HOSTILE, POD, application, chart_with, client
+from tests.cluster.policy import admitted, annotated, installed, order, policy_text
+from tests.cluster.test_basics import BUSYBOX, follow_guide
+from tests.cluster.test_manifests import RESTRICTED
+from tests.cluster.test_webhook import registered
+from tests.stack.charts import application
 from tools.cluster.flux import tar_gz
 from tools.cluster.settings import BIN, kubeconfig
 
 pytestmark = pytest.mark.timeout(900)
 
-OWNERS = [("ReplicaSet", "web-abc"), ("StatefulSet", "web"), ("Job", "web-29000000")]
-
-
-def pod(namespace: Namespace, kind: str = "StatefulSet", owner: str = "web") -> Object:
-    """Return a pod of the chart `web`, as its owner creates it."""
-    metadata = {
-        "generateName": f"{owner}-",
-        "namespace": namespace.name,
-        "labels": {"app": "web", "pod-template-hash": "abc"},
-        "ownerReferences": [{"apiVersion": "apps/v1", "kind": kind, "name": owner, "uid": "1"}],
-    }
-    return new("Pod", "", metadata=metadata, spec=deepcopy(POD))
-
-
-def gets_gate(namespace: Namespace, resource: Object) -> bool:
-    """Return True if the API server adds a gate to a pod. Fail if it rejects the pod."""
-    return "precheck" in order(admitted(namespace.cluster, resource))
+SIDECAR = {"restartPolicy": "Always"}
+HARDENED = {
+    "runAsNonRoot": True,
+    "runAsUser": 4321,
+    "allowPrivilegeEscalation": False,
+    "readOnlyRootFilesystem": True,
+    "capabilities": {"drop": ["ALL"]},
+    "seccompProfile": {"type": "RuntimeDefault"},
+}
 
 
 @pytest.fixture(scope="module")
-def policies(module_namespace: Namespace, tmp_path_factory: pytest.TempPathFactory) -> str:
-    """The output for three Applications, changed for Kubernetes 1.34 as its comment describes."""
-    folder = tmp_path_factory.mktemp("repository")
-    names = ("shop", "database", "web")
-    manifests = chart_with(*map(client, ("Deployment", "StatefulSet", "CronJob")))
-    manifests["apps.yaml"] = [application(name, module_namespace.name) for name in names]
-    story.create_repository(folder, manifests)
-    return story.suggest(folder, "--output=policy").replace("k8s.io/v1\n", "k8s.io/v1beta1\n")
+def home(module_namespace: Namespace) -> Iterator[Namespace]:
+    """A namespace with the policy, for pods that are only admitted, and never stored."""
+    with installed(module_namespace):
+        yield module_namespace
 
 
-@pytest.fixture(scope="module")
-def home(module_namespace: Namespace, policies: str) -> Iterator[Namespace]:
-    """The namespace of the Applications, after all policies have come into effect."""
-    namespace = module_namespace
-    samples = [pod(namespace, *owner) for owner in (*OWNERS, ("ReplicaSet", "shop-abc"))]
-    try:
-        namespace.kubectl("apply", "--filename=-", stdin=policies)
-        until(lambda: all(gets_gate(namespace, sample) for sample in samples), policies)
+@pytest.fixture
+def own(namespace: Namespace) -> Iterator[Namespace]:
+    """A namespace with the policy, for one test."""
+    with installed(namespace):
         yield namespace
-    finally:
-        namespace.kubectl("delete", "--filename=-", stdin=policies, check=False)
+
+
+def container(name: str, **fields: object) -> Object:
+    """Return a container whose variable WHO contains its name."""
+    return {"name": name, "image": BUSYBOX, "env": [{"name": "WHO", "value": name}], **fields}
+
+
+def gate_of(namespace: Namespace, pod: Object) -> Object:
+    """Return the gate that the API server adds. Fail unless `lint` and `why` predict the same."""
+    gate: Object = admitted(namespace, pod)["spec"]["initContainers"][-1]
+    actual = msgspec.convert(gate, Container)
+    predicted = injection.future_gate(msgspec.convert(pod, PodTemplate))
+    assert predicted
+    assert injection.is_injected(actual)
+    for field in ("name", "args", "env", "env_from"):
+        assert getattr(predicted, field) == getattr(actual, field)
+    return gate
+
+
+def log(namespace: Namespace) -> str:
+    """Return the log of the gate of the pod `shop`, or kubectl's error."""
+    return namespace.kubectl("logs", "shop", "-c", "precheck", check=False)
+
+
+def wait_running(namespace: Namespace) -> None:
+    """Wait until the application of the pod `shop` runs. Fail if its gate has restarted."""
+    until(lambda: namespace.get("pod", "shop")["status"]["phase"] == "Running", namespace.problems)
+    assert gate_result(namespace.get("pod", "shop"))["exitCode"] == 0
+
+
+@pytest.mark.smoke
+def test_the_guide(namespace: Namespace) -> None:
+    """With the policy for the whole cluster, the guide's pod waits, and then starts."""
+    with installed(namespace, is_limited=False):
+        follow_guide(namespace, "Add the gate with an annotation")
+
+
+def test_the_gate_sees_what_the_application_sees(own: Namespace) -> None:
+    """It gets variables and a private file under Pod Security `restricted`, as the same user.
+
+    The variables for the application's own gate and interpreter have no effect on it.
+    """
+    others = {
+        "PRECHECK_TARGETS": "never",
+        "PRECHECK_TIMEOUT": "1ms",
+        "PYTHONHOME": "/no",
+        "PATH": "/no",
+    }
+    own.apply(
+        new("Secret", "url", stringData={"URL": "http://cache/ready"}),
+        new("ConfigMap", "settings", data={"HOST": "cache", **others}),
+    )
+    from_secret = {"secretKeyRef": {"name": "url", "key": "URL"}}
+    app = container(
+        "app",
+        command=["/bin/sleep", "infinity"],
+        env=[{"name": "URL", "valueFrom": from_secret}],
+        envFrom=[{"configMapRef": {"name": "settings"}}],
+        volumeMounts=[{"name": "files", "mountPath": "/files"}],
+        securityContext=HARDENED,
+        resources={"limits": {"memory": "16Mi"}},
+    )
+    targets = "# The cache\n\nenv(URL)\n$(HOST):80  # a port\nfile:///files/URL\n"
+    volume = {"name": "files", "secret": {"secretName": "url", "defaultMode": 0o440}}
+    pod = annotated(targets, containers=[app], volumes=[volume], securityContext={"fsGroup": 7})
+    own.cluster.kubectl("label", "namespace", own.name, RESTRICTED)
+    own.apply(pod)
+    until(lambda: "[name-not-found]" in log(own), own.problems)
+    # The example of a cache runs as root.
+    own.cluster.kubectl("label", "namespace", own.name, RESTRICTED.split("=")[0] + "-")
+    own.apply(EXAMPLES / "component/shop/cache.yaml")
+    wait_running(own)
+    assert "all 3 dependencies are ready" in log(own)
+
+
+def test_no_line_becomes_an_option_or_a_command(own: Namespace) -> None:
+    """`kubectl describe pod` shows an error with the number of each line."""
+    own.apply(annotated("localhost\n--version\n--\nexec:///usr/bin/python3\n"))
+
+    def described() -> str:
+        return own.kubectl("describe", "pod", "shop")
+
+    until(lambda: "3 mistakes in the input" in described(), described)
+    for number in (2, 3, 4):
+        assert f"{WAIT_FOR}:{number}" in described()
+    assert own.get("pod", "shop")["status"]["phase"] == "Pending"
+
+
+def test_a_full_quota_and_a_limit_range(own: Namespace) -> None:
+    """The gate fits where nothing is left, and the pod stays Guaranteed."""
+    amounts = {"cpu": "200m", "memory": "100Mi"}
+    bounds = {"type": "Container", "min": amounts, "max": amounts}
+    hard = {f"{kind}.{name}": amounts[name] for kind in ("requests", "limits") for name in amounts}
+    own.apply(
+        new("LimitRange", "range", spec={"limits": [bounds]}),
+        new("ResourceQuota", "quota", spec={"hard": hard}),
+    )
+    until(lambda: bool(own.get("resourcequota", "quota")["status"]), own.problems)
+    own.apply(annotated("localhost"))
+    wait_running(own)
+    assert own.get("pod", "shop")["status"]["qosClass"] == "Guaranteed"
+
+
+@pytest.mark.parametrize("annotations", [{}, {CONTAINER: "none"}, {WAIT_FOR: "\n # db\n"}])
+def test_other_pods_stay_as_they_are(home: Namespace, annotations: Object) -> None:
+    """The policy ignores a pod without targets."""
+    pod = annotated("")
+    pod["metadata"]["annotations"] = annotations
+    assert order(admitted(home, pod)) == []
+    assert injection.future_gate(msgspec.convert(pod, PodTemplate)) is None
+
+
+def test_other_namespaces_and_why(home: Namespace, namespace: Namespace) -> None:
+    """A pod outside the policy's namespaces gets no gate, and `why` says so."""
+    namespace.apply(annotated("db:5432"))
+    namespace.kubectl("wait", "pod/shop", "--for=condition=Ready", "--timeout=120s")
+    assert order(namespace.get("pod", "shop")) == []
+    why = namespace.cluster.inside(str(Path(sys.executable).with_name("precheck")), "why")
+    environment = {"KUBECONFIG": str(kubeconfig("admin")), "PATH": f"{BIN}:/usr/bin"}
+    done = subprocess.run(
+        [*why, "-n", namespace.name], env=environment, capture_output=True, text=True
+    )
+    assert "precheck policy" in " ".join(done.stdout.split())
+
+
+@pytest.mark.parametrize(
+    ("annotations", "chosen"),
+    [
+        ({}, "first"),
+        ({DEFAULT_CONTAINER: "second"}, "second"),
+        ({DEFAULT_CONTAINER: "gone"}, "first"),
+        ({DEFAULT_CONTAINER: "second", CONTAINER: "third"}, "third"),
+    ],
+)
+def test_the_choice_of_the_container(home: Namespace, annotations: Object, chosen: str) -> None:
+    """Our annotation outranks that of kubectl, which outranks the order."""
+    pod = annotated("db", containers=[container(name) for name in ("first", "second", "third")])
+    pod["metadata"]["annotations"] |= annotations
+    assert gate_of(home, pod)["env"] == [{"name": "WHO", "value": chosen}]
+
+
+def test_an_unknown_container_is_an_error(home: Namespace) -> None:
+    """The variables of another container might open the gate for the wrong server."""
+    pod = annotated("db")
+    pod["metadata"]["annotations"][CONTAINER] = "gone"
+    error = home.kubectl("create", "--dry-run=server", "-f-", stdin=json.dumps(pod), check=False)
+    assert f"{CONTAINER} must name one of: app" in error
+
+
+def test_the_gate_comes_last(home: Namespace) -> None:
+    """A monitor with the gate's name, and a tool with its option, are not gates."""
+    tool = container("tool", args=["--annotation=a=b"])
+    pod = annotated("db", initContainers=[container("precheck", **SIDECAR), tool])
+    assert gate_of(home, pod)["name"] == "precheck-gate"
+    assert order(admitted(home, pod)) == ["precheck", "tool", "precheck-gate"]
+
+
+@pytest.mark.parametrize(
+    "gate", [container("precheck"), container("wait", image="registry.example/service-precheck:1")]
+)
+def test_a_pod_keeps_its_own_gate(home: Namespace, gate: Object) -> None:
+    """The name or the image shows that a pod already has a gate."""
+    pod = annotated("db", initContainers=[gate])
+    assert order(admitted(home, pod)) == [gate["name"]]
+    assert injection.future_gate(msgspec.convert(pod, PodTemplate)) is None
+
+
+def test_a_copy_of_a_pod_does_not_change(home: Namespace) -> None:
+    """A pod from a backup passes the policy a second time."""
+    app = container("app", securityContext={"privileged": True})
+    once = admitted(home, annotated("db", containers=[app]))
+    assert admitted(home, once)["spec"] == once["spec"]
+
+
+def test_the_gate_drops_privileges(home: Namespace) -> None:
+    """It keeps the user, the restrictions, the mounts and the service account's token."""
+    capabilities = {"add": ["NET_ADMIN"], "drop": ["MKNOD"]}
+    app = container(
+        "app",
+        securityContext={"privileged": True, "runAsUser": 0, "capabilities": capabilities},
+        volumeMounts=[{"name": "a", "mountPath": "/a", "mountPropagation": "Bidirectional"}],
+    )
+    gate = gate_of(home, annotated("db", containers=[app], volumes=[{"name": "a", "emptyDir": {}}]))
+    assert gate["securityContext"] == {"runAsUser": 0, "capabilities": {"drop": ["MKNOD"]}}
+    own_mount, token = gate["volumeMounts"]
+    assert own_mount == {"name": "a", "mountPath": "/a"}
+    assert token["mountPath"] == "/var/run/secrets/kubernetes.io/serviceaccount"
+
+
+def test_hostile_text_stays_one_argument(home: Namespace) -> None:
+    """Quotes and line breaks arrive unchanged, and the kubelet inserts no variable."""
+    gate = gate_of(home, annotated('a", "b\n--\n$(WHO)\u2028\U0001f600'))
+    assert gate["args"] == ['--annotation=a", "b\n--\n$$(WHO)\u2028\U0001f600']
+
+
+def test_the_gate_follows_a_webhook(own: Namespace, tmp_path: Path) -> None:
+    """A webhook runs after the policy. The gate still comes last, and gets the new variable."""
+    patch = [
+        {"op": "add", "path": "/spec/initContainers/-", "value": container("proxy", **SIDECAR)},
+        {"op": "add", "path": "/spec/containers/0/env", "value": container("proxy")["env"]},
+    ]
+    pod, port = annotated("db"), free_port()
+    pod["metadata"]["labels"] = {"team": "shop"}
+    with Authority() as authority:
+        certificate = authority.issue("127.0.0.1")
+        words = (webhook.__file__, port, certificate.chain, certificate.key, tmp_path)
+        server = own.cluster.inside(sys.executable, *map(str, words), json.dumps(patch))
+        with Daemon(*server), registered(own, "mutating", port, authority.file, "pods"):
+
+            def rehearse() -> str:
+                words = ("create", "--dry-run=server", "--output=json", "--filename=-")
+                return own.kubectl(*words, stdin=json.dumps(pod), check=False)
+
+            until(lambda: '"proxy"' in rehearse(), rehearse)
+            result = admitted(own, pod)
+    assert order(result) == ["proxy", "precheck"]
+    assert result["spec"]["initContainers"][-1]["env"] == container("proxy")["env"]
+
+
+def test_the_policy_does_not_drift(home: Namespace) -> None:
+    """The API server adds no defaults, which Argo CD could report as a difference."""
+    text = policy_text(home, is_limited=True)
+    stored = json.loads(home.kubectl("get", "--filename=-", "-o=json", stdin=text))["items"]
+    assert [item["spec"] for item in stored] == [item["spec"] for item in yaml.safe_load_all(text)]
 
 
 @pytest.mark.usefixtures("services")
-def test_charts_start_without_a_restart(home: Namespace, tmp_path: Path) -> None:
+def test_a_chart_with_the_suggested_annotation(own: Namespace, tmp_path: Path) -> None:
     """The pod gets the gate. The Deployment, which Argo CD compares with the chart, does not."""
+    sources = [application(name, own.name) for name in ("shop", "database")]
+    story.create_repository(tmp_path, {"apps.yaml": sources})
+    values = story.suggest(tmp_path, "--output=annotation")
 
     def install(release: str, chart: str) -> None:
         archive = tmp_path / f"{chart}.tgz"
         archive.write_bytes(tar_gz(story.chart_files(chart)))
-        helm = home.cluster.inside(str(BIN / "helm"), f"--kubeconfig={kubeconfig('admin')}")
-        subprocess.run([*helm, f"--namespace={home.name}", "install", release, archive], check=True)
+        helm = own.cluster.inside(str(BIN / "helm"), f"--kubeconfig={kubeconfig('admin')}")
+        words = [*helm, f"--namespace={own.name}", "install", "--values=-", release, str(archive)]
+        subprocess.run(words, input=values if release == "shop" else "", text=True, check=True)
 
-    home.apply(story.LOGIN)
-    story.assert_cold_start(home, install)
-    assert order(home.get("deployment", "shop")["spec"]["template"]) == []
-
-
-def test_the_policies_do_not_drift(home: Namespace, policies: str) -> None:
-    """The API server adds no defaults, which Argo CD could report as a difference."""
-    stored = json.loads(home.kubectl("get", "--filename=-", "-o=json", stdin=policies))["items"]
-    printed = yaml.safe_load_all(policies)
-    assert [item["spec"] for item in stored] == [item["spec"] for item in printed]
-
-
-@pytest.mark.parametrize(
-    "owner", [("Job", "web"), ("Job", "web-2"), ("ReplicaSet", "web-worker-abc")], ids="/".join
-)
-def test_equal_labels_are_not_enough(home: Namespace, owner: tuple[str, str]) -> None:
-    """The pods of hooks and of other workloads get no gate."""
-    assert not gets_gate(home, pod(home, *owner))
-
-
-def test_other_namespaces_get_no_gate(home: Namespace) -> None:
-    """A release with the same name may use another database."""
-    namesake = pod(home)
-    namesake["metadata"]["namespace"] = "default"
-    assert not gets_gate(home, namesake)
-
-
-def test_one_gate_follows_the_sidecar(home: Namespace) -> None:
-    """The gate keeps its place after an upgrade adds a container. A pod's copy gets no second."""
-    upgraded = pod(home)
-    upgraded["spec"]["initContainers"].insert(0, {"name": "new", "image": "new"})
-    once = admitted(home.cluster, upgraded)
-    assert order(once) == ["new", "proxy", "precheck"]
-    assert admitted(home.cluster, once)["spec"] == once["spec"]
-
-
-@pytest.mark.parametrize("name", ["login", "password", "files", "proxy"])
-def test_an_upgrade_never_blocks_a_pod(home: Namespace, name: str) -> None:
-    """If the chart renames a Secret, key, volume or sidecar, the pod starts without the gate."""
-    upgraded = json.dumps(pod(home)).replace(f'"{name}"', '"renamed"')
-    assert not gets_gate(home, json.loads(upgraded))
-
-
-def test_a_whole_secret_provides_the_key(home: Namespace) -> None:
-    """The gate also fits a pod that uses the Secret through `envFrom`."""
-    whole = pod(home)
-    whole["spec"]["containers"][0] |= {"env": [], "envFrom": [{"secretRef": {"name": "login"}}]}
-    assert gets_gate(home, whole)
-
-
-def test_the_gate_has_the_cpu_of_the_application(home: Namespace) -> None:
-    """The chart's limit is a number, and its request is a text."""
-    resources = admitted(home.cluster, pod(home))["spec"]["initContainers"][-1]["resources"]
-    assert (resources["requests"]["cpu"], resources["limits"]["cpu"]) == ("50m", "1")
-
-
-def test_hostile_text_stays_text(home: Namespace) -> None:
-    """Quotes, line breaks and other characters from a chart arrive unchanged."""
-    gate = admitted(home.cluster, pod(home))["spec"]["initContainers"][-1]
-    assert gate["volumeMounts"][0]["subPath"] == HOSTILE
+    own.apply(story.LOGIN)
+    story.assert_cold_start(own, install)
+    assert order(own.get("deployment", "shop")["spec"]["template"]) == []

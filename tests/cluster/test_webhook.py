@@ -41,9 +41,11 @@ def start_gate(namespace: Namespace, kind: str) -> None:
 
 
 @contextmanager
-def registered(namespace: Namespace, kind: str, port: int, ca: Path) -> Iterator[None]:
-    """Let the API server call the webhook for the ConfigMaps of one namespace."""
-    rule = {"apiGroups": [""], "apiVersions": ["v1"], "resources": ["configmaps"]}
+def registered(
+    namespace: Namespace, kind: str, port: int, ca: Path, resource: str = "configmaps"
+) -> Iterator[None]:
+    """Let the API server call the webhook for one resource in one namespace."""
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "resources": [resource]}
     hook = {
         "name": "teams.example.org",
         "admissionReviewVersions": ["v1"],

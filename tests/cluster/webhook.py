@@ -1,6 +1,7 @@
 """An admission webhook that requires the label `team`. At `/mutating`, it also adds a label.
 
 Its arguments are a port, a certificate, its key, and a file. It denies all until that exists.
+A fifth argument replaces the JSON patch that adds the label.
 """
 
 from __future__ import annotations
@@ -25,7 +26,8 @@ class Handler(BaseHTTPRequestHandler):
         elif "team" not in request["object"]["metadata"].get("labels", {}):
             response |= {"allowed": False, "status": {"code": 403, "message": "it needs a team"}}
         elif self.path.startswith("/mutating"):
-            response |= {"patchType": "JSONPatch", "patch": base64.b64encode(PATCH).decode()}
+            patch = sys.argv[5].encode() if sys.argv[5:] else PATCH
+            response |= {"patchType": "JSONPatch", "patch": base64.b64encode(patch).decode()}
         body = json.dumps(review | {"response": response}).encode()
         self.send_response(200)
         self.send_header("Content-Length", str(len(body)))

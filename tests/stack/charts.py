@@ -5,8 +5,6 @@ from __future__ import annotations
 from tests.stack.builders import Json
 from tests.stack.test_suggest import new, server
 
-# This text tries to leave a string of CEL, and a block of YAML.
-HOSTILE = 'a\\", name: "b\n---\n\u2028\U0001f600'
 _PASSWORD = {"secretKeyRef": {"name": "login", "key": "password"}}
 _CONTAINER = {
     "name": "web",
@@ -18,9 +16,9 @@ _CONTAINER = {
         {"name": "REDIS_HOST", "value": "cache"},
     ],
     "resources": {"requests": {"cpu": "50m"}, "limits": {"cpu": 1}},
-    "volumeMounts": [{"name": "files", "mountPath": "/keys/cache", "subPath": HOSTILE}],
+    "volumeMounts": [{"name": "files", "mountPath": "/keys/cache", "subPath": "word"}],
 }
-_FILES = {"secretName": "cache", "items": [{"key": "word", "path": HOSTILE}]}
+_FILES = {"secretName": "cache", "items": [{"key": "word", "path": "word"}]}
 POD = {
     "initContainers": [{"name": "proxy", "image": "proxy", "restartPolicy": "Always"}],
     "containers": [_CONTAINER],

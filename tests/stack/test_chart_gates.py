@@ -1,7 +1,4 @@
-"""The gates of charts: `suggest --output policy`, and `lint` after a chart's upgrade.
-
-tests/cluster/test_policy.py shows what the policies do.
-"""
+"""The gates of charts: the annotation for Argo CD, and `lint` after a chart's upgrade."""
 
 from __future__ import annotations
 
@@ -32,12 +29,6 @@ def _repository(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(Path(need_cached("helm")).parent))
 
 
-def policy_names(output: str) -> list[str]:
-    """Return the names of the policies that have a binding."""
-    specs = [document["spec"] for document in yaml.safe_load_all(output)]
-    return [spec["policyName"] for spec in specs if "policyName" in spec]
-
-
 def findings() -> list[str]:
     """Return the level and the problem of each finding of `lint`."""
     with redirect_stdout(io.StringIO()) as output:
@@ -51,39 +42,15 @@ def upgrade(old: str) -> None:
     TEMPLATE.write_text(TEMPLATE.read_text().replace(f": {old}\n", ": renamed\n"))
 
 
-def test_policies_are_only_for_pods_that_no_patch_reaches() -> None:
-    """The output names the version of Kubernetes, and the workloads without a policy."""
-    hook = client("Job", annotations={"helm.sh/hook": "post-install"})
-    write(chart_with(client(), hook, client(name="web-${COLOR}")))
-    write({"apps/all.yaml": [application("web"), client(name="plain")]})
-    output = run("--output=policy", ".")
-    assert policy_names(output) == ["precheck.default.deployment.web"]
-    for fact in ("Kubernetes 1.36", "MutatingAdmissionPolicy=true", "default/job/web ->"):
-        assert fact in output
-    assert "default/deployment/plain ->" in output
-    assert "default/deployment/web-${COLOR} ->" in output
-
-
-def test_clusters_with_different_gates_get_no_common_policy() -> None:
-    """Both policies would have the same name, and the later one would replace the other."""
+def test_annotations_are_for_pods_that_no_patch_reaches() -> None:
+    """The Component patches the plain manifest, and shows the chart's annotation in a comment."""
     write(chart_with(client()))
-    TEMPLATE.write_text(TEMPLATE.read_text().replace("shop", "{{ .Release.Name }}"))
-    for cluster in ("staging", "production"):
-        app = application("web")
-        app["spec"]["source"]["helm"] = {"releaseName": cluster}
-        write({f"{cluster}/": {"resources": ["web.yaml"]}, f"{cluster}/web.yaml": app})
-    assert policy_names(run("--output=policy", ".")) == []
-    assert policy_names(run("--output=policy", "staging")) != []
-
-
-def test_lint_compares_a_policy_with_its_chart() -> None:
-    """The policy would silently stop adding its gate."""
-    write(chart_with(client()) | {"apps/web.yaml": [application("web")]})
-    write({"apps/policy.yaml": run("--output=policy", ".")})
-    assert findings() == []
-    upgrade("files")
-    (finding,) = findings()
-    assert "the policy precheck.default.deployment.web uses the volume files" in finding
+    write({"apps/all.yaml": [application("web"), client(name="plain")]})
+    output = run(".")
+    (patch,) = yaml.safe_load(output)["patches"]
+    assert patch["target"]["name"] == "plain"
+    assert output.count("# podAnnotations:") == 1
+    assert "# default/deployment/web\n# podAnnotations:" in output
 
 
 def write_releases(gate: dict[str, object]) -> None:

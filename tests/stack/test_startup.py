@@ -1,4 +1,4 @@
-"""Deadlocks through Flux's order and the injection annotation, and the cost of a large stack."""
+"""Deadlocks through Flux's order and the annotation, and the cost of a large stack."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ import pytest
 import yaml
 
 from service_precheck.cli import verbs
+from service_precheck.command_line import WAIT_FOR
 from service_precheck.stack.lint.cycles import check_cycles
-from service_precheck.stack.model.objects.workloads import INJECTION
 from tests.stack.builders import (
     Json,
     applied,
@@ -74,7 +74,7 @@ def test_flux_ignores_hooks() -> None:
 def test_the_annotation_is_a_wait() -> None:
     """The admission policy turns the annotation into a gate."""
     annotated = workload("a")
-    annotated["spec"]["template"]["metadata"]["annotations"] = {INJECTION: "c:80\nb:80"}
+    annotated["spec"]["template"]["metadata"]["annotations"] = {WAIT_FOR: "c:80\nb:80"}
     (found,) = cycles(annotated, workload("b", "a:80"), service("a"), service("b"))
     assert "a waits for b:80; b waits for a:80" in found
 

@@ -258,7 +258,7 @@ def test_overlapping_cycles(tmp_path: Path) -> None:
         ("redis://cache-7.cache", {}, "no pod has this name"),
         ("db:5432", {"helm.sh/hook": "pre-install"}, "hook"),
         ("db:5432", {"argocd.argoproj.io/sync-wave": "-1"}, "deadlock"),
-        ("db:5432", {"service-precheck/targets": "db:5432#optional"}, "already"),
+        ("db:5432", {"service-precheck/wait-for": "db:5432#optional"}, "already"),
         ("db:5432", {"linkerd.io/inject": "enabled"}, "mesh"),
     ],
 )

@@ -9,7 +9,6 @@ import pytest
 import yaml
 
 from tests.bed.process import need_cached
-from tests.stack.charts import application, chart_with, client
 from tests.stack.inputs.trees import flux, manifest, write
 from tests.stack.sizes import CASES, COPY, SMALL, Case, cpu, gate, limit_range, quota, shop
 from tests.stack.test_suggest import Object, gates, run, suggested
@@ -108,11 +107,3 @@ def test_clusters_that_share_a_folder() -> None:
         write({f"clusters/{name}/app.yaml": flux("app", "./app", postBuild=variables)})
     run(*WRITE)
     assert "limits: {cpu: 600m," in Path("app/precheck/kustomization.yaml").read_text()
-
-
-@pytest.mark.system
-@pytest.mark.usefixtures("_repository")
-def test_policy_for_a_chart() -> None:
-    """A number becomes text, because a map in CEL has values of one type."""
-    write(chart_with(client()) | {"apps/web.yaml": [application("web")]})
-    assert 'limits: {"cpu": "1", "memory": "64Mi"}' in run("--output=policy", ".")

@@ -89,7 +89,7 @@ def api_server() -> list[str]:
         "--kubelet-preferred-address-types=InternalIP",
         "--authorization-mode=Node,RBAC",
         "--enable-admission-plugins=NodeRestriction",
-        # For examples/kubernetes/injection. Kubernetes 1.36 needs neither of these two options.
+        # For `precheck policy --beta`. Kubernetes 1.36 needs neither of these two options.
         "--feature-gates=MutatingAdmissionPolicy=true",
         "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
         "--allow-privileged=true",

@@ -9,11 +9,13 @@ from collections.abc import Callable, Mapping
 from typing import Any, NoReturn
 
 from service_precheck.command_line import (
+    ANNOTATION_PREFIX,
     GATE,
     GATE_OPTIONS,
     HELP_COLUMNS,
     VARIABLE_PREFIX,
     Arguments,
+    before_command,
     foreign_start,
     misplaced_verb,
     read_gate_arguments,
@@ -41,6 +43,7 @@ from .syntax import Syntax
 
 # The same gate, except that its first target may have the name of a verb.
 WAIT = "precheck wait"
+VARIABLES = (TARGETS_VARIABLE, *map(variable, GATE_OPTIONS))
 DESCRIPTION = """\
 Wait until every TARGET is ready, and report which one blocks and why.
 Then exit with 0, or run COMMAND.
@@ -103,6 +106,9 @@ def exit_after(gate: Callable[[], ExitStatus]) -> NoReturn:
 
 def run(arguments: list[str], environment: Mapping[str, str], program: str = GATE) -> ExitStatus:
     """Run the gate and return its exit status, unless COMMAND replaces the process."""
+    if any(word.startswith(ANNOTATION_PREFIX) for word in before_command(arguments)):
+        # These variables configure a gate or a monitor in the application's own container.
+        environment = {name: text for name, text in environment.items() if name not in VARIABLES}
     parsed = read_gate_arguments(arguments, environment)
     if parsed.wants_help or parsed.wants_version:
         text = help_text(program) if parsed.wants_help else f"{GATE} {VERSION}\n"
@@ -206,10 +212,9 @@ def _missing_dashes(target: Target, arguments: list[str], request: Request) -> s
 
 def _note_misspelled_variables(environment: Mapping[str, str]) -> None:
     """Print a note for each variable whose name is almost one of ours."""
-    ours = (TARGETS_VARIABLE, *map(variable, GATE_OPTIONS))
-    suffixes = [name.removeprefix(VARIABLE_PREFIX) for name in ours]
+    suffixes = [name.removeprefix(VARIABLE_PREFIX) for name in VARIABLES]
     for name, value in environment.items():
-        if not value or name in ours or not name.startswith(VARIABLE_PREFIX):
+        if not value or name in VARIABLES or not name.startswith(VARIABLE_PREFIX):
             continue
         if similar := closest(name.removeprefix(VARIABLE_PREFIX), suffixes, 0.75):
             note = f"the gate ignores the variable {escaped(name)}"

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from service_precheck.command_line import (
     GATE,
+    WAIT_FOR,
     Arguments,
     before_command,
     foreign_exec,
@@ -52,15 +53,19 @@ def read_request(
     for path in parsed.options["from"]:
         texts += _read_file(path, parsed.options.get("timeout"), mistakes)
     texts += lines(environment.get(TARGETS_VARIABLE, ""), TARGETS_VARIABLE)
+    annotation = parsed.options.get("annotation") or ""
+    texts += lines(annotation, WAIT_FOR)
     root = None
     try:
-        root = parse_all(texts, environment, probed=probed, excuses=excuses)
+        root = parse_all(
+            texts, environment, probed=probed, excuses=excuses, allows_exec=not annotation
+        )
     except OperatorError as error:
         mistakes += error.mistakes
     if not (texts or mistakes or parsed.options.get("allow-empty")):
         mistakes.append(_no_targets(program, parsed, environment))
     mistakes = foreign_exec(parsed) or mistakes or misplaced_commands(parsed)
-    may_be_foreign = mistakes or starts_with_tool(parsed)
+    may_be_foreign = not annotation and (mistakes or starts_with_tool(parsed))
     if may_be_foreign and (suggestion := _suggest(arguments, parsed, {} if texts else environment)):
         raise OperatorError((suggestion,))
     if mistakes or root is None:

@@ -17,9 +17,9 @@ from service_precheck.stack.inputs.settings import FILE_NAME, Settings, read_set
 from service_precheck.stack.model.containers.gates import is_gate
 from service_precheck.stack.suggest.decisions import unmatched_names
 from service_precheck.stack.suggest.delivery import Promise
+from service_precheck.stack.suggest.output.annotation import pod_annotations, promise_of_annotations
 from service_precheck.stack.suggest.output.component import component, promise_of_component
 from service_precheck.stack.suggest.output.helm import init_containers
-from service_precheck.stack.suggest.output.policy import policies, promise_of_policies
 from service_precheck.stack.suggest.output.report import as_json
 from service_precheck.stack.suggest.output.summary import note, summary
 from service_precheck.stack.suggest.plan import plan
@@ -43,7 +43,7 @@ from .stacks import (
 from .syntax import Syntax
 
 DEFAULT_IMAGE = f"{IMAGE}:{VERSION}" if IS_PUBLISHED else IMAGE
-FORMATS = ("component", "helm", "json", "policy")
+FORMATS = ("component", "annotation", "helm", "json")
 # These decide whether a gate can run, and whether it can reach its servers.
 _KINDS_IN_CLUSTER = (
     "endpointslices",
@@ -113,10 +113,9 @@ def _print(parsed: Arguments, inputs: Inputs, settings: Settings) -> int:
             text = as_json(promise, inputs, [])
         case "helm":
             text = init_containers(plans, image)
-        case "policy":
-            share_cpu(plans)
-            promise = promise_of_policies(plans, image)
-            text = policies(plans, image)
+        case "annotation":
+            promise = promise_of_annotations(plans)
+            text = pod_annotations(plans)
         case _:
             share_cpu(plans)
             promise = promise_of_component(plans, image)

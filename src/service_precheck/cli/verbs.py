@@ -21,7 +21,7 @@ from .printing import ResultBuffer, print_error, print_result
 from .syntax import HelpRequested
 
 # These verbs probe nothing.
-WINDOWS_VERBS = ("why", "lint", "graph", "suggest", "causes", "version")
+WINDOWS_VERBS = ("why", "lint", "graph", "suggest", "policy", "causes", "version")
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:

@@ -84,6 +84,8 @@ def assert_cold_start(namespace: Namespace, install: Callable[[str, str], None])
 
     pod = namespace.pod("shop")
     (gate,) = pod["spec"]["initContainers"]
-    assert gate["args"] == ["mysql://database:3306#timeout=4m#on-timeout=start"]
+    (argument,) = gate["args"]
+    target = argument.removeprefix("--annotation=").strip()
+    assert target == "mysql://database:3306#timeout=4m#on-timeout=start"
     assert gate_result(pod)["exitCode"] == 0
     assert restarts("shop") == 0

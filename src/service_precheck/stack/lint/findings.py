@@ -30,6 +30,7 @@ class Rule(StrEnum):
     """A kind of mistake."""
 
     ADDRESSES = "addresses"
+    ANNOTATION = "annotation"
     COMMAND_LINE = "command-line"
     CYCLE = "cycle"
     JOB = "job"
@@ -51,6 +52,7 @@ class Rule(StrEnum):
 
 DESCRIPTIONS = {
     Rule.ADDRESSES: "A gate needs more addresses than a Service has.",
+    Rule.ANNOTATION: "The admission policy adds no gate for an annotation.",
     Rule.COMMAND_LINE: "Kubernetes or Flux puts a password into a gate's command line.",
     Rule.CYCLE: "Workloads or releases wait for each other.",
     Rule.JOB: "A long-running workload waits for a Job, which may be gone or outdated.",

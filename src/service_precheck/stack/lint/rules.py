@@ -8,6 +8,7 @@ from dataclasses import replace
 from service_precheck.stack.inputs.flaws import wrong_fields
 from service_precheck.stack.lint.connections.check import check_connection
 from service_precheck.stack.lint.connections.ports import check_service
+from service_precheck.stack.lint.gates.annotations import check_annotations
 from service_precheck.stack.lint.gates.arguments import check_arguments
 from service_precheck.stack.lint.gates.charts import check_chart_gates
 from service_precheck.stack.lint.gates.passwords import check_passwords
@@ -74,6 +75,7 @@ def _of_edge(workload: Workload, edge: Edge, stack: Stack) -> Iterator[Finding]:
 
 def _of_workload(workload: Workload, stack: Stack) -> Iterator[Finding]:
     yield from check_template(workload, stack)
+    yield from check_annotations(workload)
     containers = resolved_containers(workload, stack)
     for container in containers:
         yield from check_arguments(container)
@@ -84,5 +86,7 @@ def _of_workload(workload: Workload, stack: Stack) -> Iterator[Finding]:
         yield from _of_edge(workload, edge, stack)
     yield from check_chart_gates(workload, stack)
     for container in containers:
-        yield from check_sources(container)
+        # The policy's gate has only the sources of the application.
+        if container.spec is not workload.injected_gate:
+            yield from check_sources(container)
     yield from check_upgrades(workload, stack)

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.stack.inputs.settings import FILE_NAME, Pattern, Settings, WrittenTarget
 from service_precheck.stack.model.api.sources import EnvFrom, EnvVar
-from service_precheck.stack.model.containers.gates import is_gate
+from service_precheck.stack.model.containers.gates import is_gate, written_targets
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
 from service_precheck.stack.model.names.keys import names_scheme, products_in
 from service_precheck.stack.model.needs.evidence import Evidence, Origin
@@ -58,7 +58,8 @@ class Decisions:
         """Yield a suggestion for each target in `wait-for`. Raises OperatorError."""
         containers = resolved_containers(self._workload, stack)
         applications = [container for container in containers if container.where is Where.MAIN]
-        present = {word for item in containers if is_gate(item.spec) for word in item.spec.words}
+        gates = filter(is_gate, self._workload.containers)
+        present = {text for gate in gates for text in written_targets(gate)}
         for target in {target.text: target for target in self._wait_for}.values():
             container = _best_container(target, applications)
             if container is None:

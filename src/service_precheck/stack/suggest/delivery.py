@@ -23,7 +23,7 @@ class Delivery(StrEnum):
 
     PATCH = "patch"
     POST_RENDERER = "post-renderer"
-    POLICY = "policy"
+    ANNOTATION = "annotation"
     NONE = "none"
 
 
@@ -68,12 +68,15 @@ def delivery_of(workload: Workload, stack: Stack) -> Delivery:
         return Delivery.NONE
     carrier = carrier_of(workload, stack)
     if carrier is None:
-        return Delivery.POLICY
+        return Delivery.ANNOTATION
     return Delivery.PATCH if carrier is workload else Delivery.POST_RENDERER
 
 
 def carrier_of(resource: Object, stack: Stack) -> Object | None:
     """Return the object to patch in order to change another: itself, its HelmRelease, or None."""
+    if isinstance(resource, Workload) and resource.injected_gate:
+        # A gate from a patch would make the policy ignore the annotation.
+        return None
     if _is_patchable(resource):
         return resource
     if resource.chart and resource.chart.installer is Installer.FLUX:

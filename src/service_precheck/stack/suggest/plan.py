@@ -8,9 +8,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from service_precheck.catalogue.rows import MIN_QUORUM_SIZE, Category
-from service_precheck.command_line import before_command
 from service_precheck.stack.inputs.settings import Settings
-from service_precheck.stack.model.containers.gates import is_gate
+from service_precheck.stack.model.containers.gates import is_gate, written_targets
 from service_precheck.stack.model.containers.resolved import resolved_container
 from service_precheck.stack.model.names.hosts import MEMBER, place_of
 from service_precheck.stack.model.needs.edges import Edge, wait_edges
@@ -31,7 +30,6 @@ from service_precheck.stack.suggest.risks.reasons import risks
 from service_precheck.stack.suggest.targets.address import named_servers, public_host
 from service_precheck.stack.suggest.targets.choice import choose
 from service_precheck.stack.suggest.targets.connection import Connection
-from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 from service_precheck.targets.parsing.variables import REFERENCE
 
 from .deadlocks import TrialStart
@@ -118,9 +116,7 @@ def _is_variable_in_gate(suggestion: Suggestion) -> bool:
     for check in suggestion.checks.values():
         names.update(_ADDRESS_VARIABLE.findall(check.target))
     for container in filter(is_gate, suggestion.workload.containers):
-        texts = list(before_command(container.words))
-        texts += (item.value or "" for item in container.env if item.name == TARGETS_VARIABLE)
-        if names.intersection(REFERENCE.findall(" ".join(texts))):
+        if names.intersection(REFERENCE.findall(" ".join(written_targets(container)))):
             return True
     return False
 

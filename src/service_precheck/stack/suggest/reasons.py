@@ -56,11 +56,18 @@ class Reason(Enum):
     )
 
     # This run does not deliver the gate.
-    NEEDS_POLICY = "no patch can reach these pods; use --output policy or --output helm"
-    NEEDS_PATCH = "a patch can reach these pods, so they need no policy; use --write"
+    NEEDS_ANNOTATION = (
+        "no patch can reach these pods, or they already use the annotation; add the annotation that"
+        " --output annotation prints"
+    )
+    HAS_INIT_CONTAINER = (
+        "the policy leaves a pod with its own gate alone; add the targets from --output helm to it"
+    )
+    SEVERAL_CONTAINERS = (
+        "an annotation's gate copies one container, but the targets need the variables or files of"
+        " another; use --output helm"
+    )
     DIFFERS = "the gate differs between the stacks or overlays; use --write, or name only one"
-    POLICY_DIFFERS = "the policy differs between the stacks; name only one of them"
-    UNKNOWN_NAME = "a policy needs a fixed and valid name of the workload; use --output helm"
     NO_KUSTOMIZATION = (
         "the folder has no kustomization; create one with `kustomize create --autodetect`,"
         " or paste the gate from --output helm"

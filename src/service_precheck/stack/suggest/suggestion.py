@@ -118,7 +118,7 @@ def gates_in(suggestions: list[Suggestion]) -> dict[Workload, list[Suggestion]]:
 
 
 def share_cpu(plans: Plans, place: Callable[[Workload, Stack], Hashable] | None = None) -> None:
-    """Give the copies of a workload the same CPU, so that one patch or policy fits them all.
+    """Give the copies of a workload the same CPU, so that one patch fits them all.
 
     Clusters often differ only in their sizes. With `place`, only copies in the same place share.
     """

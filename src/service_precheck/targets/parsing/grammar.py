@@ -40,6 +40,7 @@ def parse_all(
     probed: bool = True,
     elsewhere: bool = False,
     excuses: bool = False,
+    allows_exec: bool = True,
 ) -> Group:
     """Return `all(...)` of the targets in `texts`. Raises OperatorError for all invalid texts.
 
@@ -49,7 +50,7 @@ def parse_all(
     options name must then be valid, unless the probes run `elsewhere`.
 
     With `excuses`, a missing or unusable value is not a mistake under `#on-timeout=start`. See
-    `Target.unusable`.
+    `Target.unusable`. Without `allows_exec`, no target may run a program.
     """
     read = _read_with_excuses if excuses else _read_argument
     members: list[Node] = []
@@ -57,6 +58,8 @@ def parse_all(
     for text, place in texts:
         try:
             members.append(read(text, environment or {}, probed=probed))
+            if not allows_exec:
+                _reject_exec(members[-1])
             if probed and not elsewhere:
                 _check_files(members[-1])
         except Rejected as error:
@@ -109,6 +112,12 @@ def _read_argument(argument: str, environment: Mapping[str, str], *, probed: boo
         advice = f"remove it, or write >- in YAML; {variables.ECHO_ADDS_LINE_BREAK}"
         raise rejected("the target ends with a line break", advice, "\n")
     return map_leaves(node, lambda leaf: replace(leaf, secrets=(*leaf.secrets, *secrets)))
+
+
+def _reject_exec(node: Node) -> None:
+    if any(target.scheme.name == "exec" for target in leaves(node)):
+        advice = "put this target into an init container of your own"
+        raise rejected("an annotation cannot run a program", advice, "exec")
 
 
 def _check_files(node: Node) -> None:

@@ -13,7 +13,6 @@ from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import Source
 from service_precheck.stack.model.containers.gates import is_gate
-from service_precheck.stack.model.containers.policy_gates import policy_gate, policy_name
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
@@ -35,19 +34,20 @@ def check_chart_gates(workload: Workload, stack: Stack) -> Iterator[Finding]:
     chart = workload.chart
     if chart is None:
         return
-    gates, others = {}, []
+    gates, others = [], []
     for container in resolved_containers(workload, stack):
-        if container.where is Where.INIT and is_gate(container.spec):
-            gates[f"the gate {container.name}"] = container.spec
-        else:
+        if container.where is not Where.INIT or not is_gate(container.spec):
             others.append(container)
-    if added := policy_gate(workload, stack):
-        gates[f"the policy {policy_name(workload.template_owner)}"] = added
+        elif container.spec is not workload.injected_gate:
+            gates.append(container.spec)
 
-    for title, gate in gates.items():
+    for gate in gates:
         for loss in (*_lost_from_pod(gate, workload), *_lost_sources(gate, others)):
             level = Level.of(is_sure=loss.is_sure and chart.is_exact)
-            problem = f"{title} uses the {loss.name}, which {chart.name} {chart.version} lacks"
+            problem = (
+                f"the gate {gate.name} uses the {loss.name}, "
+                f"which {chart.name} {chart.version} lacks"
+            )
             yield Finding(level, Rule.MISSING, workload, problem, _REMEDY, loss.cause)
 
 

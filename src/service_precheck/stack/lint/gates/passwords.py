@@ -9,7 +9,7 @@ from functools import lru_cache
 from service_precheck.command_line import before_command
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api.containers import Container
-from service_precheck.stack.model.containers.commands import GATES
+from service_precheck.stack.model.api.injection import GATES
 from service_precheck.stack.model.containers.gates import has_gate_image
 from service_precheck.stack.model.containers.resolved import VARIABLE, ResolvedContainer
 from service_precheck.stack.model.containers.secrets import revealed

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 
+from service_precheck.stack.model.api.injection import GATES
 from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.shell.expansion import SECRET_NAME
 from service_precheck.stack.shell.script import SHELLS, Command, commands_of
@@ -13,7 +14,6 @@ from service_precheck.targets.parsing.variables import REFERENCE
 
 from .resolved import MAX_VARIABLE_LENGTH, ResolvedContainer, as_started
 
-GATES = ("precheck", "service-precheck")
 # The images whose entrypoint is a known tool.
 _TOOL_IMAGE = re.compile(r"dockerize|wait4x|(?:k8s-)?wait-for|(?:curl|kubectl)(?=[:@][^/]*$|$)")
 _PROGRAM = re.compile(r"[\w./][\w./-]*")

@@ -8,7 +8,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from service_precheck.command_line import (
+    ANNOTATION_PREFIX,
     NON_BLOCKING_VERBS,
+    WAIT_FOR,
     before_command,
     foreign_exec,
     misplaced_commands,
@@ -20,6 +22,7 @@ from service_precheck.command_line import (
 from service_precheck.core.errors import Masked, Mistake, MistakeKind, OperatorError
 from service_precheck.core.runtime import Runtime
 from service_precheck.stack.model.api.containers import Container
+from service_precheck.stack.model.api.injection import GATES, is_injected
 from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.shell.suggestions import suggest
 from service_precheck.targets.groups import Node, leaves
@@ -27,7 +30,6 @@ from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, pa
 from service_precheck.targets.parsing.variables import REFERENCE
 from service_precheck.targets.target import Target
 
-from .commands import GATES
 from .resolved import ResolvedContainer, as_started
 from .secrets import SecretValue
 
@@ -99,7 +101,23 @@ def _runs_our_program(container: Container) -> bool:
 
 def has_gate_image(container: Container) -> bool:
     """Return True if a container has the image of the gate."""
-    return container.image_name in GATES
+    return container.image_name in GATES or is_injected(container)
+
+
+def written_targets(container: Container) -> list[str]:
+    """Return the texts in a gate's own spec that may be targets, without reading them."""
+    if is_injected(container):
+        return [text for text, _ in _annotation_lines(container)]
+    texts = list(before_command(container.words))
+    for variable in container.env:
+        if variable.name == TARGETS_VARIABLE:
+            texts += (text for text, _ in lines(variable.value or "", TARGETS_VARIABLE))
+    return texts
+
+
+def _annotation_lines(container: Container) -> Iterator[_Entry]:
+    annotation = container.args[0].removeprefix(ANNOTATION_PREFIX)
+    return lines(annotation.replace("$$", "$"), WAIT_FOR)
 
 
 def _arguments(container: Container) -> list[str]:
@@ -128,8 +146,9 @@ def gate_targets(container: ResolvedContainer) -> tuple[Node, ...]:
     if container.links:
         variables = container.links | container.variables
         found = _Reader(_arguments(container.spec), container, variables).read()
-    lists = [container.environment.get(TARGETS_VARIABLE)]
-    lists += map(container.mounted.get, found.paths)
+    lists = [container.mounted.get(path) for path in found.paths]
+    if not is_injected(container.spec):
+        lists.append(container.environment.get(TARGETS_VARIABLE))
     in_secrets: list[_Entry] = []
     for value in lists:
         if isinstance(value, SecretValue):
@@ -168,6 +187,9 @@ class _Reader:
 
     def _all_entries(self) -> Iterator[_Entry]:
         container = self._container
+        if is_injected(container.spec):
+            yield from _annotation_lines(container.spec)
+            return
         yield from self._parsed.operands
         for path in self._parsed.options["from"]:
             yield from lines(container.files.get(path, ""), path)
@@ -199,7 +221,8 @@ class _Reader:
                 mistakes += _unknown_options(entry)
                 partial += self._with_secrets(entry, unknown)
         # The mistakes of several texts may have one cause, such as a group that YAML has split.
-        targets, rejections = _parse(known, self._values)
+        allows_exec = not is_injected(self._container.spec)
+        targets, rejections = _parse(known, self._values, allows_exec=allows_exec)
         mistakes += rejections
         made_up = self._with_made_up_values(unknown)
         mistakes += [found for found in self._unset_variables(made_up) if found not in mistakes]
@@ -262,6 +285,8 @@ class _Reader:
 
     def _with_common_cause(self, mistakes: list[Mistake]) -> Sequence[Mistake]:
         """Return other mistakes if the whole command line is not meant for the gate."""
+        if is_injected(self._container.spec):
+            return mistakes
         # The arguments of another tool are not targets, even if they look like hosts.
         may_be_foreign = mistakes or starts_with_tool(self._parsed)
         if may_be_foreign and (replacement := suggest(self._words)):
@@ -295,10 +320,13 @@ def _parse(
     *,
     probed: bool = False,
     excuses: bool = False,
+    allows_exec: bool = True,
 ) -> tuple[tuple[Node, ...], tuple[Mistake, ...]]:
     """Return either the targets, or the mistakes in them."""
     try:
-        root = parse_all(entries, values, probed=probed, elsewhere=True, excuses=excuses)
+        root = parse_all(
+            entries, values, probed=probed, elsewhere=True, excuses=excuses, allows_exec=allows_exec
+        )
     except OperatorError as error:
         return (), error.mistakes
     return root.members, ()

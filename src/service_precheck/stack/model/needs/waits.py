@@ -14,15 +14,17 @@ from operator import attrgetter
 
 import msgspec
 
+from service_precheck.command_line import WAIT_FOR
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.model.api.containers import Probe
+from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.model.containers.commands import commands_run
 from service_precheck.stack.model.containers.gates import gate_targets, is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
 from service_precheck.stack.model.names.hosts import LOCAL, place_of, service_of
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
-from service_precheck.stack.model.objects.workloads import INJECTION, PROBES, Where, Workload
+from service_precheck.stack.model.objects.workloads import PROBES, Where, Workload
 from service_precheck.stack.model.routing.localhost import late_listener
 from service_precheck.stack.model.routing.selectors import selects
 from service_precheck.stack.shell.script import Command
@@ -70,7 +72,7 @@ class ContainerWait:
     def evidence(self) -> Evidence:
         """The place that shows this wait."""
         if self.is_injected:
-            return Evidence(Origin.ANNOTATION, self.container, INJECTION)
+            return Evidence(Origin.ANNOTATION, self.container, WAIT_FOR)
         if self.is_gate:
             return Evidence(Origin.GATE, self.container)
         return Evidence(Origin.PROBE if self.where in PROBES else Origin.LOOP, self.container)
@@ -94,9 +96,10 @@ def waits(workload: Workload, stack: Stack) -> list[ContainerWait]:
 def _of_container(container: ResolvedContainer) -> Iterator[ContainerWait]:
     where, name = container.where, container.name
     if is_gate(container.spec):
-        is_injected = container.spec is container.workload.injected_gate
         for node in gate_targets(container):
-            yield ContainerWait(node, where, name, is_gate=True, is_injected=is_injected)
+            yield ContainerWait(
+                node, where, name, is_gate=True, is_injected=is_injected(container.spec)
+            )
     elif where is not Where.SIDECAR:
         yield from _strongest(_Program(container).waits())
 

@@ -12,16 +12,15 @@ import msgspec
 
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.injection import future_gate
 from service_precheck.stack.model.api.meta import Labels, Reference
 from service_precheck.stack.model.api.pods import PodLists, PodSpec, PodTemplate
-from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind
+from service_precheck.stack.model.api.sources import Source, SourceKind
 from service_precheck.stack.model.api.workloads import WorkloadSpec, WorkloadStatus
 
 from .base import Object
 from .workload_kinds import Lifetime, WorkloadKind, workload_kind
 
-# The admission policy in the examples adds a gate with the targets in this annotation.
-INJECTION = "service-precheck/targets"
 # If a StatefulSet has more replicas, the names of its pods count as unknown.
 MAX_NAMES = 1000
 # A Deployment names its newest ReplicaSet only in the message of a condition.
@@ -123,17 +122,10 @@ class Workload(Object):
         """The containers in the order of their start, each with INIT, SIDECAR or MAIN."""
         found: dict[Container, Where] = {}
         for container in self.pod.init_containers:
-            if container.restart_policy == "Always":
-                found[container] = Where.SIDECAR
-            else:
-                found |= self._injection()
-                found[container] = Where.INIT
-        found |= self._injection()
+            found[container] = Where.SIDECAR if container.restart_policy == "Always" else Where.INIT
+        if self.injected_gate:
+            found[self.injected_gate] = Where.INIT
         return found | dict.fromkeys(self.pod.containers, Where.MAIN)
-
-    def _injection(self) -> dict[Container, Where]:
-        """Return the injected gate, if any. Only the first sidecars start before it."""
-        return {self.injected_gate: Where.INIT} if self.injected_gate else {}
 
     def container(self, name: str) -> Container:
         """Return the container with a name. Raises KeyError if there is none."""
@@ -143,12 +135,7 @@ class Workload(Object):
     @cached_property
     def injected_gate(self) -> Container | None:
         """The container that the admission policy will add for the annotation, or None."""
-        targets = self.template.metadata.annotations.get(INJECTION)
-        if not targets or self.is_live_pod:
-            return None
-        if any(container.name == "precheck" for container in self.pod.init_containers):
-            return None
-        return Container("precheck", "service-precheck", env=(EnvVar("PRECHECK_TARGETS", targets),))
+        return None if self.is_live_pod else future_gate(self.template)
 
     @property
     def is_live_pod(self) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter, defaultdict
 from pathlib import Path
+from textwrap import indent
 from urllib.parse import quote
 
 from service_precheck.stack.inputs.settings import FILE_NAME
@@ -14,6 +15,7 @@ from service_precheck.stack.suggest.delivery import Promise, carrier_of
 from service_precheck.stack.suggest.reasons import Reason
 from service_precheck.stack.suggest.suggestion import Plans, gates_in
 
+from .annotation import missing_annotations
 from .patches import Gates, PatchKey, gates_by_carrier, patch_item, patch_key
 from .text import nested, omissions
 
@@ -62,7 +64,11 @@ def headed_patch(
 def component(plans: Plans, image: str) -> str:
     """Return one Component that fits each stack. It leaves out the gates in which they differ."""
     items = "".join(_agreed_patches(plans, image).values())
-    return _USAGE + component_with(items) + omissions(promise_of_component(plans, image))
+    promise = promise_of_component(plans, image)
+    text = _USAGE + component_with(items) + omissions(promise)
+    if values := missing_annotations(promise):
+        text += "\n" + indent(values, "# ", lambda line: not line.startswith("#"))
+    return text
 
 
 def promise_of_component(plans: Plans, image: str) -> Promise:
@@ -73,7 +79,7 @@ def promise_of_component(plans: Plans, image: str) -> Promise:
         for workload in gates_in(suggestions):
             carrier = carrier_of(workload, stack)
             if carrier is None:
-                refusals[stack, workload] = Reason.NEEDS_POLICY
+                refusals[stack, workload] = Reason.NEEDS_ANNOTATION
             elif patch_key(carrier) not in agreed:
                 refusals[stack, workload] = Reason.DIFFERS
     return Promise(plans, refusals)

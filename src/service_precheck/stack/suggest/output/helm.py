@@ -6,7 +6,7 @@ from service_precheck.stack.suggest.delivery import Promise
 from service_precheck.stack.suggest.suggestion import Plans, gates_in
 
 from .container import gate_container, gate_variables
-from .text import comment, list_item, nested, omissions
+from .text import comment, list_item, nested, omissions, title_of
 
 
 def init_containers(plans: Plans, image: str) -> str:
@@ -14,9 +14,7 @@ def init_containers(plans: Plans, image: str) -> str:
     text = ""
     for stack, suggestions in plans.items():
         for workload, gate in gates_in(suggestions).items():
-            title = f"{workload.namespace}/{workload}"
-            if len(plans) > 1:
-                title += f" in {stack.name}"
+            title = title_of(workload, stack, plans)
             container = gate_container(gate, image, gate_variables(gate))
             text += "---\n" + comment(title) + nested("initContainers", list_item(container))
     if not text:

@@ -10,9 +10,11 @@ import msgspec
 import yaml
 
 from service_precheck.core.text import escaped
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.suggest.delivery import Promise
 from service_precheck.stack.suggest.reasons import Reason
-from service_precheck.stack.suggest.suggestion import Suggestion
+from service_precheck.stack.suggest.suggestion import Plans, Suggestion
 
 
 def as_yaml(value: object) -> str:
@@ -35,6 +37,12 @@ def comment(sentence: str) -> str:
     """Return the lines of a comment. No text from a manifest can break out of it."""
     lines = wrap(escaped(sentence, 10_000), 78, subsequent_indent="    ", break_on_hyphens=False)
     return "".join(f"# {line}\n" for line in lines)
+
+
+def title_of(workload: Workload, stack: Stack, plans: Plans) -> str:
+    """Return the name of a workload, with that of its stack if there are several."""
+    title = f"{workload.namespace}/{workload}"
+    return f"{title} in {stack.name}" if len(plans) > 1 else title
 
 
 def omissions(promise: Promise) -> str:

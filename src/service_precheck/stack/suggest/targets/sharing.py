@@ -75,7 +75,7 @@ def has_stable_source(variable: EnvVar, workload: Workload, stack: Stack) -> boo
         return False
     if workload.chart is None or workload.chart.installer is Installer.KUSTOMIZE:
         return True
-    # kustomize updates a generated name in pods, but not in a post-renderer or a policy.
+    # kustomize updates a generated name in pods, but not in a post-renderer.
     config = stack.named(source.kind.lower(), workload.namespace, source.name)
     return config is None or config.patch_name == config.name
 

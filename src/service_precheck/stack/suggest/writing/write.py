@@ -162,7 +162,7 @@ def _promise(slots: list[Slot], survey: Survey) -> Promise:
         for workload in gates_in(plans[stack]):
             carrier = carrier_of(workload, stack)
             if carrier is None:
-                refusals[stack, workload] = Reason.NEEDS_POLICY
+                refusals[stack, workload] = Reason.NEEDS_ANNOTATION
             elif refusal := outcomes.get((stack, carrier), Reason.IN_BASE):
                 refusals[stack, workload] = refusal
     return Promise(plans, refusals)

@@ -3,7 +3,9 @@
 from collections import Counter
 from collections.abc import Iterator
 
+from service_precheck.command_line import WAIT_FOR
 from service_precheck.stack.inputs.flaws import wrong_fields
+from service_precheck.stack.model.api.injection import future_gate
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.applications import Application
@@ -105,6 +107,17 @@ def unready_owners(cluster: Cluster) -> list[str]:
     """Return a sentence about the operators' objects that cast doubt on the answer "up", if any."""
     sentences = [f"{item} {item.verdict.seen}" for item in operators.unready_owners(cluster)]
     return _note("According to their operators", sorted(sentences))
+
+
+def missing_gates(cluster: Cluster, examined: list[Object]) -> list[str]:
+    """Return a sentence about the pods that have the annotation but no gate, if any."""
+    pods = (pod for workload in only(Workload, examined) for pod in cluster.current_pods(workload))
+    names = sorted({pod.name for pod in pods if future_gate(pod.template)})
+    title = (
+        f"These pods have the annotation {WAIT_FOR} but no gate, because the admission policy was "
+        "missing when they were created; apply the output of `precheck policy`, and replace them"
+    )
+    return _note(title, names)
 
 
 def mistyped_fields(examined: list[Object]) -> list[str]:

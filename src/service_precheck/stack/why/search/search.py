@@ -119,7 +119,7 @@ def _answer(
         down=tuple(down),
         ready_pods=tuple(_count_serving(cluster, resource) for resource in down),
         explanations=tuple(explanations),
-        notes=(*doubts, *notes.mistyped_fields(examined)),
+        notes=(*doubts, *notes.missing_gates(cluster, examined), *notes.mistyped_fields(examined)),
         checked=tuple(notes.checked(examined)),
         exists=not isinstance(topic, Reference),
         blind_spots=tuple(unread),

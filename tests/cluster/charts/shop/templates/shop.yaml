@@ -10,6 +10,7 @@ spec:
   template:
     metadata:
       labels: {app: "{{ .Release.Name }}"}
+      annotations: {{ toJson .Values.podAnnotations }}
     spec:
       terminationGracePeriodSeconds: 0
       containers:

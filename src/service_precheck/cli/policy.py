@@ -1,0 +1,82 @@
+"""`precheck policy`: print the admission policy that adds a gate to annotated pods.
+
+`policy.yaml` contains its rules, and `stack.model.api.injection` predicts their result.
+See https://kubernetes.io/docs/reference/access-authn-authz/mutating-admission-policy/.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from importlib.resources import files
+
+from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.project import IMAGE, IS_PUBLISHED, VERSION
+from service_precheck.targets.target import Option
+from service_precheck.targets.values import FLAG, ValueKind, Wrong
+
+from .syntax import Syntax
+
+
+def _image(text: str) -> str:
+    if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_.:/@-]*", text):
+        raise Wrong("this is not the name of an image; write REGISTRY/service-precheck:TAG")
+    return text
+
+
+def _namespace(text: str) -> str:
+    if not re.fullmatch(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", text):
+        raise Wrong("this is not the name of a namespace; repeat the option for each namespace")
+    return text
+
+
+OPTIONS = (
+    Option(
+        "image",
+        ValueKind("IMAGE", _image),
+        "the image of the gate",
+        f"{IMAGE}:{VERSION}" if IS_PUBLISHED else None,
+    ),
+    Option(
+        "namespace",
+        ValueKind("NAME", _namespace),
+        "change only the pods in this namespace; may be repeated",
+        many=True,
+    ),
+    Option("beta", FLAG, "use the beta API of Kubernetes 1.34 and 1.35", False),
+)
+DESCRIPTION = """\
+Print one MutatingAdmissionPolicy for the whole cluster. It adds a gate to each
+new pod that lists targets in the annotation service-precheck/wait-for, and
+leaves all other pods alone. It needs Kubernetes 1.36, or --beta.
+
+  precheck policy --image IMAGE | kubectl apply -f -
+"""
+SYNTAX = Syntax("precheck policy", "[OPTIONS]", DESCRIPTION, OPTIONS)
+
+
+def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
+    """Print the policy and its binding, and return the exit status."""
+    parsed = SYNTAX.read(arguments)
+    if parsed.operands:
+        advice = "write the targets into the pod's annotation service-precheck/wait-for"
+        raise OperatorError((Mistake("", "this subcommand takes only options", advice),))
+    if not parsed.options["image"]:
+        problem = "the gate needs an image, and none is published yet"
+        advice = "build one, and add --image REGISTRY/service-precheck:TAG"
+        raise OperatorError((Mistake("", problem, advice),))
+
+    text = files(__package__).joinpath("policy.yaml").read_text("utf-8")
+    text = text.replace("{{API_VERSION}}", "v1beta1" if parsed.options["beta"] else "v1")
+    text = text.replace("{{NAMESPACES}}", json.dumps(_selector(parsed.options["namespace"])))
+    print(text.replace("{{IMAGE}}", parsed.options["image"]), end="")
+    return 0
+
+
+def _selector(namespaces: tuple[str, ...]) -> dict[str, object]:
+    """Return the label selector for some namespaces. Without any, it selects all."""
+    if not namespaces:
+        return {}
+    by_name = {"key": "kubernetes.io/metadata.name", "operator": "In", "values": namespaces}
+    return {"matchExpressions": [by_name]}

@@ -1,0 +1,102 @@
+"""Print the annotation `service-precheck/wait-for`, to paste into the values of a chart."""
+
+from __future__ import annotations
+
+import json
+from textwrap import indent
+
+from service_precheck.command_line import WAIT_FOR
+from service_precheck.stack.model.api.containers import Container
+from service_precheck.stack.model.api.injection import CONTAINER, chosen_container, own_gate
+from service_precheck.stack.model.containers.resolved import resolved_container
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Where, Workload
+from service_precheck.stack.suggest.delivery import Promise
+from service_precheck.stack.suggest.reasons import Reason
+from service_precheck.stack.suggest.suggestion import Plans, Suggestion, gates_in
+
+from .container import explanation, guessed_release
+from .text import comment, nested, omissions, title_of
+
+_USAGE = """\
+# Add each annotation to the pod template. Most charts call this value
+# podAnnotations. The cluster needs the policy that `precheck policy` prints.
+"""
+
+
+def pod_annotations(plans: Plans) -> str:
+    """Return one YAML document for each workload that needs a gate."""
+    promise = promise_of_annotations(plans)
+    documents = "".join(f"---\n{text}" for text in _documents(promise))
+    return (_USAGE + documents if documents else "podAnnotations: {}\n") + omissions(promise)
+
+
+def promise_of_annotations(plans: Plans) -> Promise:
+    """Return the gates that an annotation can add, and the others."""
+    refusals = {}
+    for stack, suggestions in plans.items():
+        for workload, gate in gates_in(suggestions).items():
+            if own_gate(workload.template):
+                refusals[stack, workload] = Reason.HAS_INIT_CONTAINER
+            elif _container_for(gate, stack) is None:
+                refusals[stack, workload] = Reason.SEVERAL_CONTAINERS
+    return Promise(plans, refusals)
+
+
+def missing_annotations(promise: Promise) -> str:
+    """Return the annotations for the pods that no patch can reach."""
+    plans: dict[Stack, list[Suggestion]] = {stack: [] for stack in promise.plans}
+    for stack, suggestion, reason in promise.left_out:
+        if reason is Reason.NEEDS_ANNOTATION:
+            plans[stack].append(suggestion)
+    documents = "".join(_documents(promise_of_annotations(plans)))
+    return _USAGE + documents if documents else ""
+
+
+def _documents(promise: Promise) -> list[str]:
+    return [
+        comment(title_of(workload, stack, promise.plans)) + _values(workload, gate, stack)
+        for (stack, workload), gate in promise.gates.items()
+    ]
+
+
+def _values(workload: Workload, gate: list[Suggestion], stack: Stack) -> str:
+    body = "".join(map(explanation, gate))
+    if workload.chart and workload.chart.is_release_guessed:
+        body += comment(guessed_release(workload.chart.release_name))
+    clients = {suggestion.evidence.container for suggestion in gate}
+    for container, where in workload.containers.items():
+        if where is Where.INIT and container.name in clients:
+            body += comment(f"The init container {container.name} runs before this gate.")
+    if workload.injected_gate:
+        body += comment("Add these lines to those that the annotation already has.")
+    body += f"{WAIT_FOR}: |\n" + indent("".join(f"{item.target}\n" for item in gate), "  ")
+    chosen = _container_for(gate, stack)
+    if chosen and chosen is not chosen_container(workload.template):
+        body += f"{CONTAINER}: {json.dumps(chosen.name)}\n"
+    return nested("podAnnotations", body)
+
+
+def _container_for(gate: list[Suggestion], stack: Stack) -> Container | None:
+    """Return a container with all the variables and files that the targets need, or None."""
+    workload = gate[0].workload
+    candidates = [chosen_container(workload.template)]
+    if not workload.injected_gate:
+        candidates += workload.pod.containers
+    for container in filter(None, candidates):
+        if all(_has_inputs_of(suggestion, container, stack) for suggestion in gate):
+            return container
+    return None
+
+
+def _has_inputs_of(suggestion: Suggestion, container: Container, stack: Stack) -> bool:
+    if container.name == suggestion.evidence.container:
+        return True
+    declared = resolved_container(container.name, suggestion.workload, stack).declarations
+    mounted = {(mount.name, mount.mount_path) for mount in container.volume_mounts}
+    return all(
+        all(declared.get(variable.name) == variable for variable in check.variables)
+        and all(source in container.env_from for source in check.env_from)
+        and all((mount.name, mount.mount_path) in mounted for mount in check.mounts)
+        for check in suggestion.checks.values()
+    )
