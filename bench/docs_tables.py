@@ -293,13 +293,28 @@ def repositories(samples: Samples) -> str:
 
 
 def suggested(samples: Samples) -> str:
-    """Return the restarts with each kind of gate, summed over all starts."""
+    """Return the fewest and the most restarts of a start, with each kind of gate."""
     ways = "none", "hand-written", "suggested"
     lines = (
-        (label, *best_in_bold(f"{sum(row.samples[way]):.0f}" for way in ways))
+        (label, str(len(row.samples["none"])), *(spread(row.samples[way]) for way in ways))
         for label, row in samples.labelled(SUGGESTED)
     )
-    return table(("restarts, by gates", *ways), lines)
+    return table(("restarts in one start", "starts", "no gates", *ways[1:]), lines)
+
+
+def operator(samples: Samples) -> str:
+    """Return the restarts and the times of Miniflux in each story, with each way to wait."""
+    lines = (
+        (row.label, *map(spread, row.samples.values()))
+        for prefix in ("operator/restarts/", "operator/time/")
+        for row in samples.below(prefix)
+    )
+    return table(("", "the annotation", WAIT4X, "no gate"), lines)
+
+
+def spread(values: list[float]) -> str:
+    """Return the range of whole numbers, such as "2 to 5", or one number if all are equal."""
+    return " to ".join(dict.fromkeys(f"{value:.0f}" for value in (min(values), max(values))))
 
 
 def machine(samples: Samples) -> str:
@@ -336,6 +351,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "edges": edges,
     "repositories": repositories,
     "suggested": suggested,
+    "operator": operator,
 }
 
 

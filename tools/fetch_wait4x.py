@@ -47,12 +47,13 @@ def fetch(folder: Path) -> Path:
     return target / "usr/bin/wait4x"
 
 
-def main() -> None:
+def program() -> Path:
+    """Return the path of wait4x. If it is missing, download it."""
     folder = cache() / "wait4x"
     kept = sorted(folder.glob("*/usr/bin/wait4x"), key=lambda path: path.stat().st_mtime)
     folder.mkdir(parents=True, exist_ok=True)
-    print(kept[-1] if kept else fetch(folder))
+    return kept[-1] if kept else fetch(folder)
 
 
 if __name__ == "__main__":
-    main()
+    print(program())

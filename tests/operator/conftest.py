@@ -1,6 +1,6 @@
 """Fixtures for a Kubernetes cluster in which the real CloudNativePG operator runs.
 
-The operator's kinds and webhooks apply to the whole cluster, so the suite `cluster` cannot share it.
+The operator has kinds and webhooks for the whole cluster, so the suite `cluster` cannot share it.
 """
 
 from __future__ import annotations

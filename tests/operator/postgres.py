@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import os
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -33,8 +33,10 @@ def install_operator(cluster: Cluster) -> None:
     until(lambda: "created" in rehearse(), rehearse, TIMEOUT_SECONDS)
 
 
-def _definition(instances: int, storage_class: str) -> Object:
+def _definition(instances: int, storage_class: str, databases: Sequence[str] = ()) -> Object:
+    statements = [f"CREATE DATABASE {name} OWNER app" for name in databases]
     spec = {
+        "bootstrap": {"initdb": {"postInitSQL": statements}},
         "instances": instances,
         "imageName": f"{REGISTRY}/{cloudnative_pg.POSTGRESQL}",
         "storage": {"size": "1Gi", "storageClass": storage_class},
@@ -48,9 +50,19 @@ class Postgres:
     def __init__(self, namespace: Namespace) -> None:
         self.namespace = namespace
 
-    def create(self, instances: int) -> None:
-        """Apply the resource. This does not wait."""
-        self.namespace.apply(_definition(instances, self.namespace.name))
+    def create(self, instances: int, databases: Sequence[str] = ()) -> None:
+        """Apply the resource, with further databases besides `app`. This does not wait."""
+        self.namespace.apply(_definition(instances, self.namespace.name, databases))
+
+    def pods(self) -> list[Object]:
+        """Return the pods of the instances."""
+        pods: list[Object] = self.namespace.get("pods", "-l=cnpg.io/podRole=instance")["items"]
+        return pods
+
+    def log(self, instance: str) -> str:
+        """Return the log of an instance's last two runs."""
+        runs = ("--previous=true", "--previous=false")
+        return "".join(self.namespace.kubectl("logs", instance, run, check=False) for run in runs)
 
     def status(self) -> Object:
         """Return the status of the resource."""

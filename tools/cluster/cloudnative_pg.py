@@ -1,4 +1,4 @@
-"""The images and the manifest of CloudNativePG, and the image of Miniflux, which uses PostgreSQL."""
+"""The images and the manifest of CloudNativePG, and the image of Miniflux, its client."""
 
 from __future__ import annotations
 
