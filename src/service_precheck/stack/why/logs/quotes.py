@@ -6,6 +6,8 @@ from collections.abc import Iterable
 from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.masking import LABEL, MAX_LINE_LENGTH
 
+from . import records
+
 # Only this many different lines, or rounds of a loop, count as the end of a log.
 _LAST = 10
 _COLOUR = re.compile(r"\x1b\[[\d;]*[mK]")
@@ -72,10 +74,24 @@ _MILD = re.compile(r"\b(?:warn(?:ing)?|info|debug|waiting)\b", re.IGNORECASE)
 
 def last_words(log: str) -> list[str]:
     """Return at most three lines from the end of a log: its last errors, and its last line."""
-    lines = _messages(_last_rounds(log))
+    lines = _messages(_last_rounds("\n".join(map(readable, log.splitlines()))))
     errors = list(filter(_is_error, lines))
     chosen = {*errors[-2:], *lines[-1:]}
     return [line for line in lines if line in chosen]
+
+
+def readable(line: str) -> str:
+    """Return `LEVEL: MESSAGE: ERROR` for a line in JSON or logfmt, and any other line as it is."""
+    record = records.read(line)
+    if record is None:
+        return line
+    # The first line of a stack trace has the exception, and its last error has the root cause.
+    trace = _messages(record.error)
+    root_cause = list(filter(_is_error, trace[1:]))[-1:]
+    error = " ".join(trace[:1] + root_cause)
+    message = " ".join(_messages(record.message))
+    parts = (record.level, message, "" if error in message else error)
+    return ": ".join(filter(None, parts))
 
 
 def _is_error(line: str) -> bool:
