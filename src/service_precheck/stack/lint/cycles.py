@@ -35,9 +35,9 @@ def check_local(workload: Workload, stack: Stack) -> Iterator[Finding]:
         if target.host not in LOCAL or target.flag("optional"):
             continue
         if late := late_listener(workload, wait.container, target.port):
-            problem, remedy = late
-            level = Level.WARNING if target in excusable_leaves(wait.node) else Level.ERROR
-            yield Finding(level, Rule.CYCLE, workload, problem, remedy)
+            is_deadlock = late.is_known and target not in excusable_leaves(wait.node)
+            level = Level.ERROR if is_deadlock else Level.WARNING
+            yield Finding(level, Rule.CYCLE, workload, late.problem, late.remedy)
 
 
 def _from_first_wait(cycle: list[Link]) -> list[Link]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.stack.why.answer.troubles import Trouble
-from tests.stack.snapshot import Snapshot
+from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.asking import Fault, Found, expect
 from tests.stack.why.situations import with_loop
 
@@ -56,14 +56,17 @@ def test_a_loop_over_the_peers(numbers: str, is_published: bool) -> None:
     assert " zk.shop.svc" not in text
 
 
-def test_a_wait_for_a_proxy_that_is_not_a_sidecar() -> None:
-    """The pod needs its proxy, so the remedy keeps the wait."""
+@pytest.mark.parametrize(
+    "hint", [{"ports": [{"containerPort": 5432}]}, {"args": ["-p", "5432"]}, {}]
+)
+def test_a_wait_for_a_proxy_that_is_not_a_sidecar(hint: Json) -> None:
+    """The pod needs its proxy, so the remedy keeps the wait. The proxy need not show its port."""
     snapshot = with_loop(Snapshot.of("83"), "web", "until nc 127.0.0.1 5432; do :; done", "")
-    proxy = {"name": "proxy", "ports": [{"containerPort": 5432}]}
+    proxy = {"name": "proxy", **hint}
     snapshot.manifest("Pod", "web")["spec"]["containers"].append(proxy)
     found = expect(snapshot, "web", Fault(Trouble.CYCLE, "deployment/web", "5432", "proxy"))
     assert is_certain(found)
-    assert "proxy" in found.advice
+    assert ("proxy" in found.advice) == bool(hint)
     assert "restartPolicy: Always" in found.advice
 
 

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+from dataclasses import dataclass
+
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.objects.stack import Stack
@@ -9,6 +12,18 @@ from service_precheck.stack.model.objects.workloads import Where, Workload
 
 from .lookups import hidden_by_alias
 from .selectors import selects
+
+
+@dataclass(frozen=True)
+class LateListener:
+    """A port opens only after the init container that waits for it.
+
+    is_known: False if nothing shows which container has the port. A webhook may still add it.
+    """
+
+    problem: str
+    remedy: str
+    is_known: bool = True
 
 
 def means_own_pod(client: Workload, host: str, stack: Stack) -> bool:
@@ -27,25 +42,49 @@ def may_open_during_init(workload: Workload, port: int | None) -> bool:
     return workload.pod.host_network or Where.SIDECAR in workload.containers.values()
 
 
-def late_listener(workload: Workload, waiter: str, port: int | None) -> tuple[str, str] | None:
-    """Return a problem and a remedy if an init container waits for a later container's port."""
+def late_listener(workload: Workload, waiter: str, port: int | None) -> LateListener | None:
+    """Return the fault that an init container waits for a later container's port, or None."""
     places = workload.containers
-    client, server = workload.container(waiter), _listener(workload, port)
-    if server is None or places[client] is not Where.INIT:
-        return None
     order = list(places)
-    if order.index(server) < order.index(client):
+    client = workload.container(waiter)
+    if places[client] is not Where.INIT or port is None:
+        return None
+    servers = [container for container in order if places[container] is not Where.INIT]
+    later = [server for server in servers if order.index(server) > order.index(client)]
+    server = _listener(workload, port)
+    if server is None:
+        # An earlier sidecar or the node may have the port, and a lone container is not a proxy.
+        if later != servers or workload.pod.host_network or len(later) < 2:
+            return None
+        server = _with_argument(workload, later, port)
+    if server is None:
+        problem = f"the init container {waiter} waits for port {port} of its own pod"
+        problem += f", but {' and '.join(item.name for item in later)} start only after it"
+        remedy = _native_sidecar(f"the container that listens on port {port}", waiter)
+        return LateListener(problem, remedy, is_known=False)
+    if server not in later:
         return None
     problem = (
         f"the init container {waiter} waits for port {port} of the container {server.name}, "
         "which starts only after it"
     )
     if places[server] is Where.SIDECAR:
-        return problem, f"move {server.name} before {waiter} in initContainers"
+        return LateListener(problem, f"move {server.name} before {waiter} in initContainers")
     if len(workload.pod.containers) == 1:
-        return problem, "remove this wait"
+        return LateListener(problem, "remove this wait")
+    return LateListener(problem, _native_sidecar(server.name, waiter))
+
+
+def _native_sidecar(server: str, waiter: str) -> str:
     move = f"move it to initContainers, before {waiter}, and set restartPolicy: Always"
-    return problem, f"make {server.name} a native sidecar: {move}"
+    return f"make {server} a native sidecar: {move}"
+
+
+def _with_argument(workload: Workload, containers: list[Container], port: int) -> Container | None:
+    """Return the only container besides the application with a port in its command, or None."""
+    others = [item for item in containers if item not in workload.pod.containers[:1]]
+    found = [item for item in others if re.search(rf"\b{port}\b", " ".join(item.words))]
+    return found[0] if len(found) == 1 else None
 
 
 def _listener(workload: Workload, port: int | None) -> Container | None:

@@ -84,10 +84,9 @@ def _in_own_pod(waiter: LiveWaiter, port: int | None) -> Blockers:
     """Return why a port in the container's own pod cannot open while the container waits."""
     cluster, pod = waiter.cluster, waiter.pod
     if late := late_listener(pod, waiter.container.name, port):
-        problem, remedy = late
-        sentence = f"in {cluster.called(waiter.workload)}, {problem}"
+        sentence = f"in {cluster.called(waiter.workload)}, {late.problem}"
         command = cluster.command(pod.namespace, f"get {waiter.workload} -o yaml")
-        return [waiter.blame(Trouble.CYCLE, sentence, command, f"then {remedy}")]
+        return [waiter.blame(Trouble.CYCLE, sentence, command, f"then {late.remedy}")]
     if waiter.container.must_end and not may_open_during_init(pod, port):
         return [cluster.subject(pod)]
     return []
