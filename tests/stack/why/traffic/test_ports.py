@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.stack.why.answer.troubles import Trouble
-from tests.stack.snapshot import Snapshot
-from tests.stack.why.asking import Fault, expect
+from tests.stack.snapshot import Json, Snapshot
+from tests.stack.why.asking import UP, Fault, expect
 from tests.stack.why.situations import API_REFUSES, ago, condition, waiting_for_api
 
 
@@ -62,3 +62,29 @@ def test_a_wrong_port_of_a_service_without_a_selector() -> None:
         if resource["kind"] == "Service":
             del resource["spec"]["selector"]
     expect(snapshot, "", Fault(Trouble.PORT, "deployment/cart", "6380", "6379"))
+
+
+@pytest.mark.parametrize("question", ["", "api", "service/api"])
+def test_a_worker_behind_a_service(question: str) -> None:
+    """The answer names its pods."""
+    snapshot = Snapshot.of("05")
+    (cause,) = snapshot.answer(question).causes
+    assert cause.kind is Trouble.SELECTOR
+    assert snapshot.manifest("Pod", "worker")["metadata"]["name"] in snapshot.text(question)
+
+
+@pytest.mark.parametrize(
+    ("target", "worker", "has_note"),
+    [
+        ("main", {}, True),
+        (8080, {"command": ["serve", "--port=8080"]}, True),
+        (8080, {"readinessProbe": {"tcpSocket": {"port": 8080}}}, False),
+    ],
+    ids=["named", "argument", "probed"],
+)
+def test_a_second_workload_that_does_no_harm(target: object, worker: Json, has_note: bool) -> None:
+    """Kubernetes skips the pods that lack a named port, and a pod need not declare its port."""
+    snapshot = Snapshot.of("05")
+    snapshot.manifest("Service", "api")["spec"]["ports"][0]["targetPort"] = target
+    snapshot.manifest("Pod", "worker")["spec"]["containers"][0].update(worker)
+    assert ("worker" in expect(snapshot, "", UP).notes) == has_note

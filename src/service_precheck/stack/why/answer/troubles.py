@@ -68,7 +68,7 @@ TROUBLES = {
         "A workload is scaled to zero, suspended or paused, a release is suspended, "
         "or a database is hibernated"
     ),
-    Trouble.SELECTOR: "A selector matches no pod",
+    Trouble.SELECTOR: "A selector matches no pod, or also pods that lack the Service's port",
     Trouble.PORT: "The Service does not have the port, or nothing listens behind it",
     Trouble.ADDRESS: "A LoadBalancer has no external address",
     Trouble.ROUTE: "A gateway is not ready, or has not accepted an HTTPRoute or a GRPCRoute",

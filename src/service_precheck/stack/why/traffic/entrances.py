@@ -12,7 +12,7 @@ from service_precheck.stack.why.reading.requests import UNLISTED_KINDS, only
 
 from . import routers, services
 from .load_balancers import address_steps
-from .ports import dead_end_cause
+from .ports import dead_end_cause, stray_pods
 
 
 def faults(cluster: Cluster) -> list[Step]:
@@ -26,12 +26,23 @@ def faults(cluster: Cluster) -> list[Step]:
         # A broken port may be unused. It counts only if no other port works.
         if all(_blockers_by_port(cluster, service)):
             steps += _port_steps(cluster, service)
-        elif cause := dead_end_cause(cluster, service):
-            steps.append(Step(Subject(service), "leads to an undeclared port", cause))
+        else:
+            steps += _likely_faults(cluster, service)
     for service in cluster.stack.services.values():
         if service.namespace == cluster.home:
             steps += address_steps(cluster, service)
     return [step for step in steps if _is_news(cluster, step.to)]
+
+
+def _likely_faults(cluster: Cluster, service: Service) -> list[Step]:
+    """Return the ports to which a Service forwards traffic, although its pods do not have them."""
+    if cause := dead_end_cause(cluster, service):
+        return [Step(Subject(service), "leads to an undeclared port", cause)]
+    return [
+        Step(Subject(service), f"sends some connections to {stray.names}", stray.cause)
+        for stray in stray_pods(cluster, service)
+        if stray.is_harmful
+    ]
 
 
 def _is_news(cluster: Cluster, blocker: Blocker) -> bool:
@@ -43,7 +54,7 @@ def _is_news(cluster: Cluster, blocker: Blocker) -> bool:
 
 def seems_to_work(cluster: Cluster, service: Service) -> bool:
     """Return True if a Service has neither a certain fault nor a likely one."""
-    return not service_steps(cluster, service) and dead_end_cause(cluster, service) is None
+    return not service_steps(cluster, service) and not _likely_faults(cluster, service)
 
 
 def service_steps(cluster: Cluster, service: Service) -> list[Step]:

@@ -1,16 +1,23 @@
 """Explain that a connection arrives at the wrong port. `waiter` is the object that names it."""
 
-from collections.abc import Mapping
-from dataclasses import replace
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
 
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.routing.faults import UndeclaredPort, UnknownPortName
-from service_precheck.stack.model.routing.ports import dead_end, declared_ports, may_be_further_port
+from service_precheck.stack.model.routing.ports import (
+    dead_end,
+    declared_ports,
+    may_be_further_port,
+    target_port,
+)
+from service_precheck.stack.model.routing.selectors import pods_behind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
 from service_precheck.stack.why.answer.troubles import Trouble
-from service_precheck.stack.why.answer.words import listed
+from service_precheck.stack.why.answer.words import first_few, listed
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import container_at
@@ -51,6 +58,63 @@ def dead_end_cause(cluster: Cluster, service: Service) -> Diagnosis | None:
         return None
     advice = f"then correct targetPort; if the pods do listen on {suspicion.target}, declare it"
     return replace(wrong_port(cluster, suspicion, service), advice=advice)
+
+
+@dataclass(frozen=True)
+class StrayPods:
+    """A Service selects pods that lack a port which the pods of its other workloads have.
+
+    is_harmful: False if they may have it all the same, or if it is a name. Kubernetes sends no
+        traffic to a pod that lacks the name.
+    """
+
+    cause: Diagnosis
+    names: str
+    is_harmful: bool
+
+
+def stray_pods(cluster: Cluster, service: Service) -> Iterator[StrayPods]:
+    """Yield the ready pods of each workload that lacks a port of a Service."""
+    pods = pods_behind(service, cluster.stack)
+    workloads = dict.fromkeys(map(cluster.stack.owner, pods))
+    if len(workloads) < 2 or not service.has_cluster_ip:
+        return
+    for workload in workloads:
+        own = [pod for pod in pods if cluster.stack.owner(pod) == workload]
+        ready = [pod.name for pod in own if pod.ready_since]
+        for target in (target_port(service, port) for port in service.ports):
+            serving = [pod for pod in pods if _has_port(pod, target)]
+            if ready and serving and set(own).isdisjoint(serving):
+                is_harmful = isinstance(target, int) and not _may_listen(own[0], target, serving)
+                cause = _too_wide(cluster, service, workload, target)
+                yield StrayPods(cause, first_few(ready), is_harmful)
+                break
+
+
+def _has_port(pod: Pod, port: int | str) -> bool:
+    ports = declared_ports([pod])
+    return port in ports or port in ports.values()
+
+
+def _may_listen(pod: Pod, port: int, serving: list[Pod]) -> bool:
+    """Return True if a pod runs the program of a server, or if its command has the port."""
+    programs = [(item.image_name, item.words) for item in serving[0].pod.containers if item.ports]
+    for container in pod.containers:
+        # After a host name, the port belongs to another pod.
+        has_port = re.search(rf"(?<![a-z]:)\b{port}\b", " ".join(container.words))
+        if has_port or (container.image_name, container.words) in programs:
+            return True
+    return False
+
+
+def _too_wide(cluster: Cluster, service: Service, workload: Object, port: int | str) -> Diagnosis:
+    sentence = (
+        f"the service {cluster.called(service)} also selects the pods of {workload.name}, "
+        f"which have no port {port}"
+    )
+    command = cluster.command(service.namespace, "get pods --show-labels")
+    advice = f"then add a label to the selector; if these pods do listen on {port}, declare it"
+    return Diagnosis(Trouble.SELECTOR, sentence, (service.reference,), command, advice)
 
 
 def _listed_ports(ports: Mapping[int, str]) -> str:

@@ -36,7 +36,7 @@ from service_precheck.stack.why.reading.containers import has_started
 from service_precheck.stack.why.reading.destinations import Unreadable, service_in
 
 from .missing import broken_alias, no_service
-from .ports import dead_end_cause, no_port, wrong_port
+from .ports import dead_end_cause, no_port, stray_pods, wrong_port
 
 
 def host_of(service: Service) -> str:
@@ -76,11 +76,13 @@ def likely_blockers(
 
 
 def notes(cluster: Cluster, examined: list[Service]) -> Iterator[str]:
-    """Yield a sentence for each dead end that is too doubtful to be a cause."""
+    """Yield a sentence for each wrong port that is too doubtful to be a cause."""
     for service in examined:
         for suspicion in unmatched_ports(service, cluster.stack)[:1]:
             sentence = wrong_port(cluster, suspicion, service).sentence
             yield f"Check that something listens on port {suspicion.target}: {sentence}."
+        for stray in stray_pods(cluster, service):
+            yield f"Check a selector: {stray.cause.sentence}."
 
 
 def name_blockers(cluster: Cluster, client: Object, host: str) -> Blockers:
