@@ -76,7 +76,8 @@ def _broken(answer: Answer) -> str:
 
 
 def _is_about_the_only_workload(answer: Answer) -> bool:
-    return len(answer.resources) == len(answer.down) == 1 and not _broken_routes(answer)
+    is_down = len(answer.resources) == len(answer.down) == 1
+    return is_down and not answer.only_slow and not _broken_routes(answer)
 
 
 def _reasons(causes: list[Diagnosis]) -> str:
@@ -149,11 +150,11 @@ def _side_steps(answer: Answer) -> list[Step]:
 def _namespace_state(answer: Answer) -> str:
     """Return the start of the headline about a whole namespace that is broken."""
     routes = _broken_routes(answer)
-    down = len(answer.down) - len(answer.only_slow)
+    down = len(answer.down) > len(answer.only_slow)
     if down and routes:
-        return f"{_not_up(answer, down)}, and traffic cannot pass {_route_names(routes)}"
+        return f"{_not_up(answer)}, and traffic cannot pass {_route_names(routes)}"
     if down:
-        return _not_up(answer, down)
+        return _not_up(answer)
     if routes:
         return f"Traffic cannot pass {_route_names(routes)}"
     if _tools(answer):
@@ -164,13 +165,14 @@ def _namespace_state(answer: Answer) -> str:
     return f"Traffic cannot reach {first_few(sorted(targets))}"
 
 
-def _not_up(answer: Answer, count: int) -> str:
-    total = len(answer.resources)
+def _not_up(answer: Answer) -> str:
+    count, total = len(answer.down), len(answer.resources)
     if total == 1:
         return f"{answer.resources[0].name} is not up"
     if count == 1:
         return f"1 of {total} workloads is not up"
-    return f"{count} of {total} workloads are not up"
+    slow = f" ({len(answer.only_slow)} still starting)" if answer.only_slow else ""
+    return f"{count} of {total} workloads are not up{slow}"
 
 
 def _broken_routes(answer: Answer) -> list[Named]:

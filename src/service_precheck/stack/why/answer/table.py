@@ -44,7 +44,8 @@ def table(answer: Answer, explanation: Explanation) -> Iterator[str]:
         yield from _only_names(answer, _others(explanation, shown))
         return
     yield from _rows(answer, explanation.steps)
-    waiters = _others(explanation, last)
+    to_fix = [step for step in answer.steps if step.kind]
+    waiters = [item for item in _others(explanation, to_fix) if item in answer.down]
     if not answer.name and len(waiters) > 2 and _fix_is_enough(explanation):
         yield ""
         yield f"  {len(waiters)} workloads only wait, and need no change."
@@ -113,6 +114,6 @@ def _lines(row: StepRow, margin: str) -> Iterator[str]:
 
 def _only_names(answer: Answer, resources: list[Named]) -> Iterator[str]:
     names = sorted(answer.qualified(resource.name, resource) for resource in resources)
-    words = f"{len(names)} more workloads are not up because of this: {', '.join(names)}."
+    words = f"This also affects {', '.join(names)}."
     for line in wrap(escaped(words, len(words)), WIDTH, break_on_hyphens=False):
         yield f"  {line}"

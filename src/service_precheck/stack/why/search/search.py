@@ -1,6 +1,7 @@
 """Answer a question about a namespace, or about one name in it."""
 
 from dataclasses import replace
+from functools import partial
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
@@ -35,7 +36,7 @@ def _about_namespace(cluster: Cluster) -> Answer:
     if not explanations and not workloads:
         namespace = empty_namespace(cluster)
         explanations = find_causes(cluster, lambda walk: walk.from_topic(namespace))
-    explanations = _most_urgent(explanations)
+    down, explanations = _result(cluster, workloads, explanations)
     lacks = list(cluster.requests.notes())
     examined: list[Object] = [*workloads, *cluster.home_services, *cluster.routers]
     examined += Supply(cluster).of_namespace()
@@ -43,7 +44,6 @@ def _about_namespace(cluster: Cluster) -> Answer:
     others += notes.unclear_statuses(cluster, explanations)
     if not explanations:
         others += notes.unready_owners(cluster)
-    down = _down(cluster, workloads, explanations)
     answer = _answer(cluster, workloads, down, explanations, examined)
     return replace(answer, notes=(*answer.notes, *others, *lacks))
 
@@ -52,12 +52,12 @@ def _about_name(cluster: Cluster, question: str) -> Answer:
     topic = asked(cluster, question)
     name = question.rpartition("/")[2]
     explanations = find_causes(cluster, lambda walk: walk.from_topic(topic, name))
-    down = _down(cluster, topic, explanations, name)
+    down, explanations = _result(cluster, topic, explanations, name)
     if not down:
         known = {explanation.cause for explanation in explanations}
         of_clients = problems_of_clients(cluster, topic)
         explanations += [other for other in of_clients if other.cause not in known]
-    explanations = _most_urgent(explanations)
+        explanations = _most_urgent(cluster, explanations)
     # The searches for other causes may lack more, but that does not weaken this answer.
     lacks = list(cluster.requests.notes())
     others = notes.other_causes(cluster, explanations)
@@ -67,28 +67,43 @@ def _about_name(cluster: Cluster, question: str) -> Answer:
     return replace(answer, name=name, notes=(*answer.notes, *others, *lacks))
 
 
-def _most_urgent(explanations: list[Explanation]) -> list[Explanation]:
-    """If something is broken, leave out what is only slow."""
-    broken = only_broken(explanations)
-    if broken:
+def _result(
+    cluster: Cluster, topic: Topic, explanations: list[Explanation], name: str = ""
+) -> tuple[list[Named], list[Explanation]]:
+    """Return the objects in question that are not up, and the explanations to show."""
+    shown = _most_urgent(cluster, explanations)
+    if not isinstance(topic, list):
+        return [topic] if shown else [], shown
+    at_fault = {item for broken in only_broken(explanations) for item in broken.resources}
+    down: list[Named] = []
+    for workload in topic:
+        is_at_fault = cluster.stack.owner(workload) in at_fault
+        has_recovered = _has_started(cluster, workload) and not is_at_fault
+        if not cluster.is_up(workload, name) and not has_recovered:
+            down.append(workload)
+    return down, shown
+
+
+def _most_urgent(cluster: Cluster, explanations: list[Explanation]) -> list[Explanation]:
+    """Return what is broken, or else the starts that are not over yet."""
+    if broken := only_broken(explanations):
         return broken
-    return explanations
+    has_started = partial(_has_started, cluster)
+    return [item for item in explanations if not all(map(has_started, item.resources))]
+
+
+def _has_started(cluster: Cluster, resource: Named) -> bool:
+    """Return True if Kubernetes reports a workload and its pods as ready, even after crashes."""
+    if not isinstance(resource, Workload) or not resource.verdict.ready:
+        return False
+    pods = cluster.current_pods(resource)
+    return bool(pods) and all(pod.ready_since for pod in pods)
 
 
 def _resources(topic: Topic) -> list[Named]:
     if isinstance(topic, list):
         return list(topic)
     return [topic]
-
-
-def _down(
-    cluster: Cluster, topic: Topic, explanations: list[Explanation], name: str = ""
-) -> list[Named]:
-    if isinstance(topic, list):
-        return [workload for workload in topic if not cluster.is_up(workload, name)]
-    if explanations:
-        return [topic]
-    return []
 
 
 def _examined_for(cluster: Cluster, topic: Topic) -> list[Object]:
