@@ -66,7 +66,7 @@ TROUBLES = {
     Trouble.HOOK: "Pods probably wait for a Helm hook that runs only after they are ready",
     Trouble.OFF: (
         "A workload is scaled to zero, suspended or paused, a release is suspended, "
-        "or a database is hibernated"
+        "or a database is hibernated or fenced"
     ),
     Trouble.SELECTOR: "A selector matches no pod, or also pods that lack the Service's port",
     Trouble.PORT: "The Service does not have the port, or nothing listens behind it",

@@ -13,6 +13,7 @@ from service_precheck.stack.model.objects.operators.secret_producers import (
 from service_precheck.stack.model.objects.operators.stores import StoreResource
 from service_precheck.stack.why.answer.steps import Diagnosis
 from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.pods.explainer import STUCK
 from service_precheck.stack.why.reading.cluster import Cluster
 
@@ -25,6 +26,7 @@ _WORK = re.compile(
     re.IGNORECASE,
 )
 _FAILURE = re.compile(r"degraded|denied|error|fail|invalid|stalled", re.IGNORECASE)
+_FENCING = "cnpg.io/fencedInstances"
 
 
 def diagnose(cluster: Cluster, resource: Object, verdict: Verdict) -> Diagnosis:
@@ -50,6 +52,19 @@ def diagnose(cluster: Cluster, resource: Object, verdict: Verdict) -> Diagnosis:
         sentence = f"{name} is not ready yet"
         return replace(cause, kind=Trouble.STARTING, sentence=sentence, objects=(), advice="")
     return cause
+
+
+def fencing(cluster: Cluster, owner: Object, pod: str) -> Diagnosis | None:
+    """Return the cause that CloudNativePG has stopped PostgreSQL in a pod, or None."""
+    # The value is a JSON list. The status does not mention it.
+    fenced = re.findall(r'"([\w.*-]+)"', owner.annotations.get(_FENCING, ""))
+    if pod not in fenced and "*" not in fenced:
+        return None
+    instances = "all its instances" if "*" in fenced else first_few(fenced)
+    sentence = f"the {owner.kind} {cluster.called(owner)} has fenced {instances}"
+    command = describe_with_group(cluster, owner.reference)
+    advice = f"unless somebody has stopped PostgreSQL on purpose, remove the annotation {_FENCING}"
+    return Diagnosis(Trouble.OFF, sentence, (owner.reference,), command, advice)
 
 
 def state_of(resource: Object, verdict: Verdict) -> str:
@@ -92,6 +107,12 @@ def _needs_time(cluster: Cluster, resource: CustomResource) -> bool:
 def reports_failure(resource: CustomResource) -> bool:
     """Return True if the phase or a condition of an object names a failure."""
     return any(map(_FAILURE.search, _keywords(resource)))
+
+
+def gives_a_reason(resource: CustomResource) -> bool:
+    """Return True if a status has words of its own, and does not only count ready pods."""
+    messages = (condition.message for condition in resource.conditions)
+    return any((resource.message, *messages, *_keywords(resource)))
 
 
 def _keywords(resource: CustomResource) -> list[str]:

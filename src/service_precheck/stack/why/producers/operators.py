@@ -17,9 +17,10 @@ from service_precheck.stack.model.objects.operators.custom import CustomResource
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.operators.secret_producers import SecretProducer
 from service_precheck.stack.model.objects.parsing import class_for
+from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.kinds import PRODUCER_KINDS
-from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Step, Subject
+from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Step, Subject
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
@@ -27,7 +28,7 @@ from service_precheck.stack.why.reading.producers import Applier
 from service_precheck.stack.why.reading.requests import only
 
 from . import argo_cd, providers
-from .operator_status import diagnose, reports_failure, state_of
+from .operator_status import diagnose, fencing, gives_a_reason, reports_failure, state_of
 
 
 def is_operated(reference: Reference) -> bool:
@@ -117,6 +118,33 @@ def steps(cluster: Cluster, resource: Object) -> list[Step]:
         details = blocker.quotes[1:] if isinstance(blocker, Diagnosis) else ()
         found.append(Step(subject, state, blocker, details))
     return found
+
+
+def ask_owners(cluster: Cluster, pod: Pod, step: Step) -> Step:
+    """Return a better step for a running pod that is not ready, if its operator knows why."""
+    workload = cluster.stack.owner(pod)
+    references = list(filter(is_operated, cluster.producers.ancestors(workload)))
+    owners = only(CustomResource, map(cluster.producers.get, references))
+    for owner in owners:
+        if fenced := fencing(cluster, owner, pod.name):
+            return Step(step.subject, "is fenced, so PostgreSQL does not run", fenced)
+    probe = step.to
+    if not references or not isinstance(probe, Diagnosis) or probe.kind is not Trouble.PROBE:
+        return step
+    quotes = step.quotes
+    for owner in owners:
+        if not owner.has_status or verdict_on(owner).ready:
+            continue
+        cause = own_cause(cluster, owner)
+        state, *details = cause.quotes
+        quotes += (f"{owner} {state.removeprefix('it ')}", *details)
+        # An operator that only waits for the pod must not hide the pod's failure.
+        if cause.kind is not Trouble.STARTING and gives_a_reason(owner):
+            return replace(step, to=cause, quotes=quotes)
+    if isinstance(probe.advice, Edit):
+        advice = f"look for the reason there, and in {references[-1]}, which manages the pod"
+        probe = replace(probe, advice=advice)
+    return replace(step, to=probe, quotes=quotes)
 
 
 def own_cause(cluster: Cluster, resource: Object) -> Diagnosis:

@@ -9,6 +9,7 @@ from service_precheck.stack.why.pods.crashes import WITHOUT_WORDS, CrashedContai
 from service_precheck.stack.why.pods.pending import PendingPod
 from service_precheck.stack.why.pods.scheduling import UnscheduledPod
 from service_precheck.stack.why.pods.started import StartedContainer
+from service_precheck.stack.why.producers.operators import ask_owners
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer, containers_of
 from service_precheck.stack.why.waits import gates, monitors, programs
@@ -82,7 +83,8 @@ def _running_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
         return [StartedContainer(cluster, container).busy()]
     if steps := programs.in_probe(cluster, container):
         return steps
-    return _unready_steps(cluster, container)
+    steps = _unready_steps(cluster, container)
+    return [ask_owners(cluster, container.pod, step) for step in steps]
 
 
 def _unready_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
