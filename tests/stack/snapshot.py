@@ -117,8 +117,8 @@ class Snapshot:
         self.requests.append(" ".join(words))
         if self.forbidden & set(words):
             return Printed(error=f"Error from server (Forbidden): {words[1]} is forbidden")
-        if words[0] == "api-versions":
-            return Printed(self.discovery.get("api-versions", ""))
+        if words[0] in ("api-resources", "api-versions"):
+            return Printed(self.discovery.get(words[0], ""))
         options = dict(word.partition("=")[::2] for word in words[2:])
         namespace = options.get("--namespace", HOME)
         if words[0] == "logs":
@@ -131,8 +131,10 @@ class Snapshot:
                 if key in self.logs
                 else Printed(error="Error from server (BadRequest): no such log")
             )
-        kinds = {word.partition(".")[0] for word in words[1].split(",")}
-        for word in words[1].split(","):
+        allowed = [word for word in words[1].split(",") if word not in self.forbidden]
+        error = "" if ",".join(allowed) == words[1] else "Error from server (Forbidden): forbidden"
+        kinds = {word.partition(".")[0] for word in allowed}
+        for word in allowed:
             if self._lacks_kind(word):
                 return Printed(error=f'error: the server doesn\'t have a resource type "{word}"')
         kinds |= {kind.name for word in kinds if (kind := built_in(word))}
@@ -148,7 +150,7 @@ class Snapshot:
             and _has_field(resource, options.get("--field-selector", ""))
             and _has_labels(resource, options.get("--selector", ""))
         ]
-        return Printed(json.dumps({"items": items}))
+        return Printed(json.dumps({"items": items}), error)
 
     def _lacks_kind(self, word: str) -> bool:
         kind, _, group = word.partition(".")

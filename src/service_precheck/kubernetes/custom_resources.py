@@ -73,7 +73,7 @@ _READY_STATES = _RESULTS + _words(
 )
 # These states are good for a server, but too early for a task.
 _RUNNING_STATES = _words("active running")
-_TASKS = ("backup", "build", "experiment", "job", "migration", "restore", "run", "task", "workflow")
+TASKS = ("backup", "build", "experiment", "job", "migration", "restore", "run", "task", "workflow")
 # These fields contain the state of the whole object.
 _MAIN_STATES = (*STATE_NAMES, "currentState", "overallStatus")
 # In these fields, routes and policies have a separate status for each controller.
@@ -233,7 +233,7 @@ def _state_signals(kind: Kind, name: str, state: str) -> Iterator[Signal]:
         is_main = name in _MAIN_STATES or _is_about_whole(kind, _words(name)[:-1])
         yield Signal(Weight.OBJECTION if is_main else Weight.DOUBT, fact)
     elif name in _MAIN_STATES and state.lower() in _RUNNING_STATES:
-        yield Signal(Weight.OBJECTION if kind.name.endswith(_TASKS) else Weight.SUPPORT, fact)
+        yield Signal(Weight.OBJECTION if kind.name.endswith(TASKS) else Weight.SUPPORT, fact)
     elif name in _MAIN_STATES:
         yield Signal(Weight.SUPPORT if state.lower() in _READY_STATES else Weight.DOUBT, fact)
 

@@ -36,6 +36,7 @@ _ALL = ("",)
 # Yellow means that only copies of data are missing. A single node stays yellow forever.
 _USABLE = ("green", "yellow")
 
+_APPLIED = Readiness(fields={"status.applied": (True,)})
 _PERCONA = Readiness(fields={"status.state": ("ready",)}, ignored=_ALL)
 _VICTORIA = Readiness(fields={"status.updateStatus": ("operational",)})
 # All AWS Controllers for Kubernetes (ACK) share the code that sets this condition.
@@ -48,7 +49,10 @@ KINDS = {
     # Databases
     "postgresql.acid.zalan.do": Readiness(fields={"status.PostgresClusterStatus": ("Running",)}),
     "cluster.postgresql.cnpg.io": Readiness(conditions=("Ready",)),
-    "database.postgresql.cnpg.io": Readiness(fields={"status.applied": (True,)}),
+    "database.postgresql.cnpg.io": _APPLIED,
+    "databaserole.postgresql.cnpg.io": _APPLIED,
+    "publication.postgresql.cnpg.io": _APPLIED,
+    "subscription.postgresql.cnpg.io": _APPLIED,
     "postgrescluster.postgres-operator.crunchydata.com": Readiness(
         counts=("status.instances.*.readyReplicas", "spec.instances.*.replicas"),
         ignored=("PGBackRest",),

@@ -23,7 +23,7 @@ from service_precheck.system import programs
 
 # A login may need a browser, so requests for objects get a long time. A node that is down never
 # returns a log.
-TIMEOUT_SECONDS = {"api-versions": 60, "get": 60, "logs": 5}
+TIMEOUT_SECONDS = {"api-resources": 60, "api-versions": 60, "get": 60, "logs": 5}
 MAX_MEMORY_BYTES = 4096 * programs.MIB
 MAX_OUTPUT_BYTES = 512 * programs.MIB
 _LISTED = [kind for kind in WORKLOAD_KINDS if not kind.is_part]
@@ -37,7 +37,10 @@ _OPTIONAL = (
 
 @dataclass(frozen=True)
 class Reply:
-    """What kubectl printed. `error` is its message if it failed, and "" otherwise."""
+    """What kubectl printed. `error` is its message if it failed, and "" otherwise.
+
+    If only some of several kinds are forbidden, there is both an output and an error.
+    """
 
     output: str = ""
     error: str = ""
@@ -90,7 +93,7 @@ class Kubectl:
             return Reply(done.output)
         # kubectl's own message follows the lines that its libraries log.
         lines = done.errors.strip().splitlines() or [f"exit status {done.status}"]
-        return Reply(error=lines[-1])
+        return Reply(done.output, lines[-1])
 
 
 def _with_absolute_path(option: str) -> str:

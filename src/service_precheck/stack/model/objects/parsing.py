@@ -80,7 +80,7 @@ _CLASSES: dict[str, type[Object]] = {
     **SECRET_PRODUCERS,
     **dict.fromkeys(OPERATOR_KINDS, StoreResource),
 }
-_BUILT_IN_GROUP = re.compile(r"\w*|.*\.k8s\.io")
+BUILT_IN_GROUP = re.compile(r"\w*|.*\.k8s\.io")
 
 
 def class_for(reference: Reference) -> type[Object]:
@@ -89,7 +89,7 @@ def class_for(reference: Reference) -> type[Object]:
         return _CLASSES[reference.full_kind]
     if workload_kind(reference):
         return Workload
-    if _BUILT_IN_GROUP.fullmatch(reference.group):
+    if BUILT_IN_GROUP.fullmatch(reference.group):
         return Object
     return CustomResource
 

@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
+from service_precheck.kubernetes.custom_resources import TASKS
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
@@ -70,7 +71,20 @@ def at_home(cluster: Cluster) -> list[CustomResource]:
             found.append(cluster.producers.get(owner))
     for kind in PRODUCER_KINDS.values():
         found += cluster.requests.readable(kind, cluster.home)
+    found += [item for item in _further_resources(cluster) if _is_declared(item)]
     return only(CustomResource, dict.fromkeys(found))
+
+
+def _further_resources(cluster: Cluster) -> list[CustomResource]:
+    """Return the objects of kinds that we do not know, with a clear status and no workloads."""
+    listed = cluster.requests.custom_resources().objects
+    unknown = [item for item in listed if type(item) is CustomResource and item.has_clear_status]
+    return [item for item in unknown if item.reference not in cluster.producers.owned]
+
+
+def _is_declared(resource: CustomResource) -> bool:
+    """Return False for a part of another object, and for a task. Its failure may be history."""
+    return resource.controller is None and not resource.reference.kind.endswith(TASKS)
 
 
 def namespace_steps(cluster: Cluster) -> list[Step]:
@@ -90,12 +104,14 @@ def _is_clearly_broken(cluster: Cluster, resource: CustomResource) -> bool:
     if not resource.condition("Ready").is_true or reports_failure(resource):
         return True
     # The gate distrusts Ready=True if another condition is false, even one of an unused feature.
+    if resource in _further_resources(cluster):
+        return False
     return not any(map(_is_server, owned_by(cluster, resource.reference)))
 
 
-def unready_owners(cluster: Cluster) -> list[CustomResource]:
-    """Return the owners of the namespace's servers and Services whose status objects."""
-    owners = []
+def not_ready(cluster: Cluster) -> list[CustomResource]:
+    """Return the owners of servers and Services, and the further objects, that are not ready."""
+    owners: list[Object | None] = [*_further_resources(cluster)]
     for owner, resources in cluster.producers.owned.items():
         if owner.namespace != cluster.home or not is_operated(owner):
             continue

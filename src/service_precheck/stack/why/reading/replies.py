@@ -21,6 +21,7 @@ AT_ONCE = 8
 SPARE_LOGS = 8
 LATER = Reply(error="not requested yet")
 API_VERSIONS = ("api-versions",)
+API_RESOURCES = ("api-resources", "--namespaced", "--verbs=list", "--output=name")
 _NO_SUCH_GROUP = Reply(error="the server doesn't have a resource type in this group")
 
 

@@ -14,6 +14,7 @@ from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
 from service_precheck.stack.model.objects.base import RELEASES, Object
+from service_precheck.stack.model.objects.parsing import BUILT_IN_GROUP
 from service_precheck.stack.model.objects.routers import ROUTE_KINDS
 from service_precheck.stack.model.objects.stack import SomeObject
 from service_precheck.stack.model.objects.workload_kinds import (
@@ -24,7 +25,7 @@ from service_precheck.stack.model.objects.workload_kinds import (
 from service_precheck.stack.why.answer.words import listed
 
 from .containers import LiveContainer
-from .replies import API_VERSIONS, LATER, Replies, Request, listing
+from .replies import API_RESOURCES, API_VERSIONS, LATER, Replies, Request, listing
 
 # The search lists the workloads that own pods themselves. It requests the others only if needed.
 LISTED_WORKLOADS = [
@@ -188,6 +189,18 @@ class Requests:
         for namespace in dict.fromkeys(fallback):
             found += self.readable(kind, namespace)
         return found
+
+    def custom_resources(self) -> Reply:
+        """Return the objects of all custom kinds in `home`. One request lists them all."""
+        versions = self._replies.ask(API_VERSIONS).output.split()
+        if all(BUILT_IN_GROUP.fullmatch(version.partition("/")[0]) for version in versions):
+            return Reply()
+        discovery = self._replies.ask(API_RESOURCES)
+        names = filter(_KIND.fullmatch, discovery.output.split())
+        kinds = [name for name in names if not BUILT_IN_GROUP.fullmatch(name.partition(".")[2])]
+        if not kinds:
+            return Reply(error=discovery.error)
+        return self._replies.ask(listing(",".join(kinds), self.home))
 
     def lacks_kind(self, kind: str, namespace: str) -> bool:
         """Return True if kubectl reports that the cluster does not have a custom kind."""

@@ -103,10 +103,13 @@ def unclear_statuses(cluster: Cluster, shown: list[Explanation]) -> list[str]:
     return _note(title, sorted(map(str, unclear)))
 
 
-def unready_owners(cluster: Cluster) -> list[str]:
-    """Return a sentence about the operators' objects that cast doubt on the answer "up", if any."""
-    sentences = [f"{item} {item.verdict.seen}" for item in operators.unready_owners(cluster)]
-    return _note("According to their operators", sorted(sentences))
+def unready_resources(cluster: Cluster) -> list[str]:
+    """Return sentences about the operators' objects that cast doubt on the answer "up", if any."""
+    sentences = [f"{item} {item.verdict.seen}" for item in operators.not_ready(cluster)]
+    found = _note("According to their operators", sorted(sentences))
+    if cluster.requests.custom_resources().error:
+        found.append("kubectl could not list all custom resources, so some may report a failure.")
+    return found
 
 
 def missing_gates(cluster: Cluster, examined: list[Object]) -> list[str]:

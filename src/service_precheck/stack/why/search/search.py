@@ -43,7 +43,7 @@ def _about_namespace(cluster: Cluster) -> Answer:
     others = notes.unplaced_causes(cluster, explanations)
     others += notes.unclear_statuses(cluster, explanations)
     if not explanations:
-        others += notes.unready_owners(cluster)
+        others += notes.unready_resources(cluster)
     answer = _answer(cluster, workloads, down, explanations, examined)
     return replace(answer, notes=(*answer.notes, *others, *lacks))
 
