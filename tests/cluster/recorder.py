@@ -7,6 +7,7 @@ import os
 import re
 import time
 from collections.abc import Sequence
+from pathlib import Path
 
 from tests.cluster.bed import Cluster, Object
 from tests.stack.snapshot import HOME, Snapshot
@@ -41,6 +42,8 @@ def record(cluster: Cluster, home: str, elsewhere: str, custom_kinds: Sequence[s
         }
     # The address of this machine's DNS server does not belong in the project.
     text = re.sub(r"(?<![\d.])(?!10\.96\.)[\d.]{7,}:53\b", "192.0.2.53:53", snapshot.lines())
+    # Nor do its paths, which Go's stack traces contain.
+    text = text.replace(f"{Path.home()}/go/", "/go/")
     return text.replace(elsewhere, "elsewhere").replace(home, HOME)
 
 

@@ -194,3 +194,13 @@ def healthy(**_: bool) -> list[Json]:
 
 HEALTHY = Case(healthy, verdicts=("up",))
 CASES = (*BROKEN, HEALTHY)
+
+# The suite `operator` records these with the real CloudNativePG.
+FAILED_DATABASE = Case(stacks.failed_database, ("database/orders",), ("nobody", "does not exist"))
+FENCED = Case(
+    stacks.fenced,
+    blames=("cluster/pg",),
+    facts=("cnpg.io/fencedInstances", "pg-rw:5432"),
+    victim="deployment/web",
+    bad_advice="probe",
+)

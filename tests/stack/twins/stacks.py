@@ -250,3 +250,14 @@ def harmless_policy(*, broken: bool) -> list[Json]:
     spec: Json = {"podSelector": {}, "ingress": [{}], "egress": [{}]}
     policy = new("NetworkPolicy", "allow-all", "networking.k8s.io/v1", spec=spec)
     return [policy, server, _service("vineyard"), _client("tavern", "vineyard:80")]
+
+
+def failed_database() -> list[Json]:
+    """The owner of a Database does not exist in the real CloudNativePG Cluster `pg`."""
+    spec = {"cluster": {"name": "pg"}, "name": "orders", "owner": "nobody"}
+    return [new("Database", "orders", "postgresql.cnpg.io/v1", spec=spec)]
+
+
+def fenced() -> list[Json]:
+    """A client waits for the real CloudNativePG Cluster `pg`, which the test has fenced."""
+    return [_client("web", "pg-rw:5432")]

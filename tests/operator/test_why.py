@@ -1,0 +1,60 @@
+"""`precheck why` explains the objects and logs of the real CloudNativePG.
+
+With `PRECHECK_SNAPSHOTS=write`, the tests also renew the snapshots that `make test` uses.
+"""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from tests.cluster.bed import until
+from tests.cluster.recorder import IS_RECORDING, record
+from tests.cluster.test_why import User
+from tests.operator.postgres import TIMEOUT_SECONDS, Postgres
+from tests.stack.snapshot import Json
+from tests.stack.twins.cases import FAILED_DATABASE, FENCED, Case
+from tools.cluster.settings import kubeconfig
+
+pytestmark = [pytest.mark.timeout(1200)]
+
+KINDS = ("clusters.postgresql.cnpg.io", "databases.postgresql.cnpg.io")
+
+
+@pytest.fixture(scope="module")
+def healthy(postgres: Postgres) -> Postgres:
+    postgres.create(instances=1)
+    postgres.wait_healthy()
+    return postgres
+
+
+def ask(postgres: Postgres) -> Json:
+    """Return the answer for an administrator. The role `view` does not cover the operator."""
+    admin = User(postgres.namespace.cluster, kubeconfig("admin"))
+    document: Json = json.loads(admin.why("-n", postgres.namespace.name, "-o", "json").stdout)
+    return document
+
+
+def expect(postgres: Postgres, case: Case) -> None:
+    """Ask until the answer is right."""
+    home = postgres.namespace
+    until(lambda: not case.problems(ask(postgres)), lambda: str(ask(postgres)), TIMEOUT_SECONDS)
+    if IS_RECORDING:
+        case.snapshot.write_text(record(home.cluster, home.name, f"{home.name}-elsewhere", KINDS))
+
+
+def test_a_failed_database(healthy: Postgres) -> None:
+    """All pods are ready, but the owner of a Database does not exist."""
+    assert ask(healthy)["verdict"] == "up"
+    healthy.namespace.apply(*FAILED_DATABASE.build())
+    expect(healthy, FAILED_DATABASE)
+    healthy.namespace.kubectl("delete", KINDS[1], "orders")
+
+
+def test_a_fenced_instance(healthy: Postgres) -> None:
+    """Its readiness probe fails, and only an annotation of the Cluster shows why."""
+    healthy.annotate('cnpg.io/fencedInstances=["*"]')
+    until(lambda: not healthy.status().get("readyInstances"), "the fencing", TIMEOUT_SECONDS)
+    healthy.namespace.apply(*FENCED.build())
+    expect(healthy, FENCED)
