@@ -21,7 +21,7 @@ from tests.bed.daemon import Daemon
 from tests.bed.ports import free_port
 from tests.bed.tls import Authority
 from tests.cluster import webhook
-from tests.cluster.bed import EXAMPLES, Namespace, Object, gate_result, new, until
+from tests.cluster.bed import EXAMPLES, IMAGES, Namespace, Object, gate_result, new, until
 from tests.cluster.charts import story
 from tests.cluster.policy import admitted, annotated, installed, order, policy_text
 from tests.cluster.test_basics import BUSYBOX, follow_guide
@@ -206,18 +206,28 @@ def test_an_unknown_container_is_an_error(home: Namespace) -> None:
 
 
 def test_the_gate_comes_last(home: Namespace) -> None:
-    """A monitor with the gate's name, and a tool with its option, are not gates."""
-    tool = container("tool", args=["--annotation=a=b"])
-    pod = annotated("db", initContainers=[container("precheck", **SIDECAR), tool])
+    """Neither a monitor nor a tool with the gate's name, image or option is a gate."""
+    others = [
+        container("monitor", image=IMAGES["service-precheck"], **SIDECAR),
+        container("precheck"),
+        container("tool", args=["--annotation=a=b"]),
+        container("copy", image=IMAGES["service-precheck"], command=["cp"]),
+    ]
+    pod = annotated("db", initContainers=others)
     assert gate_of(home, pod)["name"] == "precheck-gate"
-    assert order(admitted(home, pod)) == ["precheck", "tool", "precheck-gate"]
+    assert order(admitted(home, pod)) == ["monitor", "precheck", "tool", "copy", "precheck-gate"]
 
 
 @pytest.mark.parametrize(
-    "gate", [container("precheck"), container("wait", image="registry.example/service-precheck:1")]
+    "gate",
+    [
+        container("wait", image="registry.example/service-precheck:1"),
+        container("wait", command=["/precheck/bin/service-precheck"]),
+    ],
+    ids=["image", "command"],
 )
 def test_a_pod_keeps_its_own_gate(home: Namespace, gate: Object) -> None:
-    """The name or the image shows that a pod already has a gate."""
+    """The image or the command shows that a pod already has a gate."""
     pod = annotated("db", initContainers=[gate])
     assert order(admitted(home, pod)) == [gate["name"]]
     assert injection.future_gate(msgspec.convert(pod, PodTemplate)) is None
@@ -252,10 +262,11 @@ def test_hostile_text_stays_one_argument(home: Namespace) -> None:
 
 
 def test_the_gate_follows_a_webhook(own: Namespace, tmp_path: Path) -> None:
-    """A webhook runs after the policy. The gate still comes last, and gets the new variable."""
+    """A webhook runs after the policy. The gate still comes last, and copies the same container."""
     patch = [
         {"op": "add", "path": "/spec/initContainers/-", "value": container("proxy", **SIDECAR)},
         {"op": "add", "path": "/spec/containers/0/env", "value": container("proxy")["env"]},
+        {"op": "add", "path": "/spec/containers/0", "value": container("mesh")},
     ]
     pod, port = annotated("db"), free_port()
     pod["metadata"]["labels"] = {"team": "shop"}

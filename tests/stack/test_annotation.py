@@ -15,8 +15,17 @@ from service_precheck.command_line import WAIT_FOR
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.api.injection import CONTAINER
 from tests.bed.process import call
-from tests.stack.builders import Json, graph_of, service, with_pod, workload
-from tests.stack.test_suggest import DATABASE_LIMIT, LIMIT, SERVERS, WITH_URL, gates, pod, suggested
+from tests.stack.builders import Json, applied, graph_of, release, service, with_pod, workload
+from tests.stack.test_suggest import (
+    DATABASE_LIMIT,
+    LIMIT,
+    LOGIN,
+    SERVERS,
+    WITH_URL,
+    gates,
+    pod,
+    suggested,
+)
 
 
 def annotated(manifest: Json, targets: str, container: str = "") -> Json:
@@ -43,6 +52,7 @@ def with_variables(**variables: str) -> Json:
     [
         ("# The database\n\nenv(HOST):80\n$(HOST):80\n", "app", []),
         ("# nothing\n", "", []),
+        ("mssql://db:80#query=SELECT 1#user=a#password-env=HOST", "app", []),
         ("env(HOST):80", "", ["error target"]),
         ("db:80", "gone", ["error annotation"]),
         ("db:80\n--version", "", ["error target"]),
@@ -88,8 +98,8 @@ def test_suggest_chooses_the_container(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("field", "other", "reason"),
     [
-        ("containers", pod("jobs", {"URL": "redis://cache/1"}), "copies one container"),
-        ("initContainers", pod("precheck", {}), "with its own gate"),
+        ("containers", pod("jobs", {"URL": "redis://cache/1"}), "no single container"),
+        ("initContainers", pod("wait", {}, "service-precheck"), "with its own gate"),
     ],
 )
 def test_suggest_prints_no_useless_annotation(
@@ -101,6 +111,23 @@ def test_suggest_prints_no_useless_annotation(
     output = suggested(tmp_path, [*SERVERS, shop], "--output=annotation")
     assert yaml.safe_load(output) == {"podAnnotations": {}}
     assert reason in output
+
+
+def test_suggest_avoids_the_variables_of_libpq(tmp_path: Path) -> None:
+    """The gate would inherit the path, but not the file in the application's image."""
+    shop = pod("shop", LOGIN | {"PGSSLROOTCERT": "/app/ca.pem"})
+    values = yaml.safe_load(suggested(tmp_path, [*SERVERS, shop], "--output=annotation"))
+    assert values == {"podAnnotations": {WAIT_FOR: f"db:5432{DATABASE_LIMIT}\n"}}
+
+
+def test_suggest_needs_a_variable_of_its_own(tmp_path: Path) -> None:
+    """Only an init container can have the variable that Flux completes."""
+    apps = release(
+        "apps", path="apps", postBuild={"substituteFrom": [{"kind": "Secret", "name": "a"}]}
+    )
+    shop = applied("apps", pod("shop", {"POSTGRES_HOST": "${DB_HOST}"}))
+    assert "WAIT_FOR_" in suggested(tmp_path, [apps, *shop], "--output=helm")
+    assert "no single container" in suggested(tmp_path, [apps, *shop], "--output=annotation")
 
 
 def test_suggest_never_patches_an_annotated_pod(tmp_path: Path) -> None:

@@ -9,7 +9,6 @@ from collections.abc import Callable, Mapping
 from typing import Any, NoReturn
 
 from service_precheck.command_line import (
-    ANNOTATION_PREFIX,
     GATE,
     GATE_OPTIONS,
     HELP_COLUMNS,
@@ -106,7 +105,7 @@ def exit_after(gate: Callable[[], ExitStatus]) -> NoReturn:
 
 def run(arguments: list[str], environment: Mapping[str, str], program: str = GATE) -> ExitStatus:
     """Run the gate and return its exit status, unless COMMAND replaces the process."""
-    if any(word.startswith(ANNOTATION_PREFIX) for word in before_command(arguments)):
+    if any(word.startswith("--annotation") for word in before_command(arguments)):
         # These variables configure a gate or a monitor in the application's own container.
         environment = {name: text for name, text in environment.items() if name not in VARIABLES}
     parsed = read_gate_arguments(arguments, environment)

@@ -41,7 +41,7 @@ OPTIONS = (
     Option(
         "namespace",
         ValueKind("NAME", _namespace),
-        "change only the pods in this namespace; may be repeated",
+        "change only the pods in this namespace",
         many=True,
     ),
     Option("beta", FLAG, "use the beta API of Kubernetes 1.34 and 1.35", False),

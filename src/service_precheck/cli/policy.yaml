@@ -24,7 +24,10 @@ spec:
         !object.spec.?initContainers.orValue([]).exists(c,
           !has(c.restartPolicy) &&
           !c.?args[?0].orValue("").startsWith("--annotation=") &&
-          (c.name == "precheck" || c.?image.orValue("").matches("(^|/)(service-)?precheck([:@][^/]*)?$")))
+          (has(c.command) ?
+            c.command[0].matches("(^|/)(service-)?precheck$") :
+            c.?image.orValue("").matches("(^|/)(service-)?precheck([:@][^/]*)?$") ||
+            c.?image.orValue("") == "{{IMAGE}}"))
   variables:
     - name: annotations
       expression: object.metadata.annotations
@@ -77,8 +80,10 @@ spec:
   mutations:
     - patchType: JSONPatch
       jsonPatch:
+        # The first patch records the container, because a webhook may put another one before it.
         # "$$" keeps the kubelet from inserting a variable, which might contain a password or more lines.
         expression: |
+          [JSONPatch{op: "add", path: "/metadata/annotations/service-precheck~1container", value: variables.app.name}] +
           (size(variables.inits) > 0 ? [] : [JSONPatch{op: "add", path: "/spec/initContainers", value: []}]) +
           [variables.earlier >= 0 ?
             JSONPatch{op: "move", from: "/spec/initContainers/" + string(variables.earlier), path: variables.gate} :

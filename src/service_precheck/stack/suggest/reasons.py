@@ -63,9 +63,9 @@ class Reason(Enum):
     HAS_INIT_CONTAINER = (
         "the policy leaves a pod with its own gate alone; add the targets from --output helm to it"
     )
-    SEVERAL_CONTAINERS = (
-        "an annotation's gate copies one container, but the targets need the variables or files of"
-        " another; use --output helm"
+    NO_CONTAINER_FITS = (
+        "no single container has all the variables and files that an annotation would need; use"
+        " --output helm"
     )
     DIFFERS = "the gate differs between the stacks or overlays; use --write, or name only one"
     NO_KUSTOMIZATION = (

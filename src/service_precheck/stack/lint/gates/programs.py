@@ -28,7 +28,8 @@ _PRESENT = (
 
 def check_programs(container: ResolvedContainer) -> Iterator[Finding]:
     """Yield an error for each thing that a container with the gate's image cannot run."""
-    if not has_gate_image(container.spec):
+    # Only the admission policy knows which variant of the image its gate has.
+    if not has_gate_image(container.spec) or container.spec is container.workload.injected_gate:
         return
     if is_gate(container.spec):
         found = gate(container)

@@ -5,6 +5,8 @@ tests/cluster/test_policy.py compares each prediction with the result of a real 
 
 from __future__ import annotations
 
+from posixpath import basename
+
 from service_precheck.command_line import ANNOTATION_PREFIX, WAIT_FOR
 from service_precheck.targets.parsing.grammar import lines
 
@@ -32,8 +34,8 @@ def is_injected(container: Container) -> bool:
 def own_gate(template: PodTemplate) -> Container | None:
     """Return the init container because of which the policy leaves a pod alone, or None."""
     for container in template.spec.init_containers:
-        is_gate = container.name == "precheck" or container.image_name in GATES
-        if is_gate and not container.restart_policy and not is_injected(container):
+        program = basename(container.command[0]) if container.command else container.image_name
+        if program in GATES and not container.restart_policy and not is_injected(container):
             return container
     return None
 

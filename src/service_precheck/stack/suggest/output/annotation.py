@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from textwrap import indent
 
 from service_precheck.command_line import WAIT_FOR
@@ -14,6 +15,7 @@ from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.suggest.delivery import Promise
 from service_precheck.stack.suggest.reasons import Reason
 from service_precheck.stack.suggest.suggestion import Plans, Suggestion, gates_in
+from service_precheck.stack.suggest.targets.sharing import LIBPQ_VARIABLES
 
 from .container import explanation, guessed_release
 from .text import comment, nested, omissions, title_of
@@ -39,7 +41,7 @@ def promise_of_annotations(plans: Plans) -> Promise:
             if own_gate(workload.template):
                 refusals[stack, workload] = Reason.HAS_INIT_CONTAINER
             elif _container_for(gate, stack) is None:
-                refusals[stack, workload] = Reason.SEVERAL_CONTAINERS
+                refusals[stack, workload] = Reason.NO_CONTAINER_FITS
     return Promise(plans, refusals)
 
 
@@ -61,6 +63,11 @@ def _documents(promise: Promise) -> list[str]:
 
 
 def _values(workload: Workload, gate: list[Suggestion], stack: Stack) -> str:
+    chosen = _container_for(gate, stack)
+    assert chosen is not None
+    declared = resolved_container(chosen.name, workload, stack).declarations
+    if not declared.keys().isdisjoint(LIBPQ_VARIABLES):
+        gate = list(map(_without_libpq, gate))
     body = "".join(map(explanation, gate))
     if workload.chart and workload.chart.is_release_guessed:
         body += comment(guessed_release(workload.chart.release_name))
@@ -71,10 +78,17 @@ def _values(workload: Workload, gate: list[Suggestion], stack: Stack) -> str:
     if workload.injected_gate:
         body += comment("Add these lines to those that the annotation already has.")
     body += f"{WAIT_FOR}: |\n" + indent("".join(f"{item.target}\n" for item in gate), "  ")
-    chosen = _container_for(gate, stack)
-    if chosen and chosen is not chosen_container(workload.template):
+    if chosen is not chosen_container(workload.template):
         body += f"{CONTAINER}: {json.dumps(chosen.name)}\n"
     return nested("podAnnotations", body)
+
+
+def _without_libpq(suggestion: Suggestion) -> Suggestion:
+    """Check only the port. libpq's variables may name a file in the application's image."""
+    if suggestion.scheme != "postgresql":
+        return suggestion
+    checks = {address: check.port or check for address, check in suggestion.checks.items()}
+    return replace(suggestion, checks=checks)
 
 
 def _container_for(gate: list[Suggestion], stack: Stack) -> Container | None:
@@ -90,12 +104,10 @@ def _container_for(gate: list[Suggestion], stack: Stack) -> Container | None:
 
 
 def _has_inputs_of(suggestion: Suggestion, container: Container, stack: Stack) -> bool:
-    if container.name == suggestion.evidence.container:
-        return True
     declared = resolved_container(container.name, suggestion.workload, stack).declarations
     mounted = {(mount.name, mount.mount_path) for mount in container.volume_mounts}
     return all(
-        all(declared.get(variable.name) == variable for variable in check.variables)
+        all(variable.name in declared for variable in check.variables)
         and all(source in container.env_from for source in check.env_from)
         and all((mount.name, mount.mount_path) in mounted for mount in check.mounts)
         for check in suggestion.checks.values()

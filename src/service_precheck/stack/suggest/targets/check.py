@@ -19,7 +19,11 @@ class Strength(IntEnum):
 
 @dataclass(frozen=True)
 class TargetCheck:
-    """The text of a target, and what it needs. `limit` says why it is not stronger, or is ""."""
+    """The text of a target, and what it needs.
+
+    limit: why it is not stronger, or "".
+    port: for a protocol without credentials, the weaker check of only its port.
+    """
 
     target: str
     strength: Strength
@@ -27,3 +31,4 @@ class TargetCheck:
     variables: Sequence[EnvVar] = ()
     mounts: Sequence[VolumeMount] = ()
     env_from: Sequence[EnvFrom] = ()
+    port: TargetCheck | None = None

@@ -52,7 +52,7 @@ def choose(edge: Edge, connection: Connection) -> TargetCheck | None:
     if obstacle := _obstacle(edge, connection):
         return replace(check, limit=f"only the port: {obstacle}")
     target = f"{connection.server.scheme}://{check.target}"
-    return replace(check, target=target, strength=Strength.PROTOCOL)
+    return replace(check, target=target, strength=Strength.PROTOCOL, port=check)
 
 
 def url_check(connection: Connection) -> TargetCheck | Reason:
