@@ -116,7 +116,7 @@ def test_the_gate_sees_what_the_application_sees(own: Namespace) -> None:
         envFrom=[{"configMapRef": {"name": "settings"}}],
         volumeMounts=[{"name": "files", "mountPath": "/files"}],
         securityContext=HARDENED,
-        resources={"limits": {"memory": "16Mi"}},
+        resources={"limits": {"memory": "8Mi"}},
     )
     targets = "# The cache\n\nenv(URL)\n$(HOST):80  # a port\nfile:///files/URL\n"
     volume = {"name": "files", "secret": {"secretName": "url", "defaultMode": 0o440}}
@@ -202,7 +202,8 @@ def test_an_unknown_container_is_an_error(home: Namespace) -> None:
     pod = annotated("db")
     pod["metadata"]["annotations"][CONTAINER] = "gone"
     error = home.kubectl("create", "--dry-run=server", "-f-", stdin=json.dumps(pod), check=False)
-    assert f"{CONTAINER} must name one of: app" in error
+    # Events show only the start of a message.
+    assert f"{CONTAINER} must name a container of the pod" in error[:400]
 
 
 def test_the_gate_comes_last(home: Namespace) -> None:

@@ -68,8 +68,11 @@ def test_lint_reads_it_with_the_chosen_variables(
 
 
 def test_lint_reports_an_annotation_without_effect() -> None:
-    """It is on the Deployment itself, or the pod has a gate of its own."""
+    """It is misspelled, or on the Deployment itself, or the pod has a gate of its own."""
     servers = workload("db"), service("db")
+    misspelled = workload("web")
+    misspelled["spec"]["template"]["metadata"]["annotations"] = {"service-precheck/waitfor": "db"}
+    assert verdicts(misspelled, *servers) == ["error annotation"]
     misplaced = workload("web")
     misplaced["metadata"]["annotations"] = {WAIT_FOR: "db:80"}
     assert verdicts(misplaced, *servers) == ["error annotation"]

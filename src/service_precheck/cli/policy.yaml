@@ -5,7 +5,7 @@ kind: MutatingAdmissionPolicy
 metadata:
   name: service-precheck
 spec:
-  # An annotated pod never starts without its gate. No expression can fail for another pod.
+  # An annotated pod never starts without its gate. For other pods, a false condition outranks any error.
   failurePolicy: Fail
   # A webhook may add sidecars, variables and mounts after this policy has run.
   reinvocationPolicy: IfNeeded
@@ -28,22 +28,23 @@ spec:
             c.command[0].matches("(^|/)(service-)?precheck$") :
             c.?image.orValue("").matches("(^|/)(service-)?precheck([:@][^/]*)?$") ||
             c.?image.orValue("") == "{{IMAGE}}"))
+    # Only an error can reject a pod. Its message starts with the expression, and so with this comment.
+    - name: has-the-container
+      expression: |
+        // The annotation service-precheck/container must name a container of the pod.
+        object.metadata.annotations[?"service-precheck/container"]
+          .optMap(name, object.spec.containers.filter(c, c.name == name)[0].name != "").orValue(true)
   variables:
     - name: annotations
       expression: object.metadata.annotations
     - name: names
       expression: object.spec.containers.map(c, c.name)
-    - name: defaultIndex
+    - name: chosen
       expression: |
-        variables.names.indexOf(variables.annotations[?"kubectl.kubernetes.io/default-container"].orValue(""))
-    # The position of the application's container. A missing key is CEL's only way to show a message.
+        variables.annotations[?"service-precheck/container"]
+          .or(variables.annotations[?"kubectl.kubernetes.io/default-container"]).orValue("")
     - name: index
-      expression: |
-        !("service-precheck/container" in variables.annotations) ?
-          (variables.defaultIndex < 0 ? 0 : variables.defaultIndex) :
-        variables.annotations["service-precheck/container"] in variables.names ?
-          variables.names.indexOf(variables.annotations["service-precheck/container"]) :
-        {"": 0}["the annotation service-precheck/container must name one of: " + variables.names.join(", ")]
+      expression: 'variables.chosen in variables.names ? variables.names.indexOf(variables.chosen) : 0'
     - name: app
       expression: object.spec.containers[variables.index]
     - name: inits
@@ -74,9 +75,10 @@ spec:
         variables.app.?volumeMounts.orValue([]).transformList(i, mount,
           mount.?mountPropagation.orValue("") == "Bidirectional",
           "/volumeMounts/" + string(i) + "/mountPropagation")
+    # With less, the kernel may kill the gate at each start.
     - name: hasLittleMemory
       expression: |
-        quantity(string(variables.app.?resources.limits.memory.orValue("32Mi"))).isLessThan(quantity("32Mi"))
+        quantity(string(variables.app.?resources.limits.memory.orValue("20Mi"))).isLessThan(quantity("20Mi"))
   mutations:
     - patchType: JSONPatch
       jsonPatch:
@@ -98,7 +100,7 @@ spec:
           variables.fields.map(field, JSONPatch{op: "copy", from: variables.from + field, path: variables.gate + field}) +
           variables.privileges.map(field, JSONPatch{op: "remove", path: variables.gate + field}) +
           (variables.hasLittleMemory ? ["/resources/limits/memory", "/resources/requests/memory"] : [])
-            .map(field, JSONPatch{op: "add", path: variables.gate + field, value: "32Mi"})
+            .map(field, JSONPatch{op: "add", path: variables.gate + field, value: "20Mi"})
 ---
 apiVersion: admissionregistration.k8s.io/{{API_VERSION}}
 kind: MutatingAdmissionPolicyBinding

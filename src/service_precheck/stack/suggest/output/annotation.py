@@ -21,8 +21,9 @@ from .container import explanation, guessed_release
 from .text import comment, nested, omissions, title_of
 
 _USAGE = """\
-# Add each annotation to the pod template. Most charts call this value
-# podAnnotations. The cluster needs the policy that `precheck policy` prints.
+# Add each annotation to the pod template. Charts differ in the name and the
+# place of podAnnotations, so check `helm show values`. The cluster needs the
+# policy that `precheck policy` prints.
 """
 
 
