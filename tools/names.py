@@ -33,7 +33,7 @@ COMMANDS = {
 # At first, the image has the same name as the command. Only the text before it tells them apart.
 BEFORE_IMAGE = (
     "image: ",
-    'image: "',
+    "--image ",
     'image | default "',
     "`image` | `",
     "COPY --from=",

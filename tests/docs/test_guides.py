@@ -59,10 +59,14 @@ def test_every_sample_of_manifests_is_in_use() -> None:
 
 @pytest.mark.parametrize("name", ["kubernetes", "pods"])
 def test_targets_for_pods_are_valid(name: str) -> None:
-    """The gate accepts the `args` of each init container on the page."""
+    """The gate accepts the `args` of each init container on the page, and each annotation."""
     for block in map(yaml.safe_load, blocks(guide(name), "yaml")):
-        (gate,) = block.get("spec", block).get("initContainers", [block])
-        assert understand(gate["args"], {}).root.members
+        if annotations := block.get("podAnnotations", block.get("metadata", {}).get("annotations")):
+            arguments = [f"--annotation={annotations['service-precheck/wait-for']}"]
+        else:
+            (gate,) = block.get("spec", block)["initContainers"]
+            arguments = gate["args"]
+        assert understand(arguments, {"DATABASE_URL": "postgresql://db"}).root.members
 
 
 @pytest.mark.slow

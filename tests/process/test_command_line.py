@@ -458,6 +458,7 @@ SAMPLES = {
     "verbose": "true",
     "quiet": "true",
     "from": os.devnull,
+    "annotation": "db:5432",
     "allow-empty": "true",
     "keep-waiting": "true",
     "ready-file": "/dev/shm/ready",

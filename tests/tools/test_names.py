@@ -14,6 +14,7 @@ import pytest
 from service_precheck.core import project
 from service_precheck.core.project import VERSION
 from tests.bed.guides import ROOT
+from tests.bed.process import need_cached
 from tools import names
 
 pytestmark = pytest.mark.slow
@@ -73,11 +74,21 @@ def test_links_work_on_the_package_index(copy: Path) -> None:
     assert f"https://raw.githubusercontent.com/{REPOSITORY}/HEAD/docs/pictures/live.svg" in links
 
 
-def test_suggest_writes_the_image(copy: Path, tmp_path: Path) -> None:
+@pytest.mark.system
+def test_suggest_writes_the_image(
+    copy: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """`suggest --write` needs no `--image`, and pins its own version."""
-    manifest = shutil.copy(ROOT / "examples/manifests/shop.yaml", tmp_path)
+    monkeypatch.setenv("PATH", str(Path(need_cached("kustomize")).parent))
+    shutil.copy(ROOT / "examples/manifests/shop.yaml", tmp_path)
+    (tmp_path / "kustomization.yaml").write_text("resources: [shop.yaml]\n")
     assert precheck(copy, "suggest", "--write", tmp_path).returncode == 0
-    assert f"image: {IMAGE}:{VERSION}\n" in precheck(copy, "suggest", manifest).stdout
+    assert f"image: {IMAGE}:{VERSION}\n" in (tmp_path / "precheck/kustomization.yaml").read_text()
+
+
+def test_the_policy_has_the_image(copy: Path) -> None:
+    """`precheck policy` needs no `--image` either."""
+    assert f'image: "{IMAGE}:{VERSION}"' in precheck(copy, "policy").stdout
 
 
 @pytest.mark.parametrize(

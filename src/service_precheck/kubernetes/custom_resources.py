@@ -73,7 +73,7 @@ _READY_STATES = _RESULTS + _words(
 )
 # These states are good for a server, but too early for a task.
 _RUNNING_STATES = _words("active running")
-TASKS = ("backup", "build", "experiment", "job", "migration", "restore", "run", "task", "workflow")
+TASKS = tuple(_words("backup build experiment job migration promotion restore run task workflow"))
 # These fields contain the state of the whole object.
 _MAIN_STATES = (*STATE_NAMES, "currentState", "overallStatus")
 # In these fields, routes and policies have a separate status for each controller.

@@ -45,13 +45,27 @@ def test_the_usual_loggers(line: str) -> None:
         '{"a":' * 100_000,
         "level=error msg=cannot start",
         "host=db port=5432",
-        'msg="a \\x1b b"',
     ],
     ids=lambda line: line[:30],
 )
 def test_other_lines(line: str) -> None:
     """A line stays as it is if we cannot read it, or if it has no message."""
     assert readable(line) == line
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ('{"error":"yaml errors:\\n  line 3: no field"}', "yaml errors: line 3: no field"),
+        ('{"s":"E","msg":"terminating","attr":{"error":"read-only"}}', "terminating: read-only"),
+        ('caller=a msg="a \\x1b b"', "a \\x1b b"),
+        (json.dumps({"msg": "bad -----BEGIN PRIVATE KEY-----" + "\nhunter2" * 25}), "bad ***"),
+    ],
+    ids=["indented", "MongoDB", "Go's escape", "key"],
+)
+def test_unusual_values(line: str, expected: str) -> None:
+    """A value with several lines keeps its start, but never a key."""
+    assert readable(line) == expected
 
 
 def test_a_stack_trace() -> None:

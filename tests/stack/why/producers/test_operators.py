@@ -32,10 +32,11 @@ def test_a_fenced_instance(question: str, instances: str) -> None:
             Fault(Trouble.DEPENDENCY, "cluster/pg"),
             "until Monday",
         ),
+        ({"conditions": [condition("Ready", "False", "ClusterIsNotReady")]}, PROBE, "IsNotReady"),
         ({"instances": 1}, PROBE, "readyInstances is 0"),
         ({"phase": "Waiting for the instances"}, PROBE, "Waiting for the instances"),
     ],
-    ids=["reason", "count", "work"],
+    ids=["reason", "echo", "count", "work"],
 )
 def test_the_owner_of_a_pod_that_is_not_ready(status: Json, fault: Fault, quote: str) -> None:
     """It is the cause only if it gives a reason. The answer always quotes both it and the probe."""
@@ -90,11 +91,13 @@ def test_a_forbidden_kind() -> None:
             [condition("Ready", "True"), condition("AclsReady", "False", "", "no room")],
             "up",
         ),
+        ("Model", [condition("Ready", "False", "Stopped", "no room")], "up"),
+        ("Plan", [condition("InstallPending", "True", "", "no room")], "up"),
         ("Backup", [condition("Failed", "True", "", "no room")], "up"),
     ],
 )
 def test_a_kind_that_we_do_not_know(kind: str, conditions: list[Json], verdict: str) -> None:
-    """A past task and an unused feature get only a note."""
+    """A past task, an unused feature and a stop on purpose get only a note."""
     snapshot = Snapshot.read(FAILED_DATABASE.snapshot)
     resource = snapshot.manifest("Database", "orders")
     resource.update(apiVersion="example.org/v1", kind=kind, status={"conditions": conditions})

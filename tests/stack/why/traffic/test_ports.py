@@ -88,3 +88,22 @@ def test_a_second_workload_that_does_no_harm(target: object, worker: Json, has_n
     snapshot.manifest("Service", "api")["spec"]["ports"][0]["targetPort"] = target
     snapshot.manifest("Pod", "worker")["spec"]["containers"][0].update(worker)
     assert ("worker" in expect(snapshot, "", UP).notes) == has_note
+
+
+def test_a_second_workload_that_lacks_only_one_port() -> None:
+    """It serves the Service's main port, so the missing port for metrics gets only a note."""
+    snapshot = Snapshot.of("05")
+    snapshot.manifest("Service", "api")["spec"]["ports"].append({"name": "metrics", "port": 9090})
+    snapshot.manifest("Pod", "api")["spec"]["containers"][0]["ports"] += [{"containerPort": 9090}]
+    snapshot.manifest("Pod", "worker")["spec"]["containers"][0]["ports"] = [{"containerPort": 8080}]
+    assert "worker" in expect(snapshot, "", UP).notes
+
+
+def test_a_worker_that_differs_only_in_a_variable() -> None:
+    """The same image and command do not prove the same program."""
+    snapshot = Snapshot.of("05")
+    api, worker = (snapshot.manifest("Pod", name)["spec"] for name in ("api", "worker"))
+    api["containers"][0].update(command=["app"], args=[])
+    mode = {"env": [{"name": "MODE", "value": "worker"}], "ports": [], "readinessProbe": None}
+    worker["containers"] = [api["containers"][0] | mode | {"name": "worker"}]
+    assert [cause.kind for cause in snapshot.answer("").causes] == [Trouble.SELECTOR]

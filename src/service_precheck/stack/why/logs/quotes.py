@@ -16,6 +16,8 @@ _FRAME = re.compile(
     r"\s(?!\s*(?:\w*Error|ERROR|FATAL)\b:? )|at \S+\(|goroutine \d|Traceback"
     r"|[\w./*()-]+\(.*\)$|created by "
 )
+_STACK_TRACE = re.compile(r"\n[ \t]+at |^Traceback |^goroutine \d", re.MULTILINE)
+_PEM = re.compile(r"-----BEGIN .*", re.DOTALL)
 _ERROR = re.compile(
     r"error|fatal|panic|exception|fail|cannot|can't|could not|unable|denied|refused|invalid"
     r"|no such|not found|not permitted|timed out",
@@ -85,13 +87,19 @@ def readable(line: str) -> str:
     record = records.read(line)
     if record is None:
         return line
-    # The first line of a stack trace has the exception, and its last error has the root cause.
-    trace = _messages(record.error)
-    root_cause = list(filter(_is_error, trace[1:]))[-1:]
-    error = " ".join(trace[:1] + root_cause)
-    message = " ".join(_messages(record.message))
+    message, error = _in_one_line(record.message), _in_one_line(record.error)
     parts = (record.level, message, "" if error in message else error)
     return ": ".join(filter(None, parts))
+
+
+def _in_one_line(value: str) -> str:
+    """Return a field's text. Of a stack trace, keep only the exception and its root cause."""
+    value = _PEM.sub("***", value)
+    if not _STACK_TRACE.search(value):
+        return " ".join(value.split())
+    lines = _messages(value)
+    root_cause = list(filter(_is_error, lines[1:]))[-1:]
+    return " ".join(lines[:1] + root_cause)
 
 
 def _is_error(line: str) -> bool:

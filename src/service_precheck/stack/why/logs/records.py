@@ -17,12 +17,13 @@ _MESSAGES = (
 )
 _ERRORS = (
     *("record.detail", "error", "err", "error.message", "err.message", "fields.error"),
+    *("attr.error", "attr.errmsg"),
     *("exception", "exception.message", "thrown.message", "stack_trace", "exc_info", "@x"),
 )
 # pino and Bunyan write numbers.
 _LEVEL_NAMES = {10: "trace", 20: "debug", 30: "info", 40: "warn", 50: "error", 60: "fatal"}
-_PAIR = re.compile(r'([\w.@/-]++)=("(?:\\.|[^"\\])*+"|[^\s"]*+)(?:\s++|$)')
-_LOGFMT = re.compile(rf"(?:{_PAIR.pattern})++")
+_PAIR = re.compile(r'([\w.@/-]++)=("(?>(?:\\.|[^"\\])*)"|[^\s"]*+)(?:\s++|$)')
+_LOGFMT = re.compile(rf"(?>(?:{_PAIR.pattern})+)")
 
 
 class Record(NamedTuple):
@@ -58,7 +59,15 @@ def _fields(line: str) -> Iterator[tuple[str, object]]:
                 yield from ((f"{name}.{key}".lower(), inner) for key, inner in value.items())
     elif _LOGFMT.fullmatch(line):
         for name, value in _PAIR.findall(line):
-            yield name.lower(), json.loads(value, strict=False) if value.startswith('"') else value
+            yield name.lower(), _unquoted(value) if value.startswith('"') else value
+
+
+def _unquoted(value: str) -> str:
+    try:
+        return str(json.loads(value, strict=False))
+    except ValueError:
+        # Go has more escapes than JSON.
+        return value[1:-1].replace('\\"', '"')
 
 
 def _first(fields: dict[str, object], names: tuple[str, ...]) -> str:

@@ -26,6 +26,7 @@ _WORK = re.compile(
     re.IGNORECASE,
 )
 _FAILURE = re.compile(r"degraded|denied|error|fail|invalid|stalled", re.IGNORECASE)
+_OFF = re.compile(r"halted|maintenance|paused|stopped|suspended", re.IGNORECASE)
 _FENCING = "cnpg.io/fencedInstances"
 
 
@@ -109,10 +110,9 @@ def reports_failure(resource: CustomResource) -> bool:
     return any(map(_FAILURE.search, _keywords(resource)))
 
 
-def gives_a_reason(resource: CustomResource) -> bool:
-    """Return True if a status has words of its own, and does not only count ready pods."""
-    messages = (condition.message for condition in resource.conditions)
-    return any((resource.message, *messages, *_keywords(resource)))
+def is_switched_off(resource: CustomResource) -> bool:
+    """Return True if a state or a condition of an object shows that somebody has stopped it."""
+    return any(map(_OFF.search, (*resource.states, *_keywords(resource))))
 
 
 def _keywords(resource: CustomResource) -> list[str]:

@@ -29,7 +29,7 @@ from service_precheck.stack.why.reading.producers import Applier
 from service_precheck.stack.why.reading.requests import only
 
 from . import argo_cd, providers
-from .operator_status import diagnose, fencing, gives_a_reason, reports_failure, state_of
+from .operator_status import diagnose, fencing, is_switched_off, reports_failure, state_of
 
 
 def is_operated(reference: Reference) -> bool:
@@ -71,20 +71,27 @@ def at_home(cluster: Cluster) -> list[CustomResource]:
             found.append(cluster.producers.get(owner))
     for kind in PRODUCER_KINDS.values():
         found += cluster.requests.readable(kind, cluster.home)
-    found += [item for item in _further_resources(cluster) if _is_declared(item)]
+    found += [item for item in _further_resources(cluster) if _has_failed(item)]
     return only(CustomResource, dict.fromkeys(found))
 
 
 def _further_resources(cluster: Cluster) -> list[CustomResource]:
-    """Return the objects of kinds that we do not know, with a clear status and no workloads."""
-    listed = cluster.requests.custom_resources().objects
-    unknown = [item for item in listed if type(item) is CustomResource and item.has_clear_status]
-    return [item for item in unknown if item.reference not in cluster.producers.owned]
+    """Return the namespace's custom resources that own no workloads, and have a clear status."""
+    listed = [item for reply in cluster.requests.custom_resources() for item in reply.objects]
+    clear = [item for item in only(CustomResource, listed) if item.has_clear_status]
+    return [item for item in clear if item.reference not in cluster.producers.owned]
 
 
-def _is_declared(resource: CustomResource) -> bool:
-    """Return False for a part of another object, and for a task. Its failure may be history."""
-    return resource.controller is None and not resource.reference.kind.endswith(TASKS)
+def _has_failed(resource: CustomResource) -> bool:
+    """Return True if an object of a kind that the search does not follow has clearly failed."""
+    if type(resource) is not CustomResource or resource.verdict.ready or is_switched_off(resource):
+        return False
+    # The failure of a task, or of a part of another object, may be history.
+    if resource.controller or resource.reference.kind.endswith(TASKS):
+        return False
+    return (
+        resource.has_own_rule or resource.condition("Ready").is_false or reports_failure(resource)
+    )
 
 
 def namespace_steps(cluster: Cluster) -> list[Step]:
@@ -104,8 +111,6 @@ def _is_clearly_broken(cluster: Cluster, resource: CustomResource) -> bool:
     if not resource.condition("Ready").is_true or reports_failure(resource):
         return True
     # The gate distrusts Ready=True if another condition is false, even one of an unused feature.
-    if resource in _further_resources(cluster):
-        return False
     return not any(map(_is_server, owned_by(cluster, resource.reference)))
 
 
@@ -117,7 +122,7 @@ def not_ready(cluster: Cluster) -> list[CustomResource]:
             continue
         if only(Service, resources) or runs_servers(cluster, owner):
             owners.append(cluster.producers.get(owner))
-    readable = only(CustomResource, owners)
+    readable = only(CustomResource, dict.fromkeys(owners))
     return [item for item in readable if item.has_clear_status and not item.verdict.ready]
 
 
@@ -155,7 +160,7 @@ def ask_owners(cluster: Cluster, pod: Pod, step: Step) -> Step:
         state, *details = cause.quotes
         quotes += (f"{owner} {state.removeprefix('it ')}", *details)
         # An operator that only waits for the pod must not hide the pod's failure.
-        if cause.kind is not Trouble.STARTING and gives_a_reason(owner):
+        if reports_failure(owner) or is_switched_off(owner):
             return replace(step, to=cause, quotes=quotes)
     if isinstance(probe.advice, Edit):
         advice = f"look for the reason there, and in {references[-1]}, which manages the pod"

@@ -27,6 +27,7 @@ from service_precheck.stack.why.answer.words import listed
 from .containers import LiveContainer
 from .replies import API_RESOURCES, API_VERSIONS, LATER, Replies, Request, listing
 
+KINDS_PER_RUN = 25
 # The search lists the workloads that own pods themselves. It requests the others only if needed.
 LISTED_WORKLOADS = [
     kind for kind in WORKLOAD_KINDS if not kind.is_part and kind.lifetime is not Lifetime.SCHEDULE
@@ -190,17 +191,19 @@ class Requests:
             found += self.readable(kind, namespace)
         return found
 
-    def custom_resources(self) -> Reply:
-        """Return the objects of all custom kinds in `home`. One request lists them all."""
+    def custom_resources(self) -> list[Reply]:
+        """Return replies that contain the objects of all custom kinds in `home`."""
         versions = self._replies.ask(API_VERSIONS).output.split()
         if all(BUILT_IN_GROUP.fullmatch(version.partition("/")[0]) for version in versions):
-            return Reply()
+            return []
         discovery = self._replies.ask(API_RESOURCES)
         names = filter(_KIND.fullmatch, discovery.output.split())
         kinds = [name for name in names if not BUILT_IN_GROUP.fullmatch(name.partition(".")[2])]
         if not kinds:
-            return Reply(error=discovery.error)
-        return self._replies.ask(listing(",".join(kinds), self.home))
+            return [Reply(error=discovery.error)]
+        # kubectl requests one kind after the other.
+        shares = (kinds[at : at + KINDS_PER_RUN] for at in range(0, len(kinds), KINDS_PER_RUN))
+        return [self._replies.ask(listing(",".join(share), self.home)) for share in shares]
 
     def lacks_kind(self, kind: str, namespace: str) -> bool:
         """Return True if kubectl reports that the cluster does not have a custom kind."""

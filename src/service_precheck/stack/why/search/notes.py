@@ -107,7 +107,7 @@ def unready_resources(cluster: Cluster) -> list[str]:
     """Return sentences about the operators' objects that cast doubt on the answer "up", if any."""
     sentences = [f"{item} {item.verdict.seen}" for item in operators.not_ready(cluster)]
     found = _note("According to their operators", sorted(sentences))
-    if cluster.requests.custom_resources().error:
+    if any(reply.error for reply in cluster.requests.custom_resources()):
         found.append("kubectl could not list all custom resources, so some may report a failure.")
     return found
 

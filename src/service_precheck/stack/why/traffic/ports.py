@@ -64,8 +64,8 @@ def dead_end_cause(cluster: Cluster, service: Service) -> Diagnosis | None:
 class StrayPods:
     """A Service selects pods that lack a port which the pods of its other workloads have.
 
-    is_harmful: False if they may have it all the same, or if it is a name. Kubernetes sends no
-        traffic to a pod that lacks the name.
+    is_harmful: False if they may have it all the same, if they have another of its ports, or if
+        it is a name. Kubernetes sends no traffic to a pod that lacks the name.
     """
 
     cause: Diagnosis
@@ -79,13 +79,18 @@ def stray_pods(cluster: Cluster, service: Service) -> Iterator[StrayPods]:
     workloads = dict.fromkeys(map(cluster.stack.owner, pods))
     if len(workloads) < 2 or not service.has_cluster_ip:
         return
+    targets = [target_port(service, port) for port in service.ports]
     for workload in workloads:
         own = [pod for pod in pods if cluster.stack.owner(pod) == workload]
         ready = [pod.name for pod in own if pod.ready_since]
-        for target in (target_port(service, port) for port in service.ports):
+        for target in targets:
             serving = [pod for pod in pods if _has_port(pod, target)]
             if ready and serving and set(own).isdisjoint(serving):
-                is_harmful = isinstance(target, int) and not _may_listen(own[0], target, serving)
+                is_harmful = (
+                    isinstance(target, int)
+                    and not any(_has_port(own[0], other) for other in targets)
+                    and not _may_listen(own[0], target, serving)
+                )
                 cause = _too_wide(cluster, service, workload, target)
                 yield StrayPods(cause, first_few(ready), is_harmful)
                 break
@@ -98,11 +103,12 @@ def _has_port(pod: Pod, port: int | str) -> bool:
 
 def _may_listen(pod: Pod, port: int, serving: list[Pod]) -> bool:
     """Return True if a pod runs the program of a server, or if its command has the port."""
-    programs = [(item.image_name, item.words) for item in serving[0].pod.containers if item.ports]
+    servers = (item for item in serving[0].pod.containers if item.ports)
+    programs = [(item.image_name, item.words, item.env) for item in servers]
     for container in pod.containers:
         # After a host name, the port belongs to another pod.
         has_port = re.search(rf"(?<![a-z]:)\b{port}\b", " ".join(container.words))
-        if has_port or (container.image_name, container.words) in programs:
+        if has_port or (container.image_name, container.words, container.env) in programs:
             return True
     return False
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from service_precheck.kubernetes.objects import Json, part
+from service_precheck.kubernetes.operators import KINDS
+from service_precheck.kubernetes.status import STATE_NAMES
 from service_precheck.stack.model.api.meta import ObjectMeta
 from service_precheck.stack.model.objects.base import Object
 
@@ -29,6 +31,18 @@ class CustomResource(Object):
     def phase(self) -> str:
         """The field `status.phase`, or ""."""
         return self._try_to_read(str, "status", "phase")
+
+    @property
+    def states(self) -> list[str]:
+        """The texts in the status whose fields have names such as `phase` or `printableStatus`."""
+        fields = part(self._document.manifest, "status").items()
+        named = (value for name, value in fields if name.lower().endswith(STATE_NAMES))
+        return [value for value in named if isinstance(value, str)]
+
+    @property
+    def has_own_rule(self) -> bool:
+        """True if the gate knows what "ready" means for this kind."""
+        return self.reference.full_kind in KINDS
 
     @property
     def message(self) -> str:
