@@ -96,11 +96,14 @@ def test_repository_for_flux(tmp_path: Path) -> None:
 
 @pytest.mark.system
 @pytest.mark.parametrize(
-    ("name", "result"),
-    [("helm", "flux/precheck/kustomization.yaml"), ("argo-cd", "argo-cd/gates.yaml")],
+    ("name", "result", "content"),
+    [
+        ("helm", "flux/precheck/kustomization.yaml", "postgresql://db:5432#timeout=4m"),
+        ("argo-cd", "argo-cd/policy.yaml", "kind: MutatingAdmissionPolicy"),
+    ],
 )
-def test_gates_for_a_chart(tmp_path: Path, name: str, result: str) -> None:
-    """Each command prints what the guide shows, and the chart gets a gate that logs in."""
+def test_gates_for_a_chart(tmp_path: Path, name: str, result: str, content: str) -> None:
+    """Each command prints what the guide shows, and writes the file that delivers the gate."""
     folders = (Path(sys.executable).parent, Path(need_cached("helm")).parent, os.environ["PATH"])
     env = {"PATH": os.pathsep.join(map(str, folders)), "HOME": str(tmp_path)}
     clone, repository = tmp_path / "clone", tmp_path / "gitops"
@@ -117,7 +120,7 @@ def test_gates_for_a_chart(tmp_path: Path, name: str, result: str) -> None:
     for step in "".join(blocks(guide(name), "console")).split("$ ")[1:]:
         command, _, shown = step.partition("\n")
         assert_shown(shell(command, repository), shown)
-    assert "postgresql://db:5432#timeout=4m" in (repository / result).read_text()
+    assert content in (repository / result).read_text()
 
 
 def test_recipe_for_migrations_is_the_example() -> None:

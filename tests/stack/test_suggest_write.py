@@ -183,16 +183,16 @@ def test_repeated_items(field: str, items: list[Object]) -> None:
 
 
 @pytest.mark.system
-def test_only_a_policy(capsys: Capture) -> None:
+def test_only_an_annotation(capsys: Capture) -> None:
     """JSON has the gate for Argo CD's Helm source. Neither a patch nor `--write` promises it."""
     write(chart("app") | {"app/templates/db.yaml": SERVERS, "root.yaml": application(path="app")})
     (gate,) = json.loads(printed("--output=json", "."))["gates"]
-    assert (gate["workload"], gate["delivery"]) == ("default/deployment/shop", "policy")
+    assert (gate["workload"], gate["delivery"]) == ("default/deployment/shop", "annotation")
     assert gate["targets"][0]["scheme"] == "postgresql"
     assert yaml.safe_load(printed("."))["patches"] == []
     capsys.readouterr()
     assert written()["gates"] == []
-    assert re.search(r"--output\s+policy", capsys.readouterr().err)
+    assert re.search(r"--output\s+annotation", capsys.readouterr().err)
 
 
 @pytest.mark.system

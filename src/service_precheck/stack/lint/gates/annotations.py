@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from service_precheck.command_line import WAIT_FOR
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api import injection
-from service_precheck.stack.model.objects.base import IGNORE
+from service_precheck.stack.model.objects.base import IGNORE, OWN_SCHEMA, PATCH_NAME
 from service_precheck.stack.model.objects.workloads import Workload
 
 
@@ -36,4 +36,4 @@ def check_annotations(workload: Workload) -> Iterator[Finding]:
 
 def _is_misspelled(key: str) -> bool:
     is_ours = key.partition("/")[0] in injection.GATES
-    return is_ours and key not in (WAIT_FOR, injection.CONTAINER, IGNORE)
+    return is_ours and key not in (WAIT_FOR, injection.CONTAINER, IGNORE, OWN_SCHEMA, PATCH_NAME)
