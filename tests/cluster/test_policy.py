@@ -27,6 +27,7 @@ from tests.cluster.policy import admitted, annotated, installed, order, policy_t
 from tests.cluster.test_basics import BUSYBOX, follow_guide
 from tests.cluster.test_manifests import RESTRICTED
 from tests.cluster.test_webhook import registered
+from tests.cluster.test_why import User
 from tests.stack.charts import application
 from tools.cluster.flux import tar_gz
 from tools.cluster.settings import BIN, kubeconfig
@@ -78,6 +79,12 @@ def gate_of(namespace: Namespace, pod: Object) -> Object:
 def log(namespace: Namespace) -> str:
     """Return the log of the gate of the pod `shop`, or kubectl's error."""
     return namespace.kubectl("logs", "shop", "-c", "precheck", check=False)
+
+
+def why(namespace: Namespace) -> str:
+    """Return the answer of `precheck why` about a namespace, in one line."""
+    answer = User(namespace.cluster, kubeconfig("admin")).why("-n", namespace.name)
+    return " ".join(answer.stdout.split())
 
 
 def wait_running(namespace: Namespace) -> None:
@@ -173,12 +180,15 @@ def test_other_namespaces_and_why(home: Namespace, namespace: Namespace) -> None
     namespace.apply(annotated("db:5432"))
     namespace.kubectl("wait", "pod/shop", "--for=condition=Ready", "--timeout=120s")
     assert order(namespace.get("pod", "shop")) == []
-    why = namespace.cluster.inside(str(Path(sys.executable).with_name("precheck")), "why")
-    environment = {"KUBECONFIG": str(kubeconfig("admin")), "PATH": f"{BIN}:/usr/bin"}
-    done = subprocess.run(
-        [*why, "-n", namespace.name], env=environment, capture_output=True, text=True
-    )
-    assert "precheck policy" in " ".join(done.stdout.split())
+    assert "precheck policy" in why(namespace)
+
+
+def test_why_follows_the_annotation(own: Namespace) -> None:
+    """The variable comes from the application, and the Service that it names is missing."""
+    own.apply(annotated("env(WHO):5432", containers=[container("db")]))
+    until(lambda: "[name-not-found]" in log(own), own.problems)
+    until(lambda: "for db:5432" in why(own), lambda: why(own))
+    assert "precheck policy" not in why(own)
 
 
 @pytest.mark.parametrize(

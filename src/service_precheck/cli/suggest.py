@@ -87,11 +87,8 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
             problem = "--write and --check need files, not a cluster"
             raise OperatorError((Mistake("", problem, "remove the option, and save the output"),))
         stack = from_cluster(SYNTAX.program, parsed, _KINDS_IN_CLUSTER)
-        if any(
-            is_gate(item)
-            for workload in stack.written_workloads
-            for item in workload.pod.init_containers
-        ):
+        pods = (workload.pod for workload in stack.written_workloads)
+        if any(is_gate(container) for pod in pods for container in pod.init_containers):
             warning = "the output lacks the gates that are deployed; keep their files"
             print_error(f"{SYNTAX.program}: {warning}\n")
         return _print(parsed, Inputs([stack], [], {}), read_settings(Boundary(["."])))
