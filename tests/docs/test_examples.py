@@ -31,8 +31,10 @@ MANIFESTS = sorted(
     path
     for pattern in ("*.yaml", "*/*.yaml")
     for path in (EXAMPLES / "kubernetes").glob(pattern)
-    # Another test checks the manifests with monitors.
-    if f"image: {IMAGE}\n" in path.read_text() and path.parent.name != "monitor"
+    if f"image: {IMAGE}\n" in path.read_text()
+    # Other tests check the manifests with monitors, and the one with the annotation.
+    and path.parent.name != "monitor"
+    and path.stem != "annotated"
 )
 STORIES = sorted(
     page.parent
