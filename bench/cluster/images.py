@@ -49,7 +49,11 @@ def application(field: Field) -> Path:
 def _wait4x_files(field: Field) -> dict[str, tuple[bytes, int]]:
     if DEBIAN not in field.rivals:
         raise Failed(f"wait4x is missing: {field.missing.get(DEBIAN)}")
-    program = Path(field.of(PORT)[DEBIAN]("x:1")[0])
+    return wait4x_files(Path(field.of(PORT)[DEBIAN]("x:1")[0]))
+
+
+def wait4x_files(program: Path) -> dict[str, tuple[bytes, int]]:
+    """Return wait4x and its shared libraries, as files for an image."""
     files = images.shared_libraries(program)
     files["wait4x"] = (program.read_bytes(), 0o755)
     return files

@@ -19,9 +19,9 @@ from tests.operator.postgres import install_operator, with_volumes
 from tests.operator.stories import ANNOTATION, NO_GATE, Outcomes, Stories, miniflux
 from tools import fetch_wait4x
 from tools.cluster import cloudnative_pg
-from tools.cluster.images import REGISTRY, archive, shared_libraries
+from tools.cluster.images import REGISTRY, archive
 
-from .images import WAIT4X
+from .images import WAIT4X, wait4x_files
 from .place import running_cluster
 
 WITH_WAIT4X = "wait4x"
@@ -44,8 +44,7 @@ def main() -> int:
 def measure(rounds: int) -> Iterator[Row]:
     """Yield the restarts in each story, and the time until the replaced pod is Ready."""
     results: list[dict[str, Outcomes]] = []
-    program = fetch_wait4x.program()
-    files = shared_libraries(program) | {"wait4x": (program.read_bytes(), 0o755)}
+    files = wait4x_files(fetch_wait4x.program())
     with running_cluster() as cluster:
         cluster.load(archive(WAIT4X, files, ["/wait4x"]))
         install_operator(cluster)

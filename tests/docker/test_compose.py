@@ -13,8 +13,7 @@ import pytest
 import yaml
 
 from image.variants import Variant
-from service_precheck.cli.suggest import DEFAULT_IMAGE
-from service_precheck.core.project import IMAGE
+from service_precheck.core.project import DEFAULT_IMAGE, IMAGE
 from tests.bed.guides import ROOT, commands, guide
 from tests.bed.process import need_cached
 from tests.docker.engine import Engine, Result, running_engine

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from importlib.resources import files
 
 from service_precheck.core.errors import Mistake, OperatorError
-from service_precheck.core.project import IMAGE, IS_PUBLISHED, VERSION
+from service_precheck.core.project import DEFAULT_IMAGE, IS_PUBLISHED
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG, ValueKind, Wrong
 
@@ -36,7 +36,7 @@ OPTIONS = (
         "image",
         ValueKind("IMAGE", _image),
         "the image of the gate",
-        f"{IMAGE}:{VERSION}" if IS_PUBLISHED else None,
+        DEFAULT_IMAGE if IS_PUBLISHED else None,
     ),
     Option(
         "namespace",

@@ -8,7 +8,7 @@ from functools import partial
 
 from service_precheck.command_line import Arguments
 from service_precheck.core.errors import Masked, Mistake, OperatorError
-from service_precheck.core.project import IMAGE, IS_PUBLISHED, VERSION
+from service_precheck.core.project import DEFAULT_IMAGE, IS_PUBLISHED
 from service_precheck.core.text import counted, escaped
 from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.reader import Reader
@@ -42,7 +42,6 @@ from .stacks import (
 )
 from .syntax import Syntax
 
-DEFAULT_IMAGE = f"{IMAGE}:{VERSION}" if IS_PUBLISHED else IMAGE
 FORMATS = ("component", "annotation", "helm", "json")
 # These decide whether a gate can run, and whether it can reach its servers.
 _KINDS_IN_CLUSTER = (

@@ -8,6 +8,7 @@ IMAGE = "service-precheck"
 
 # Until the project has an owner, the image has no registry, and there is no site.
 IS_PUBLISHED = "/" in IMAGE
+DEFAULT_IMAGE = f"{IMAGE}:{VERSION}" if IS_PUBLISHED else IMAGE
 
 
 def site_of(repository: str) -> str:

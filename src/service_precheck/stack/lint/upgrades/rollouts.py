@@ -54,14 +54,14 @@ def check_replicas(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
         service = database.creates.primary_service
         is_named = (database.namespace, database.name) == (namespace, spec.name)
         if service and is_named and database.is_of_kind(spec.kind):
-            host = (
-                service if namespace == required.client.namespace else f"{service}.{namespace}.svc"
-            )
+            safe = f"{database.scheme}://{service}"
+            if namespace != required.client.namespace:
+                safe += f".{namespace}.svc"
             problem = (
                 f"it waits for all instances of {database}, so it cannot start while a replica "
                 "is lost, for example during a node drain"
             )
-            remedy = f"if the primary is enough, {required.advice(f'{database.scheme}://{host}')}"
+            remedy = f"if the primary is enough, {required.advice(safe)}"
             yield required.warning(Rule.ROLLOUT, problem, remedy)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
+from service_precheck.kubernetes.kinds import split_kind
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.operators.products import Products
@@ -27,8 +28,8 @@ class StoreResource(CustomResource):
 
     def is_of_kind(self, word: str) -> bool:
         """Return True if a word such as `clusters.postgresql.cnpg.io` names the object's kind."""
-        name, _, group = word.lower().partition(".")
-        return name in self._kind_names and group.endswith(self.reference.group)
+        name, _, group = split_kind(word.lower())
+        return name in self._kind_names and group == self.reference.group
 
     @property
     def products(self) -> list[Reference]:
