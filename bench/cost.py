@@ -8,9 +8,9 @@ import tempfile
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from tests.bed.limits import Cgroup
-from tests.bed.tls import Authority
-from tests.bed.webservers import Nginx
+from tests.helpers.limits import Cgroup
+from tests.helpers.tls import Authority
+from tests.helpers.webservers import Nginx
 
 from .launch import FLOOR, Launcher
 from .results import MEBI, MILLI, Goal, Row

@@ -30,7 +30,7 @@ from typing import TYPE_CHECKING, Self
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.bed.process import Wrapper
+    from tests.helpers.process import Wrapper
 
 # A program that needs almost no memory. Its peak shows how much the measurement adds.
 FLOOR = ["/bin/true"]

@@ -25,8 +25,8 @@ from bench.results import MILLI, Goal, Row
 from bench.rivals import BLACKBOX, GATE, HEALTH_CHECK, PACKAGE, WATCH, Field
 from bench.scene import HOST, SILENT, Ports
 from bench.services import PASSWORD, SCRAM
-from tests.bed.ports import free_port
-from tests.bed.world import Pod, World
+from tests.helpers.ports import free_port
+from tests.helpers.world import Pod, World
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 

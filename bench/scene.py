@@ -9,8 +9,8 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Self
 
-from tests.bed.names import ScriptedDNS
-from tests.bed.world import Etc, World, resolv_conf
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.world import Etc, World, resolv_conf
 
 from .launch import Failed, Launcher
 

@@ -17,8 +17,8 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any
 
-from tests.bed import brokers, clickhouse
-from tests.bed.tls import Authority
+from tests.helpers import brokers, clickhouse
+from tests.helpers.tls import Authority
 from tests.protocols.amqp.server import RabbitMQ
 from tests.protocols.kafka.server import Kafka
 from tests.protocols.mongodb.server import MongoDB

@@ -8,11 +8,11 @@ import signal
 import time
 from collections.abc import Iterator
 
-from tests.bed.recording import Recording, all_recordings, at, replay, shown
-from tests.bed.signals import reset_ignored_signals
-from tests.bed.sockets import Behaviour, Connection, Server, hang
-from tests.bed.suspending import count_hanging_gates, suspend_a_monitor
-from tests.bed.tls import TLS, Authority
+from tests.helpers.recording import Recording, all_recordings, at, replay, shown
+from tests.helpers.signals import reset_ignored_signals
+from tests.helpers.sockets import Behaviour, Connection, Server, hang
+from tests.helpers.suspending import count_hanging_gates, suspend_a_monitor
+from tests.helpers.tls import TLS, Authority
 
 from .launch import Failed
 from .results import MILLI, Goal, Row

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from statistics import mean, stdev
 
-from tests.bed.pages import ScriptedHTTP, page
+from tests.helpers.pages import ScriptedHTTP, page
 
 from .lateness import Steps, play
 from .launch import Failed, Launcher, Run

@@ -12,8 +12,8 @@ import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from tests.bed.ports import free_port
-from tests.bed.webservers import Nginx
+from tests.helpers.ports import free_port
+from tests.helpers.webservers import Nginx
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.postgresql.pgbouncer import PgBouncer
 from tests.protocols.postgresql.server import PostgreSQL

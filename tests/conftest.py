@@ -16,16 +16,16 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from service_precheck.system import environment
-from tests.bed import guard, process, suites
-from tests.bed.signals import reset_ignored_signals
-from tests.bed.suites import Suite
-from tests.bed.tls import Authority
+from tests.helpers import guard, process, suites
+from tests.helpers.signals import reset_ignored_signals
+from tests.helpers.suites import Suite
+from tests.helpers.tls import Authority
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator
     from pathlib import Path
 
-pytest_plugins = ["tests.bed.fixtures"]
+pytest_plugins = ["tests.helpers.fixtures"]
 
 # By default, hypothesis fails a test if one example is slow. That can happen on any busy machine.
 # Each run tries the same examples. `make fuzz` looks for new ones.

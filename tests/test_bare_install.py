@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.guides import ROOT
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.ports import free_port
-from tests.bed.process import Finished, run
-from tests.bed.sockets import Server
+from tests.helpers.guides import ROOT
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.ports import free_port
+from tests.helpers.process import Finished, run
+from tests.helpers.sockets import Server
 
 pytestmark = [pytest.mark.system, pytest.mark.smoke, pytest.mark.timeout(600)]
 

@@ -14,11 +14,11 @@ from pathlib import Path
 import pytest
 
 from service_precheck.report.display import HIDE_CURSOR, SHOW_CURSOR
-from tests.bed.guides import ROOT
-from tests.bed.names import ScriptedDNS
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.process import PIP, Finished, Gate, run
-from tests.bed.sockets import Server
+from tests.helpers.guides import ROOT
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.process import PIP, Finished, Gate, run
+from tests.helpers.sockets import Server
 from tests.integrations.django_project import DjangoProject
 from tests.stack.snapshot import STACKS, install_kubectl
 

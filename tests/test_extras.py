@@ -15,7 +15,7 @@ from service_precheck.kubernetes.locate import locate
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import extras
 from service_precheck.targets.parsing.grammar import parse_all
-from tests.bed.guides import ROOT
+from tests.helpers.guides import ROOT
 
 
 @pytest.fixture

@@ -5,11 +5,11 @@ import sys
 
 import pytest
 
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.process import GATE, run
-from tests.bed.recording import Recording, play
-from tests.bed.sockets import Server, hang
-from tests.bed.tls import TLS, Authority
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.process import GATE, run
+from tests.helpers.recording import Recording, play
+from tests.helpers.sockets import Server, hang
+from tests.helpers.tls import TLS, Authority
 
 pytestmark = pytest.mark.slow
 

@@ -1,7 +1,7 @@
 """The package on macOS. On Linux, these tests run it in a process that lacks everything that macOS
 lacks.
 
-The workflow `ci` runs them on a real Mac. See `tests.bed.macos`.
+The workflow `ci` runs them on a real Mac. See `tests.helpers.macos`.
 """
 
 from __future__ import annotations
@@ -23,16 +23,16 @@ import pytest
 from service_precheck.net import roots
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
-from tests.bed import macos
-from tests.bed.asking import Ask, probe
-from tests.bed.fixtures import Enter
-from tests.bed.names import ScriptedDNS
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.ports import free_port
-from tests.bed.process import GATE, SOURCE, TOOLBOX, Finished, Gate, run
-from tests.bed.recording import all_recordings, play
-from tests.bed.sockets import Server, hang
-from tests.bed.tls import TLS, Authority
+from tests.helpers import macos
+from tests.helpers.asking import Ask, probe
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.ports import free_port
+from tests.helpers.process import GATE, SOURCE, TOOLBOX, Finished, Gate, run
+from tests.helpers.recording import all_recordings, play
+from tests.helpers.sockets import Server, hang
+from tests.helpers.tls import TLS, Authority
 from tests.kubernetes.scripted import kubeconfig, listed, named, tls_server
 from tests.monitor.running import until
 from tests.net.dns.simulated import Set

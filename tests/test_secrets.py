@@ -30,13 +30,13 @@ from service_precheck.targets.options.security import PASSWORD_OPTIONS
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Option, Scheme
 from service_precheck.targets.values import VARIABLE
-from tests.bed.asking import probe
-from tests.bed.facts import facts_of, path_of
-from tests.bed.pages import Request, ScriptedHTTP, page
-from tests.bed.process import SOURCE, TOOLBOX, Finished, Gate, run
-from tests.bed.recording import Recording, all_recordings, at, replay, shown
-from tests.bed.sockets import Behaviour, Connection, Server, answer, hang, say
-from tests.bed.tls import TLS, Authority
+from tests.helpers.asking import probe
+from tests.helpers.facts import facts_of, path_of
+from tests.helpers.pages import Request, ScriptedHTTP, page
+from tests.helpers.process import SOURCE, TOOLBOX, Finished, Gate, run
+from tests.helpers.recording import Recording, all_recordings, at, replay, shown
+from tests.helpers.sockets import Behaviour, Connection, Server, answer, hang, say
+from tests.helpers.tls import TLS, Authority
 from tests.protocols.grpc.scripted import Scripted, status
 
 # The tests also search for each part, because half a secret is already a leak.

@@ -1,6 +1,6 @@
 """The package on Windows. These tests run it on Linux, without everything that Windows lacks.
 
-The job `windows` of the workflow runs it on a real Windows. See `tests.bed.pretend_windows`.
+The job `windows` of the workflow runs it on a real Windows. See `tests.helpers.pretend_windows`.
 """
 
 from __future__ import annotations
@@ -11,8 +11,8 @@ import pytest
 
 from service_precheck.cli.verbs import WINDOWS_VERBS
 from service_precheck.command_line import VERBS
-from tests.bed import macos
-from tests.bed.process import GATE, SOURCE, TOOLBOX, run
+from tests.helpers import macos
+from tests.helpers.process import GATE, SOURCE, TOOLBOX, run
 from tests.stack.snapshot import install_kubectl
 
 pytestmark = pytest.mark.slow
@@ -23,7 +23,7 @@ ROOT = SOURCE.parent
 @pytest.fixture(scope="module")
 def start() -> str:
     """Return Python code that makes the rest of a script run as on Windows."""
-    path = ROOT / "tests/bed/pretend_windows.py"
+    path = ROOT / "tests/helpers/pretend_windows.py"
     return f"exec(open({str(path)!r}).read()); pretend({macos.only_on_linux('win32')})\n"
 
 

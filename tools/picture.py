@@ -27,10 +27,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.bed.names import ScriptedDNS
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.process import Gate
-from tests.bed.world import Etc, World, resolv_conf
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.process import Gate
+from tests.helpers.world import Etc, World, resolv_conf
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.redis.server import Redis
 from tests.report.screen import Screen

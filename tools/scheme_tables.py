@@ -28,7 +28,7 @@ from service_precheck.targets.options import security
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import COMMON
 from service_precheck.targets.values import FLAG, write_duration
-from tests.bed.facts import facts_of
+from tests.helpers.facts import facts_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

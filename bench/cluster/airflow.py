@@ -23,7 +23,7 @@ import tools.cluster.airflow
 from bench.launch import Failed
 from bench.results import MEBI, Goal, Row
 from bench.rivals import GATE, Field
-from tests.cluster.bed import EXAMPLES, Cluster, Namespace
+from tests.cluster.helpers import EXAMPLES, Cluster, Namespace
 from tools.cluster.settings import STATE
 
 from .account import account, quiet

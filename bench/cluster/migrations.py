@@ -13,7 +13,7 @@ import yaml
 
 from bench.results import Goal, Row
 from bench.rivals import GATE, WAIT4X, Field
-from tests.cluster.bed import IMAGES, Cluster, Namespace, Object
+from tests.cluster.helpers import IMAGES, Cluster, Namespace, Object
 from tests.cluster.migrations.deployers import FluxDeployer, repository
 from tests.cluster.migrations.story import Releases, Step
 from tests.cluster.migrations.versions import FAILING, load_images

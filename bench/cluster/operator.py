@@ -13,7 +13,7 @@ from functools import partial
 
 from bench.results import Row
 from bench.session import Session, parser
-from tests.cluster.bed import Object
+from tests.cluster.helpers import Object
 from tests.cluster.policy import installed
 from tests.operator.postgres import install_operator, with_volumes
 from tests.operator.stories import ANNOTATION, NO_GATE, Outcomes, Stories, miniflux

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from bench.launch import Failed
 from bench.results import Goal, Row
 from bench.rivals import GATE, Field
-from tests.cluster.bed import Namespace
+from tests.cluster.helpers import Namespace
 from tests.cluster.orders import apply_one_by_one, shuffled
 from tools.cluster import services
 

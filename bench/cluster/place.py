@@ -19,9 +19,9 @@ import dns.message
 import dns.query
 
 from bench.launch import Failed
-from tests.bed.daemon import Daemon
-from tests.bed.world import inside
-from tests.cluster.bed import ROOT, Cluster
+from tests.cluster.helpers import ROOT, Cluster
+from tests.helpers.daemon import Daemon
+from tests.helpers.world import inside
 from tools.cluster import __main__ as run
 from tools.cluster.settings import BIN
 

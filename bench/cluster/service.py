@@ -18,8 +18,8 @@ from bench.launch import Failed, Launcher
 from bench.results import Row
 from bench.rivals import DEBIAN, GATE, PORT, WAIT4X, Field
 from bench.slow_start import MAX_WAIT_SECONDS, Start, draw_waits, rows
-from tests.bed.world import Etc, inside, resolv_conf
-from tests.cluster.bed import IMAGES, Namespace, Object, new, until
+from tests.cluster.helpers import IMAGES, Namespace, Object, new, until
+from tests.helpers.world import Etc, inside, resolv_conf
 from tools.cluster.daemons import nodes
 
 from .place import Network, running_cluster

@@ -16,7 +16,7 @@ from statistics import stdev
 
 from bench.results import Goal, Row
 from bench.rivals import GATE, WAIT4X, Field
-from tests.cluster.bed import IMAGES, Namespace, Object, new, until
+from tests.cluster.helpers import IMAGES, Namespace, Object, new, until
 from tools.cluster import images
 from tools.cluster.daemons import nodes
 

@@ -26,7 +26,7 @@ import tools.cluster.services
 from bench.launch import Failed
 from bench.results import MEBI, MILLI, Row
 from bench.rivals import GATE, Field
-from tests.cluster.bed import EXAMPLES, Cluster, Namespace, until
+from tests.cluster.helpers import EXAMPLES, Cluster, Namespace, until
 from tools import cgroups
 from tools.cluster.settings import NODES, control_group
 

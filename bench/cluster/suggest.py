@@ -25,7 +25,7 @@ from pathlib import Path
 import tools.cluster.airflow
 from bench.results import Row
 from bench.session import Session, parser
-from tests.cluster.bed import Cluster, Namespace, Object
+from tests.cluster.helpers import Cluster, Namespace, Object
 from tests.cluster.suggested import example, repository
 from tests.cluster.test_flux import Shop
 from tools.cluster.__main__ import missing, pid

@@ -10,7 +10,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any, Self
 
 from bench.launch import Failed
-from tests.cluster.bed import Cluster
+from tests.cluster.helpers import Cluster
 from tools.cluster.addons import KUBECTL
 
 from .ways import is_gate

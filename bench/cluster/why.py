@@ -17,7 +17,7 @@ from bench.launch import Failed
 from bench.results import Goal, Row
 from bench.rivals import Field
 from service_precheck.stack.why.reading.requests import KINDS
-from tests.cluster.bed import IMAGES, Namespace, Object, until
+from tests.cluster.helpers import IMAGES, Namespace, Object, until
 from tools.cluster.settings import BIN, STATE, kubeconfig
 
 from .place import running_cluster

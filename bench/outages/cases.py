@@ -7,8 +7,8 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, field
 from functools import partial
 
-from tests.bed.pages import HOLD, Answer, page
-from tests.bed.ports import free_port
+from tests.helpers.pages import HOLD, Answer, page
+from tests.helpers.ports import free_port
 from tests.monitor.shop.outages import (
     break_api,
     change_password,

@@ -14,9 +14,9 @@ from pathlib import Path
 from urllib.request import urlopen
 
 from bench.launch import Failed
-from tests.bed.pages import page
-from tests.bed.ports import free_port
-from tests.bed.process import SOURCE
+from tests.helpers.pages import page
+from tests.helpers.ports import free_port
+from tests.helpers.process import SOURCE
 from tests.monitor.replicas import Replica
 from tests.monitor.shop.scene import PASSWORD, ROOT, Servers
 from tests.protocols.postgresql.server import program

@@ -12,9 +12,9 @@ from tempfile import TemporaryDirectory
 import yaml
 
 from bench.launch import Failed
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need
 from tests.monitor.shop.scene import ROOT
 
 from .deployments import START_SECONDS, get

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from bench.launch import Failed
-from tests.bed.ports import free_port
+from tests.helpers.ports import free_port
 from tests.monitor.replicas import Replica
 from tests.monitor.shop.scene import Series
 

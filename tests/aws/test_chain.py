@@ -12,8 +12,8 @@ import pytest
 from service_precheck import Monitor
 from service_precheck.net.aws import cache
 from service_precheck.system import cleanup, clock
-from tests.bed.asking import Ask
-from tests.bed.aws import (
+from tests.helpers.asking import Ask
+from tests.helpers.aws import (
     ACCESS,
     IDENTITY,
     ISOLATED,
@@ -25,10 +25,10 @@ from tests.bed.aws import (
     granted,
     use,
 )
-from tests.bed.fixtures import Enter
-from tests.bed.pages import HOLD, ScriptedHTTP, page
-from tests.bed.process import Gate, run
-from tests.bed.tls import Authority
+from tests.helpers.fixtures import Enter
+from tests.helpers.pages import HOLD, ScriptedHTTP, page
+from tests.helpers.process import Gate, run
+from tests.helpers.tls import Authority
 
 pytestmark = pytest.mark.slow
 

@@ -7,8 +7,8 @@ from service_precheck.system import extras
 from service_precheck.targets.options.security import wants_tls
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.bed.aws import STATIC
-from tests.bed.process import run
+from tests.helpers.aws import STATIC
+from tests.helpers.process import run
 
 SERVERS = ("s3s://127.0.0.1:1", "postgresql://app@127.0.0.1:1", "mysql://app@127.0.0.1:1")
 

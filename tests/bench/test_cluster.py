@@ -18,7 +18,7 @@ from bench.cluster.watch import Pods
 from bench.cluster.ways import WAYS, is_gate, pod_spec, rewritten, ungated
 from bench.launch import Failed
 from bench.rivals import GATE, NSLOOKUP, WAIT4X
-from tests.cluster.bed import EXAMPLES, IMAGES
+from tests.cluster.helpers import EXAMPLES, IMAGES
 from tools import cgroups
 from tools.cluster.airflow import NAME, REQUIREMENTS
 from tools.cluster.images import REGISTRY

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from bench.repositories.speed import compare
-from tests.bed.process import need_cached
+from tests.helpers.process import need_cached
 
 FILES = {
     "charts/web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",

@@ -11,7 +11,7 @@ from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.core.runtime import Runtime
 from service_precheck.system import environment
-from tests.bed.process import call, run
+from tests.helpers.process import call, run
 
 
 def test_all_causes_are_listed() -> None:

@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 from service_precheck.targets.target import quoted
-from tests.bed.fixtures import Enter
-from tests.bed.names import ScriptedDNS
-from tests.bed.process import TOOLBOX, Finished, Gate, call
-from tests.bed.sockets import Server, close, hang, say
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.process import TOOLBOX, Finished, Gate, call
+from tests.helpers.sockets import Server, close, hang, say
 
 # A server that speaks first is ready at once, so that no real time has to pass.
 GREET = say(b"hello\n")

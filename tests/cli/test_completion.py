@@ -20,7 +20,7 @@ from service_precheck.command_line import VERBS
 from service_precheck.core import remedies
 from service_precheck.targets import schemes
 from service_precheck.targets.target import COMMON
-from tests.bed.process import TOOLBOX, need, run
+from tests.helpers.process import TOOLBOX, need, run
 
 pytestmark = pytest.mark.slow
 

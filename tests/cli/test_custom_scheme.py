@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from service_precheck.targets import schemes
-from tests.bed.fixtures import Enter
-from tests.bed.process import PIP, SOURCE, run
-from tests.bed.sockets import Server, say
 from tests.cli.test_completion import choices
+from tests.helpers.fixtures import Enter
+from tests.helpers.process import PIP, SOURCE, run
+from tests.helpers.sockets import Server, say
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.process import TOOLBOX, Finished, Gate
+from tests.helpers.process import TOOLBOX, Finished, Gate
 from tests.report.screen import Screen
 
 pytestmark = pytest.mark.slow

@@ -12,10 +12,10 @@ import pytest
 from service_precheck.cli import explain
 from service_precheck.report.explanation import attempts
 from service_precheck.targets import schemes
-from tests.bed.fixtures import Enter
-from tests.bed.names import ScriptedDNS
-from tests.bed.process import GATE, TOOLBOX, Finished, Wrapper, call, run
-from tests.bed.world import Etc, World, resolv_conf
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.process import GATE, TOOLBOX, Finished, Wrapper, call, run
+from tests.helpers.world import Etc, World, resolv_conf
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

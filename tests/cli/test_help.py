@@ -11,7 +11,7 @@ from service_precheck.cli.gate import understand
 from service_precheck.cli.help import OVERVIEW
 from service_precheck.command_line import VERBS
 from service_precheck.targets import schemes
-from tests.bed.process import SOURCE
+from tests.helpers.process import SOURCE
 
 Capture = pytest.CaptureFixture[str]
 

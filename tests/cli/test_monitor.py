@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.fixtures import Enter
-from tests.bed.limits import PID1, Cgroup
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.ports import free_port
-from tests.bed.process import TOOLBOX, Gate, Wrapper, run
-from tests.bed.sockets import Full, Server, hang
-from tests.bed.world import Pod
+from tests.helpers.fixtures import Enter
+from tests.helpers.limits import PID1, Cgroup
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.ports import free_port
+from tests.helpers.process import TOOLBOX, Gate, Wrapper, run
+from tests.helpers.sockets import Full, Server, hang
+from tests.helpers.world import Pod
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.bed.process import call, run
+from tests.helpers.process import call, run
 
 IMAGE = "--image=registry.example:5000/service-precheck@sha256:0123"
 

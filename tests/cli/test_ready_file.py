@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.cli.ready_file import INTERVAL_SECONDS
-from tests.bed.process import Gate
+from tests.helpers.process import Gate
 
 pytestmark = pytest.mark.slow
 

@@ -13,7 +13,7 @@ from service_precheck.cli import verbs
 from service_precheck.command_line import VERBS, misplaced_verb, read_gate_arguments
 from service_precheck.core.project import VERSION
 from service_precheck.core.runtime import Runtime
-from tests.bed.process import GATE, TOOLBOX, Finished, need_root, run
+from tests.helpers.process import GATE, TOOLBOX, Finished, need_root, run
 
 
 def precheck(*arguments: str) -> Finished:

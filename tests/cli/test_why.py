@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.process import TOOLBOX, Finished, run
+from tests.helpers.process import TOOLBOX, Finished, run
 from tests.stack.snapshot import install_kubectl
 
 pytestmark = pytest.mark.slow

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 
-from tests.cluster.bed import EXAMPLES, Namespace, Object
+from tests.cluster.helpers import EXAMPLES, Namespace, Object
 
 # The benchmark starts ten copies at once. This takes a long time on a machine with two cores.
 TIMEOUT_SECONDS = 300

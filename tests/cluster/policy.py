@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from service_precheck.command_line import WAIT_FOR
-from tests.cluster.bed import IMAGES, Namespace, Object, new, until
+from tests.cluster.helpers import IMAGES, Namespace, Object, new, until
 
 
 def annotated(targets: str, **spec: object) -> Object:

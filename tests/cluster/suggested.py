@@ -10,7 +10,7 @@ from pathlib import Path
 
 import yaml
 
-from tests.cluster.bed import EXAMPLES, Namespace, Object
+from tests.cluster.helpers import EXAMPLES, Namespace, Object
 
 # The `.precheck.yaml` of each example.
 SETTINGS = Path(__file__).with_name("settings")

@@ -1,7 +1,7 @@
 """The lines for Kubernetes on the page "Replace a wait script", on a real cluster.
 
 Each test takes its lines from the page, and runs both sides in several states of real objects.
-`tests/bed/arriving.py` explains how to provide k8s-wait-for and kubernetes-entrypoint.
+`tests/helpers/arriving.py` explains how to provide k8s-wait-for and kubernetes-entrypoint.
 """
 
 from __future__ import annotations
@@ -16,21 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.arriving import (
-    BOTH,
-    NEITHER,
-    ONLY_GATE,
-    ONLY_OLD,
-    Line,
-    Outcome,
-    Side,
-    expect,
-    for_lines,
-    together,
-)
-from tests.bed.process import GATE
-from tests.bed.sockets import Server, hang
-from tests.cluster.bed import Cluster, Namespace, Object, new, until
+from tests.cluster.helpers import Cluster, Namespace, Object, new, until
 from tests.cluster.test_kube import (
     UNREADY,
     Account,
@@ -42,6 +28,20 @@ from tests.cluster.test_kube import (
     template,
     workload,
 )
+from tests.helpers.arriving import (
+    BOTH,
+    NEITHER,
+    ONLY_GATE,
+    ONLY_OLD,
+    Line,
+    Outcome,
+    Side,
+    expect,
+    for_lines,
+    together,
+)
+from tests.helpers.process import GATE
+from tests.helpers.sockets import Server, hang
 from tools.cluster.pki import PKI
 from tools.cluster.settings import API, BIN, NODES
 

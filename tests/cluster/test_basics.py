@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from tests.bed.guides import ROOT, blocks, commands, guide
-from tests.cluster.bed import Cluster, Namespace, normalized, until
+from tests.cluster.helpers import Cluster, Namespace, normalized, until
+from tests.helpers.guides import ROOT, blocks, commands, guide
 from tools.cluster.images import REGISTRY
 
 pytestmark = [pytest.mark.timeout(300)]
@@ -186,7 +186,7 @@ def test_evidence_of_a_failure(namespace: Namespace, tmp_path: Path) -> None:
     log = ("logs", "shop", "-c", "precheck")
     until(lambda: "[name-not-found]" in namespace.kubectl(*log, check=False), namespace.problems)
     (tmp_path / "test_failure.py").write_text(f"""
-from tests.cluster.bed import Cluster, Namespace
+from tests.cluster.helpers import Cluster, Namespace
 
 def test():
     namespace = Namespace(Cluster(), "")

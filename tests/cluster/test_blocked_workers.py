@@ -12,7 +12,7 @@ import time
 import pytest
 import yaml
 
-from tests.cluster.bed import EXAMPLES, IMAGES, ROOT, Namespace, Object, new, ready_since, until
+from tests.cluster.helpers import EXAMPLES, IMAGES, ROOT, Namespace, Object, new, ready_since, until
 
 pytestmark = [pytest.mark.timeout(600)]
 

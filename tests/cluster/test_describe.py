@@ -9,7 +9,7 @@ import re
 
 import pytest
 
-from tests.cluster.bed import EXPECTED, IMAGES, Namespace, until
+from tests.cluster.helpers import EXPECTED, IMAGES, Namespace, until
 from tests.cluster.test_basics import BUSYBOX, OURS
 
 pytestmark = [pytest.mark.timeout(300)]

@@ -16,7 +16,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.cluster.bed import (
+from tests.cluster.charts import story
+from tests.cluster.helpers import (
     EXAMPLES,
     IMAGES,
     Cluster,
@@ -27,7 +28,6 @@ from tests.cluster.bed import (
     ready_since,
     until,
 )
-from tests.cluster.charts import story
 from tests.cluster.migrations.deployers import FluxDeployer
 from tests.cluster.migrations.test_recipe import assert_safe_releases
 from tests.cluster.suggested import example, repository

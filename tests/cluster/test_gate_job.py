@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.project import IMAGE
-from tests.cluster.bed import EXAMPLES, Namespace, until
+from tests.cluster.helpers import EXAMPLES, Namespace, until
 from tests.cluster.test_basics import OURS
 from tests.cluster.test_manifests import named, program
 

@@ -7,7 +7,7 @@ import json
 import pytest
 import yaml
 
-from tests.cluster.bed import Namespace, new, until
+from tests.cluster.helpers import Namespace, new, until
 from tests.cluster.test_why import User
 from tests.stack.builders import service, with_pod, workload
 

@@ -21,10 +21,10 @@ from urllib.parse import quote
 import pytest
 import yaml
 
-from tests.bed.fixtures import Enter
-from tests.bed.process import GATE, TOOLBOX, Gate
-from tests.cluster.bed import Cluster, Namespace, Object, new, until
+from tests.cluster.helpers import Cluster, Namespace, Object, new, until
 from tests.cluster.test_basics import BUSYBOX, OURS
+from tests.helpers.fixtures import Enter
+from tests.helpers.process import GATE, TOOLBOX, Gate
 from tests.kubernetes.test_selector import INVALID_SELECTORS, SELECTORS
 from tests.protocols.kube.documented import TRANSLATIONS
 from tools.cluster.addons import KUBECTL

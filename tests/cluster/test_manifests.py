@@ -16,7 +16,16 @@ import pytest
 import yaml
 
 from service_precheck.core.project import IMAGE
-from tests.cluster.bed import EXAMPLES, IMAGES, ROOT, Cluster, Namespace, Object, gate_result, until
+from tests.cluster.helpers import (
+    EXAMPLES,
+    IMAGES,
+    ROOT,
+    Cluster,
+    Namespace,
+    Object,
+    gate_result,
+    until,
+)
 from tests.cluster.test_basics import BUSYBOX, OURS
 from tools.cluster.settings import BIN, kubeconfig
 

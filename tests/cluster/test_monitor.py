@@ -9,8 +9,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.bed.daemon import Daemon
-from tests.cluster.bed import EXAMPLES, Namespace, until
+from tests.cluster.helpers import EXAMPLES, Namespace, until
+from tests.helpers.daemon import Daemon
 from tools.cluster.addons import KUBECTL
 
 pytestmark = [pytest.mark.timeout(600)]

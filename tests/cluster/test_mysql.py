@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.cluster.bed import (
+from tests.cluster.helpers import (
     EXAMPLES,
     Namespace,
     expected_log,

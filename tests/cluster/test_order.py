@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.cluster.bed import Namespace, until
+from tests.cluster.helpers import Namespace, until
 from tests.cluster.orders import apply_one_by_one, shuffled
 
 pytestmark = [pytest.mark.timeout(600), pytest.mark.usefixtures("services")]

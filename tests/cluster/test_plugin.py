@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.process import run
+from tests.helpers.process import run
 from tools.cluster.settings import BIN, ROOT
 
 KUBECTL = BIN / "kubectl"

@@ -17,17 +17,17 @@ from service_precheck.stack.model.api import injection
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import CONTAINER, DEFAULT_CONTAINER
 from service_precheck.stack.model.api.pods import PodTemplate
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.tls import Authority
 from tests.cluster import webhook
-from tests.cluster.bed import EXAMPLES, IMAGES, Namespace, Object, gate_result, new, until
 from tests.cluster.charts import story
+from tests.cluster.helpers import EXAMPLES, IMAGES, Namespace, Object, gate_result, new, until
 from tests.cluster.policy import admitted, annotated, installed, order, policy_text
 from tests.cluster.test_basics import BUSYBOX, follow_guide
 from tests.cluster.test_manifests import RESTRICTED
 from tests.cluster.test_webhook import registered
 from tests.cluster.test_why import User
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.tls import Authority
 from tests.stack.charts import application
 from tools.cluster.flux import tar_gz
 from tools.cluster.settings import BIN, kubeconfig

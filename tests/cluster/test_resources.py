@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.bed import Namespace, Object, gate_result, until
+from tests.cluster.helpers import Namespace, Object, gate_result, until
 from tests.cluster.test_basics import BUSYBOX, OURS
 from tests.stack import sizes
 from tests.stack.test_suggest import gates, suggested

@@ -18,8 +18,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.fixtures import Enter
-from tests.cluster.bed import ROOT, Cluster, Namespace, until
+from tests.cluster.helpers import ROOT, Cluster, Namespace, until
+from tests.helpers.fixtures import Enter
 from tools import cgroups
 from tools.cluster.images import REGISTRY
 from tools.cluster.inside import FOLDERS, KERNEL

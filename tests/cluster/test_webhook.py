@@ -12,13 +12,13 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.bed.daemon import Daemon
-from tests.bed.guides import DOCS, blocks
-from tests.bed.ports import free_port
-from tests.bed.tls import Authority
 from tests.cluster import webhook
-from tests.cluster.bed import Namespace, new, until
+from tests.cluster.helpers import Namespace, new, until
 from tests.cluster.test_basics import OURS
+from tests.helpers.daemon import Daemon
+from tests.helpers.guides import DOCS, blocks
+from tests.helpers.ports import free_port
+from tests.helpers.tls import Authority
 
 pytestmark = pytest.mark.timeout(300)
 

@@ -19,9 +19,9 @@ import pytest
 import yaml
 
 from service_precheck.stack.why.reading.requests import KINDS
-from tests.bed.process import TOOLBOX, Finished, run
-from tests.cluster.bed import IMAGES, Cluster, Namespace, Object
+from tests.cluster.helpers import IMAGES, Cluster, Namespace, Object
 from tests.cluster.recorder import IS_RECORDING, record
+from tests.helpers.process import TOOLBOX, Finished, run
 from tests.stack.broken import IN_CLUSTER, Broken
 from tests.stack.twins.operators import GROUPS
 from tools.cluster.settings import BIN, STATE, kubeconfig

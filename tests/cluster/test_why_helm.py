@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.bed import Namespace, until
+from tests.cluster.helpers import Namespace, until
 from tests.cluster.test_manifests import program
 from tests.cluster.test_why import SWAPS, User
 from tests.stack.snapshot import STACKS

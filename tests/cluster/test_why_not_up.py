@@ -8,7 +8,7 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.cluster.bed import Namespace, Object, new, until
+from tests.cluster.helpers import Namespace, Object, new, until
 from tests.cluster.test_basics import BUSYBOX, OURS
 from tests.cluster.test_kube import job, workload
 from tests.cluster.test_why import User

@@ -20,7 +20,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from tests.cluster.bed import TIMEOUT_SECONDS, Cluster, Namespace, Object, new, until
+from tests.cluster.helpers import TIMEOUT_SECONDS, Cluster, Namespace, Object, new, until
 from tests.cluster.recorder import IS_RECORDING, record
 from tests.cluster.test_why import User
 from tests.stack.snapshot import HOME

@@ -13,9 +13,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.daemon import Daemon
-from tests.bed.guides import ROOT
-from tests.bed.process import need, need_root
+from tests.helpers.daemon import Daemon
+from tests.helpers.guides import ROOT
+from tests.helpers.process import need, need_root
 from tools import cgroups
 from tools.servers import chroot
 

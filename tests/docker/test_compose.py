@@ -14,9 +14,9 @@ import yaml
 
 from image.variants import Variant
 from service_precheck.core.project import DEFAULT_IMAGE, IMAGE
-from tests.bed.guides import ROOT, commands, guide
-from tests.bed.process import need_cached
 from tests.docker.engine import Engine, Result, running_engine
+from tests.helpers.guides import ROOT, commands, guide
+from tests.helpers.process import need_cached
 from tools.servers import chroot
 
 pytestmark = pytest.mark.timeout(300)

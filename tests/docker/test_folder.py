@@ -11,9 +11,9 @@ import pytest
 
 from image.variants import Variant
 from service_precheck.core.project import IMAGE
-from tests.bed.guides import blocks, guide
-from tests.bed.tls import Authority
 from tests.docker.engine import Engine, Result, running_engine
+from tests.helpers.guides import blocks, guide
+from tests.helpers.tls import Authority
 from tests.image.containers import Image
 from tools.servers import chroot
 

@@ -10,8 +10,8 @@ import pytest
 
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import OperatorError, suggestion
-from tests.bed.arriving import LINES, PAGE
-from tests.bed.process import GATE, run
+from tests.helpers.arriving import LINES, PAGE
+from tests.helpers.process import GATE, run
 
 ROWS = [(line.old, line.new) for line in LINES]
 

@@ -19,10 +19,10 @@ from service_precheck.cli.gate import understand
 from service_precheck.cli.sources import Request
 from service_precheck.core.project import IMAGE
 from service_precheck.targets.groups import leaves
-from tests.bed.fixtures import Enter
-from tests.bed.names import ScriptedDNS
-from tests.bed.process import PIP, Gate, run
-from tests.bed.world import Etc, World, resolv_conf
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.process import PIP, Gate, run
+from tests.helpers.world import Etc, World, resolv_conf
 
 ROOT = Path(__file__).parents[2]
 EXAMPLES = ROOT / "examples"

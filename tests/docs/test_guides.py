@@ -15,9 +15,9 @@ import yaml
 
 from service_precheck.cli.gate import understand
 from service_precheck.core.project import IMAGE
-from tests.bed.guides import DOCS, ROOT, blocks, commands, guide
-from tests.bed.ports import free_port
-from tests.bed.process import TOOLBOX, Gate, need_cached, run
+from tests.helpers.guides import DOCS, ROOT, blocks, commands, guide
+from tests.helpers.ports import free_port
+from tests.helpers.process import TOOLBOX, Gate, need_cached, run
 
 RUN = re.compile(r"<!-- run -->\n```console\n\$ precheck (.*?)\n(.*?)```", re.DOTALL)
 PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]

@@ -14,10 +14,10 @@ from pathlib import Path
 import pytest
 
 from service_precheck import check
-from tests.bed.daemon import Daemon
-from tests.bed.guides import ROOT
-from tests.bed.ports import free_port
-from tests.bed.process import need
+from tests.helpers.daemon import Daemon
+from tests.helpers.guides import ROOT
+from tests.helpers.ports import free_port
+from tests.helpers.process import need
 
 pytestmark = pytest.mark.system
 
@@ -80,7 +80,7 @@ def test_add_a_protocol(tmp_path: Path) -> None:
     """The new scheme passes its own tests and the shared tests, and appears in the index."""
     page = (ROOT / "contributing/protocols.md").read_text()
     check_style(tmp_path, follow(page, tmp_path))
-    (recording,) = re.findall(r"\$ \.venv/bin/python (-m tests\.bed\.recording .*):11300", page)
+    (recording,) = re.findall(r"\$ \.venv/bin/python (-m tests\.helpers\.recording .*):11300", page)
     port = free_port()
     words = ("-l", "127.0.0.1", "-p", str(port))
     with Daemon(need("beanstalkd", "beanstalkd"), *words) as server:

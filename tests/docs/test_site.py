@@ -16,10 +16,10 @@ from selenium.webdriver.support.expected_conditions import element_to_be_clickab
 from selenium.webdriver.support.wait import WebDriverWait
 
 from service_precheck import check
-from tests.bed.browser import chromium, console
-from tests.bed.daemon import Daemon
-from tests.bed.guides import DOCS, ROOT
-from tests.bed.ports import free_port
+from tests.helpers.browser import chromium, console
+from tests.helpers.daemon import Daemon
+from tests.helpers.guides import DOCS, ROOT
+from tests.helpers.ports import free_port
 from tools import site
 
 pytestmark = [

@@ -15,7 +15,7 @@ from service_precheck.command_line import GATE_OPTIONS, VERBS, variable
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.targets import schemes
-from tests.bed.process import GATE, TOOLBOX, run
+from tests.helpers.process import GATE, TOOLBOX, run
 from tools import docs_tables, scheme_tables
 
 ROOT = Path(__file__).parents[2]

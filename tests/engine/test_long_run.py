@@ -13,11 +13,11 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.state import ExitStatus
-from tests.bed.names import ScriptedDNS
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.process import SOURCE
-from tests.bed.sockets import Server, hang
 from tests.engine.simulated import DOWN, UP, Record, Simulation
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.process import SOURCE
+from tests.helpers.sockets import Server, hang
 
 DAY = 86_400.0
 

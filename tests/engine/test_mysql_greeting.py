@@ -15,8 +15,8 @@ import pytest
 from service_precheck.monitor.health import Health
 from service_precheck.monitor.watcher import Watcher
 from service_precheck.targets.parsing.grammar import parse_all
-from tests.bed.process import run
-from tests.bed.sockets import Server, say
+from tests.helpers.process import run
+from tests.helpers.sockets import Server, say
 
 pytestmark = pytest.mark.slow
 

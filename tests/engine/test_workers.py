@@ -14,7 +14,7 @@ import pytest
 
 from service_precheck.engine.workers import Workers
 from service_precheck.system import threads
-from tests.bed.process import own_threads
+from tests.helpers.process import own_threads
 
 pytestmark = pytest.mark.slow
 

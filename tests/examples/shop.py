@@ -19,8 +19,8 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Self
 
-from tests.bed.process import SOURCE, Gate, Wrapper
-from tests.bed.world import Etc, Pod, World
+from tests.helpers.process import SOURCE, Gate, Wrapper
+from tests.helpers.world import Etc, Pod, World
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 

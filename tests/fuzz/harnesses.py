@@ -33,15 +33,15 @@ from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from service_precheck.targets.values import Wrong, read_duration, write_duration
-from tests.bed.facts import protocol_of
-from tests.bed.memory import CLOSE, HANG, NEXT_CONNECTION, NEXT_REPLY, ask_in_memory, script_of
-from tests.bed.mutation import mutate
-from tests.bed.process import DEFECT
-from tests.bed.recording import all_recordings, at
-from tests.bed.tls import Authority
 from tests.fuzz import readers
 from tests.fuzz.exchanges import ANSWERS, ERRORS, EXCHANGES, KUBECONFIGS
 from tests.fuzz.trees import change_text, change_tree, seed
+from tests.helpers.facts import protocol_of
+from tests.helpers.memory import CLOSE, HANG, NEXT_CONNECTION, NEXT_REPLY, ask_in_memory, script_of
+from tests.helpers.mutation import mutate
+from tests.helpers.process import DEFECT
+from tests.helpers.recording import all_recordings, at
+from tests.helpers.tls import Authority
 
 
 @dataclass(frozen=True)

@@ -16,11 +16,11 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.stack.inputs.argo_cd.patterns import matches_file
 from service_precheck.stack.inputs.helm.ignore import IgnoreRules
 from service_precheck.stack.shell.suggestions import suggest
-from tests.bed.facts import Lie
-from tests.bed.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
-from tests.bed.recording import Recording, all_recordings
 from tests.fuzz import readers
 from tests.fuzz.harnesses import HARNESSES, PARSERS
+from tests.helpers.facts import Lie
+from tests.helpers.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
+from tests.helpers.recording import Recording, all_recordings
 
 # These tests never wait, but they take long on a busy machine.
 pytestmark = pytest.mark.timeout(300)

@@ -16,9 +16,9 @@ import pytest
 from service_precheck.net import fields
 from service_precheck.protocols.kafka import messages as kafka
 from service_precheck.protocols.mysql.client import MAX_COLUMNS
-from tests.bed.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
 from tests.fuzz.exchanges import page
 from tests.fuzz.harnesses import HARNESSES
+from tests.helpers.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
 
 pytestmark = pytest.mark.slow
 

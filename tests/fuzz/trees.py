@@ -14,7 +14,7 @@ from typing import Any
 import yaml
 
 from service_precheck.stack.inputs.documents import InvalidYaml, load_values
-from tests.bed.mutation import mutate
+from tests.helpers.mutation import mutate
 
 _HEADER = re.compile(rb"(?m)^==> ((?:\.?\w[\w.-]*/){0,5}\.?\w[\w.-]*) <==\n")
 _TEXTS = (

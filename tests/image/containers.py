@@ -7,7 +7,8 @@ the image's user, unless you choose another user. `root` is a folder with the un
     with Container(image, root, tmp_path, "--version", memory=LIMIT_BYTES) as container:
         assert container.wait().status == 0
 
-`Container` has the methods of the test bed's `Gate`. Only `signal` works differently: it uses runc.
+`Container` has the methods of the test helpers' `Gate`. Only `signal` works differently: it uses
+runc.
 """
 
 from __future__ import annotations
@@ -24,13 +25,13 @@ import tarfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
-from tests.bed.process import Gate, need, need_root
+from tests.helpers.process import Gate, need, need_root
 from tools import cgroups
 
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.bed.world import World
+    from tests.helpers.world import World
 
 Json = dict[str, Any]
 # The memory limits that the documentation recommends: for names and ports, and for everything else.

@@ -23,7 +23,7 @@ from spdx_tools.spdx.validation.document_validator import validate_full_spdx_doc
 from image.packages import CACHE, Archive
 from image.root import IMPLICIT_LIBRARIES
 from image.variants import Variant
-from tests.bed.process import need
+from tests.helpers.process import need
 from tests.image.containers import Image, Json
 
 ROOT = Path(__file__).parents[2]

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed import aws, brokers, clickhouse
-from tests.bed.fixtures import Enter
-from tests.bed.process import Finished
-from tests.bed.sockets import Server
-from tests.bed.tls import Authority
+from tests.helpers import aws, brokers, clickhouse
+from tests.helpers.fixtures import Enter
+from tests.helpers.process import Finished
+from tests.helpers.sockets import Server
+from tests.helpers.tls import Authority
 from tests.image.containers import FULL_LIMIT_BYTES, LIMIT_BYTES, Container, Image
 from tests.protocols.sql.scripted import refuse_login, refuse_service
 

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.fixtures import Enter
-from tests.bed.pages import HOLD, Answer, ScriptedHTTP, page
-from tests.bed.world import World
+from tests.helpers.fixtures import Enter
+from tests.helpers.pages import HOLD, Answer, ScriptedHTTP, page
+from tests.helpers.world import World
 from tests.image.containers import LIMIT_BYTES, Container, Image
 
 pytestmark = pytest.mark.timeout(300)

@@ -16,8 +16,8 @@ import yaml
 
 from image.packages import Failed
 from image.release import moving_tags, publish
-from tests.bed.process import need
-from tests.bed.registry import LOGIN, oci_registry
+from tests.helpers.process import need
+from tests.helpers.registry import LOGIN, oci_registry
 
 pytestmark = pytest.mark.timeout(300)
 

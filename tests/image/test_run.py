@@ -13,10 +13,10 @@ from pathlib import Path
 import pytest
 
 from service_precheck.command_line import VERBS
-from tests.bed.names import ScriptedDNS
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.tls import TLS, Authority
-from tests.bed.world import World, resolv_conf
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.tls import TLS, Authority
+from tests.helpers.world import World, resolv_conf
 from tests.image.containers import LIMIT_BYTES, SMALL_LIMIT_BYTES, Container, Image
 
 pytestmark = pytest.mark.timeout(300)

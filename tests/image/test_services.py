@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.ports import free_port
-from tests.bed.tls import Authority
-from tests.bed.world import World
+from tests.helpers.ports import free_port
+from tests.helpers.tls import Authority
+from tests.helpers.world import World
 from tests.image.containers import LIMIT_BYTES, Container, Image
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.postgresql.server import PostgreSQL

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.daemon import Daemon
-from tests.bed.process import need, need_root
-from tests.bed.registry import oci_registry
+from tests.helpers.daemon import Daemon
+from tests.helpers.process import need, need_root
+from tests.helpers.registry import oci_registry
 from tests.image.containers import Json
 
 pytestmark = pytest.mark.timeout(300)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from tests.bed.process import SOURCE, Finished, Gate
+from tests.helpers.process import SOURCE, Finished, Gate
 
 SETTINGS = """
 import pymysql

@@ -13,11 +13,11 @@ import pytest
 import yaml
 
 from service_precheck.core.project import REPOSITORY
-from tests.bed.action import ACTION, ROOT, Runner
-from tests.bed.fixtures import Enter
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.process import need, need_cached
-from tests.bed.sockets import Server, hang
+from tests.helpers.action import ACTION, ROOT, Runner
+from tests.helpers.fixtures import Enter
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.process import need, need_cached
+from tests.helpers.sockets import Server, hang
 from tests.stack.inputs.helm.charts import SOURCES, archive, chart, chart_spec, helm_release
 from tests.stack.inputs.trees import manifest
 

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.fixtures import Enter
-from tests.bed.lateness import as_if_punctual
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.sockets import Server, hang
+from tests.helpers.fixtures import Enter
+from tests.helpers.lateness import as_if_punctual
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.sockets import Server, hang
 
 pytestmark = pytest.mark.slow
 

@@ -21,7 +21,7 @@ from service_precheck.protocols.kube import probe
 from service_precheck.system import clock
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
-from tests.bed.tls import Authority
+from tests.helpers.tls import Authority
 from tests.kubernetes.objects import Object
 
 # The status, body and headers of a server's reply.

@@ -14,8 +14,8 @@ from service_precheck.kubernetes import client, list_reader
 from service_precheck.kubernetes.access import Access
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
-from tests.bed.asking import Ask
-from tests.bed.sockets import Server, answer, close, hang
+from tests.helpers.asking import Ask
+from tests.helpers.sockets import Server, answer, close, hang
 from tests.kubernetes.scripted import (
     ApiServer,
     Reply,

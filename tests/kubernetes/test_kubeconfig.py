@@ -19,8 +19,8 @@ from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes import locate
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
-from tests.bed.asking import Ask
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.tls import Authority
 from tests.kubernetes.objects import Object
 from tests.kubernetes.scripted import (
     ApiServer,

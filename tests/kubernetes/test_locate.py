@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from service_precheck.kubernetes import locate
-from tests.bed.asking import Ask
-from tests.bed.process import Gate, need_root
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.process import Gate, need_root
+from tests.helpers.tls import Authority
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed, named
 
 

@@ -19,10 +19,10 @@ import pytest
 from service_precheck import library
 from service_precheck.kubernetes import plugin
 from service_precheck.system import cleanup
-from tests.bed.asking import Ask
-from tests.bed.process import TOOLBOX, Gate
-from tests.bed.sockets import Server, say
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.process import TOOLBOX, Gate
+from tests.helpers.sockets import Server, say
+from tests.helpers.tls import Authority
 from tests.kubernetes.objects import Object
 from tests.kubernetes.scripted import (
     ApiServer,

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from tests.bed.process import SOURCE, run
+from tests.helpers.process import SOURCE, run
 
 pytestmark = pytest.mark.slow
 

@@ -36,14 +36,14 @@ from service_precheck.system import threads
 from service_precheck.targets import schemes
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Scheme
-from tests.bed.process import SOURCE, own_threads
-from tests.bed.sockets import Full, Server, hang
+from tests.helpers.process import SOURCE, own_threads
+from tests.helpers.sockets import Full, Server, hang
 
 if TYPE_CHECKING:
     from service_precheck.engine.state import State
     from service_precheck.net.attempt import Attempt
     from service_precheck.targets.target import Target
-    from tests.bed.fixtures import Enter
+    from tests.helpers.fixtures import Enter
 
 LIMIT = 30.0
 

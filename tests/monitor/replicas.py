@@ -24,10 +24,10 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import SOURCE
-from tests.bed.world import Pod
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import SOURCE
+from tests.helpers.world import Pod
 
 if TYPE_CHECKING:
     from types import TracebackType

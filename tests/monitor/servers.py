@@ -22,8 +22,8 @@ from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPException
 from pathlib import Path
 
-from tests.bed.ports import free_port
-from tests.bed.process import SOURCE
+from tests.helpers.ports import free_port
+from tests.helpers.process import SOURCE
 from tests.monitor.replicas import Replica
 
 WORKERS = 4

@@ -24,7 +24,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.process import need
+from tests.helpers.process import need
 
 pytestmark = pytest.mark.system
 

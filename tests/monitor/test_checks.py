@@ -19,8 +19,8 @@ from service_precheck.monitor import checks
 from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.health import Condition
 from service_precheck.plugin import blocked
-from tests.bed.ports import free_port
-from tests.bed.process import SOURCE, own_threads
+from tests.helpers.ports import free_port
+from tests.helpers.process import SOURCE, own_threads
 from tests.monitor.running import Running, until
 
 pytestmark = pytest.mark.usefixtures("no_expiry")

@@ -10,9 +10,9 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.bed.ports import free_port
-from tests.bed.process import TOOLBOX, Gate
-from tests.bed.sockets import Server, hang
+from tests.helpers.ports import free_port
+from tests.helpers.process import TOOLBOX, Gate
+from tests.helpers.sockets import Server, hang
 from tests.monitor.running import until
 from tests.process.test_wakeups import sleeps
 

@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from tests.bed.ports import free_port
-from tests.bed.process import SOURCE, run
+from tests.helpers.ports import free_port
+from tests.helpers.process import SOURCE, run
 
 pytestmark = pytest.mark.slow
 

@@ -17,8 +17,8 @@ from fastapi.testclient import TestClient
 from flask import Flask
 
 from service_precheck import Monitor
-from tests.bed.ports import free_port
-from tests.bed.process import SOURCE
+from tests.helpers.ports import free_port
+from tests.helpers.process import SOURCE
 
 pytestmark = pytest.mark.slow
 

@@ -7,9 +7,9 @@ from urllib.request import urlopen
 
 import pytest
 
-from tests.bed.ports import free_port
-from tests.bed.process import SOURCE, Gate
-from tests.bed.sockets import Server
+from tests.helpers.ports import free_port
+from tests.helpers.process import SOURCE, Gate
+from tests.helpers.sockets import Server
 
 pytestmark = pytest.mark.slow
 

@@ -19,10 +19,10 @@ import pytest
 
 from service_precheck import Monitor, OperatorError, WaitTimeout
 from service_precheck.monitor.runner import running
-from tests.bed.fixtures import Enter
-from tests.bed.ports import free_port
-from tests.bed.sockets import Server as Occupant
-from tests.bed.sockets import answer
+from tests.helpers.fixtures import Enter
+from tests.helpers.ports import free_port
+from tests.helpers.sockets import Server as Occupant
+from tests.helpers.sockets import answer
 from tests.monitor.running import until
 
 pytestmark = pytest.mark.usefixtures("no_expiry")

@@ -28,10 +28,10 @@ from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.calls import Totals
 from service_precheck.monitor.health import CallCounts, Condition, Dependency, Health, Urgency
 from service_precheck.monitor.metrics import HealthCollector
-from tests.bed.ports import free_port
-from tests.bed.process import SOURCE, TOOLBOX, Gate, Wrapper
-from tests.bed.sockets import Server, hang, say
-from tests.bed.world import Etc, Pod, World, resolv_conf
+from tests.helpers.ports import free_port
+from tests.helpers.process import SOURCE, TOOLBOX, Gate, Wrapper
+from tests.helpers.sockets import Server, hang, say
+from tests.helpers.world import Etc, Pod, World, resolv_conf
 from tests.monitor.test_server import (
     MAX_REPLY_SECONDS,
     connect,

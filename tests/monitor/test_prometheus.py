@@ -17,12 +17,12 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.bed.daemon import Daemon
-from tests.bed.fixtures import Enter
-from tests.bed.ports import free_port
-from tests.bed.process import SOURCE, Gate, need
-from tests.bed.sockets import Server, hang
-from tests.bed.world import Pod
+from tests.helpers.daemon import Daemon
+from tests.helpers.fixtures import Enter
+from tests.helpers.ports import free_port
+from tests.helpers.process import SOURCE, Gate, need
+from tests.helpers.sockets import Server, hang
+from tests.helpers.world import Pod
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "monitoring"
 DASHBOARD: dict[str, Any] = json.loads((EXAMPLES / "dashboard.json").read_text())

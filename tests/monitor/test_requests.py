@@ -24,8 +24,8 @@ from service_precheck import CallLimits, Monitor
 from service_precheck.monitor.headline import headline
 from service_precheck.monitor.pages import page
 from service_precheck.monitor.requests import is_probe
-from tests.bed.fixtures import Enter
-from tests.bed.ports import free_port
+from tests.helpers.fixtures import Enter
+from tests.helpers.ports import free_port
 from tests.monitor.replicas import Replica
 from tests.monitor.running import until
 from tests.monitor.test_pages import VALIDATOR

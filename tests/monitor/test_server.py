@@ -19,9 +19,9 @@ import pytest
 from service_precheck.monitor import server
 from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.server import MAX_CLIENTS, SPARE_DESCRIPTORS, PageServer
-from tests.bed.ports import free_port
-from tests.bed.process import SOURCE, Gate
-from tests.bed.sockets import Server as Occupant
+from tests.helpers.ports import free_port
+from tests.helpers.process import SOURCE, Gate
+from tests.helpers.sockets import Server as Occupant
 from tests.report import states
 
 GOOD = Health((Dependency(states.leaf("db"), Condition.UP),), was_ready=True)

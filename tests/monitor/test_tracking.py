@@ -24,9 +24,9 @@ from service_precheck.monitor.health import Dependency
 from service_precheck.monitor.pages import LARGE_PATHS, page
 from service_precheck.monitor.tracking import classify
 from service_precheck.monitor.worker import LOCK
-from tests.bed.fixtures import Enter
-from tests.bed.ports import free_port
-from tests.bed.process import SOURCE, Gate
+from tests.helpers.fixtures import Enter
+from tests.helpers.ports import free_port
+from tests.helpers.process import SOURCE, Gate
 from tests.monitor.running import until
 from tests.monitor.test_pages import VALIDATOR, fetch
 

@@ -26,10 +26,10 @@ from service_precheck.system import threads
 from service_precheck.targets import schemes
 from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.target import Scheme
-from tests.bed.sockets import Server, hang
 from tests.engine.simulated import DOWN as REFUSED
 from tests.engine.simulated import UP as ACCEPTED
 from tests.engine.simulated import Simulation
+from tests.helpers.sockets import Server, hang
 from tests.monitor.running import Running, until
 
 HOUR = 3600.0

@@ -13,7 +13,7 @@ from wsgiref.validate import validator
 import pytest
 
 from service_precheck import Monitor
-from tests.bed.webservers import Asgi, Message
+from tests.helpers.webservers import Asgi, Message
 
 Receive = Callable[[], Awaitable[Message]]
 Send = Callable[[Message], Awaitable[None]]

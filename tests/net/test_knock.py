@@ -12,13 +12,13 @@ from service_precheck import WaitTimeout, wait
 from service_precheck.engine import schedule
 from service_precheck.net import knock, sockets
 from service_precheck.net.attempt import Attempt
-from tests.bed.fixtures import Enter
-from tests.bed.mesh import SERVER, Mesh
-from tests.bed.names import ScriptedDNS
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.process import Gate, own_threads
-from tests.bed.sockets import Server, close, hang
-from tests.bed.world import PORT, Etc, resolv_conf
+from tests.helpers.fixtures import Enter
+from tests.helpers.mesh import SERVER, Mesh
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.process import Gate, own_threads
+from tests.helpers.sockets import Server, close, hang
+from tests.helpers.world import PORT, Etc, resolv_conf
 from tests.monitor.running import until
 
 pytestmark = pytest.mark.slow

@@ -26,8 +26,8 @@ from service_precheck.net.connect import connect_any, connect_unix
 from service_precheck.net.stream import CHUNK_BYTES, MAX_BUFFERED_BYTES, Stream
 from service_precheck.net.tls_settings import Settings
 from service_precheck.system import clock
-from tests.bed.fixtures import Enter
-from tests.bed.sockets import (
+from tests.helpers.fixtures import Enter
+from tests.helpers.sockets import (
     Connection,
     Full,
     Server,
@@ -40,8 +40,8 @@ from tests.bed.sockets import (
     say,
     trickle,
 )
-from tests.bed.tls import TLS, Authority
-from tests.bed.world import World
+from tests.helpers.tls import TLS, Authority
+from tests.helpers.world import World
 
 Connect = Callable[..., Stream]
 

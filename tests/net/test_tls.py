@@ -16,11 +16,11 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
 from service_precheck.net.tls import Contexts
 from service_precheck.net.tls_settings import Settings
-from tests.bed.asking import probe
-from tests.bed.fixtures import Enter
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.sockets import Server, echo
-from tests.bed.tls import TLS, Authority
+from tests.helpers.asking import probe
+from tests.helpers.fixtures import Enter
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.sockets import Server, echo
+from tests.helpers.tls import TLS, Authority
 
 
 @pytest.mark.slow

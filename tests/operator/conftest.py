@@ -9,8 +9,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.cluster.bed import Cluster
 from tests.cluster.conftest import cluster, pytest_runtest_makereport, pytest_sessionfinish
+from tests.cluster.helpers import Cluster
 from tests.operator.postgres import Postgres, install_operator, with_volumes
 from tools.cluster import cloudnative_pg
 

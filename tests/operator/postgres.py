@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from tests.cluster.bed import Cluster, Namespace, Object, new, until
+from tests.cluster.helpers import Cluster, Namespace, Object, new, until
 from tools.cluster import cloudnative_pg
 from tools.cluster.images import REGISTRY
 from tools.cluster.settings import NODES, STATE

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from service_precheck.command_line import WAIT_FOR
-from tests.cluster.bed import Object, new, ready_since, until
+from tests.cluster.helpers import Object, new, ready_since, until
 from tests.operator.postgres import NAME, TIMEOUT_SECONDS, Postgres
 from tools.cluster.cloudnative_pg import MINIFLUX
 from tools.cluster.images import REGISTRY

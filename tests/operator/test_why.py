@@ -9,7 +9,7 @@ import json
 
 import pytest
 
-from tests.cluster.bed import until
+from tests.cluster.helpers import until
 from tests.cluster.recorder import IS_RECORDING, record
 from tests.cluster.test_why import User
 from tests.operator.postgres import TIMEOUT_SECONDS, Postgres

@@ -19,9 +19,9 @@ from service_precheck.core.errors import OperatorError
 from service_precheck.core.project import VERSION
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG
-from tests.bed.fixtures import Enter
-from tests.bed.process import PATIENT_GATE, SOURCE, TOOLBOX, Finished, Gate, run
-from tests.bed.sockets import Server, hang, say
+from tests.helpers.fixtures import Enter
+from tests.helpers.process import PATIENT_GATE, SOURCE, TOOLBOX, Finished, Gate, run
+from tests.helpers.sockets import Server, hang, say
 
 READY = "localhost"
 

@@ -14,10 +14,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.limits import PID1
-from tests.bed.process import GATE, PIP, TOOLBOX, Gate, run
-from tests.bed.sockets import Server, hang
-from tests.bed.tls import TLS, Authority
+from tests.helpers.limits import PID1
+from tests.helpers.process import GATE, PIP, TOOLBOX, Gate, run
+from tests.helpers.sockets import Server, hang
+from tests.helpers.tls import TLS, Authority
 
 pytestmark = pytest.mark.slow
 

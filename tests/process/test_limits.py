@@ -18,14 +18,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.lateness import as_if_punctual
-from tests.bed.limits import PID1, Cgroup
-from tests.bed.names import ScriptedDNS
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.process import GATE, SOURCE, Gate, Wrapper, need_root, run
-from tests.bed.sockets import Connection, Full, Server, hang
-from tests.bed.tls import TLS, Authority
-from tests.bed.world import Etc, World, resolv_conf
+from tests.helpers.lateness import as_if_punctual
+from tests.helpers.limits import PID1, Cgroup
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.process import GATE, SOURCE, Gate, Wrapper, need_root, run
+from tests.helpers.sockets import Connection, Full, Server, hang
+from tests.helpers.tls import TLS, Authority
+from tests.helpers.world import Etc, World, resolv_conf
 from tests.monitor.running import until
 
 pytestmark = pytest.mark.slow

@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from tests.bed.process import run
+from tests.helpers.process import run
 
 pytestmark = pytest.mark.slow
 

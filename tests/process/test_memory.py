@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.fixtures import Enter
-from tests.bed.limits import Cgroup
-from tests.bed.process import Finished, run
-from tests.bed.sockets import Server, answer
-from tests.bed.tls import Authority
-from tests.bed.webservers import Nginx
+from tests.helpers.fixtures import Enter
+from tests.helpers.limits import Cgroup
+from tests.helpers.process import Finished, run
+from tests.helpers.sockets import Server, answer
+from tests.helpers.tls import Authority
+from tests.helpers.webservers import Nginx
 from tests.kubernetes.objects import READY_OBJECTS, Object
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import service_precheck
-from tests.bed.process import TOOLBOX, run
+from tests.helpers.process import TOOLBOX, run
 from tests.report.test_jsonlines import events
 
 pytestmark = pytest.mark.slow

@@ -22,14 +22,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.limits import PID1
-from tests.bed.names import Reply, ScriptedDNS
-from tests.bed.process import Gate, Wrapper, run
-from tests.bed.recording import all_recordings, play
-from tests.bed.sockets import Connection, Full, Server, hang
-from tests.bed.suspending import count_hanging_gates, suspend_a_monitor
-from tests.bed.tls import Authority
-from tests.bed.world import Etc, World, resolv_conf
+from tests.helpers.limits import PID1
+from tests.helpers.names import Reply, ScriptedDNS
+from tests.helpers.process import Gate, Wrapper, run
+from tests.helpers.recording import all_recordings, play
+from tests.helpers.sockets import Connection, Full, Server, hang
+from tests.helpers.suspending import count_hanging_gates, suspend_a_monitor
+from tests.helpers.tls import Authority
+from tests.helpers.world import Etc, World, resolv_conf
 
 pytestmark = pytest.mark.slow
 

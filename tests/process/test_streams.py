@@ -17,10 +17,10 @@ import pytest
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.report.termination import MAX_LOG_BYTES, UPDATE_SECONDS, TerminationLog
-from tests.bed.lateness import as_if_punctual
-from tests.bed.process import GATE, Gate, run
-from tests.bed.sockets import Server, hang
 from tests.engine.simulated import DOWN, UP, Simulation
+from tests.helpers.lateness import as_if_punctual
+from tests.helpers.process import GATE, Gate, run
+from tests.helpers.sockets import Server, hang
 
 pytestmark = pytest.mark.slow
 

@@ -15,8 +15,8 @@ import pytest
 from service_precheck.report.jsonlines import JsonLines
 from service_precheck.report.plain import Plain
 from service_precheck.system import signals
-from tests.bed.process import Gate
-from tests.bed.sockets import Server, hang
+from tests.helpers.process import Gate
+from tests.helpers.sockets import Server, hang
 from tests.process.test_signals import SOON
 from tests.report import states
 

@@ -2,6 +2,6 @@
 
 from __future__ import annotations
 
-from tests.bed.outside import outside
+from tests.helpers.outside import outside
 
 __all__ = ["outside"]

@@ -5,8 +5,8 @@ import socket
 import ssl
 from contextlib import suppress
 
-from tests.bed.sockets import Connection, Server
-from tests.bed.tls import TLS
+from tests.helpers.sockets import Connection, Server
+from tests.helpers.tls import TLS
 from tests.protocols.mysql.test_probe import error, greeting, packet
 
 PASSWORD = "kettle-of-fish"

@@ -31,7 +31,7 @@ from kazoo.client import KazooClient
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from tests.bed.webservers import Nginx
+from tests.helpers.webservers import Nginx
 from tests.protocols.kafka.server import Kafka
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.redis.server import Redis

@@ -13,14 +13,14 @@ import pytest
 from service_precheck.engine.state import ExitStatus
 from service_precheck.library import check
 from service_precheck.targets import schemes
-from tests.bed.fixtures import Enter
-from tests.bed.names import Reply, ScriptedDNS
-from tests.bed.pages import Proxy, ScriptedHTTP, page, redirect
-from tests.bed.ports import free_port
-from tests.bed.process import run
-from tests.bed.sockets import Server, hang
-from tests.bed.tls import TLS, Authority
-from tests.bed.world import Etc, World, resolv_conf
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import Reply, ScriptedDNS
+from tests.helpers.pages import Proxy, ScriptedHTTP, page, redirect
+from tests.helpers.ports import free_port
+from tests.helpers.process import run
+from tests.helpers.sockets import Server, hang
+from tests.helpers.tls import TLS, Authority
+from tests.helpers.world import Etc, World, resolv_conf
 
 
 def is_gone(target: str) -> bool:

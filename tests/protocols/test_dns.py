@@ -13,9 +13,9 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.system import clock
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.bed.fixtures import Enter
-from tests.bed.mistakes import reports
-from tests.bed.names import Reply, ScriptedDNS
+from tests.helpers.fixtures import Enter
+from tests.helpers.mistakes import reports
+from tests.helpers.names import Reply, ScriptedDNS
 from tests.net.dns.simulated import Set
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local", "corp.example")

@@ -17,8 +17,8 @@ from service_precheck.core.errors import OperatorError
 from service_precheck.system import cleanup, signals, supervisor, threads
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import quoted
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
 
 
 @pytest.fixture(autouse=True, params=["gate", "application"])

@@ -12,10 +12,10 @@ import pytest
 from service_precheck.core.errors import OperatorError
 from service_precheck.protocols.file import MAX_JSON_BYTES, MAX_SEARCH_BYTES
 from service_precheck.targets.parsing import grammar
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
-from tests.bed.process import GATE, need_root, run
-from tests.bed.sockets import Server, say
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
+from tests.helpers.process import GATE, need_root, run
+from tests.helpers.sockets import Server, say
 
 
 def test_any_existing_path_is_ready(tmp_path: Path, ask: Ask) -> None:

@@ -14,12 +14,12 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import Group
 from service_precheck.targets.parsing.grammar import parse
-from tests.bed.asking import probe
-from tests.bed.facts import protocol_of
-from tests.bed.names import ScriptedDNS
-from tests.bed.pages import ScriptedHTTP, page, redirect
-from tests.bed.recording import all_recordings
-from tests.bed.sockets import Connection, Server
+from tests.helpers.asking import probe
+from tests.helpers.facts import protocol_of
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.pages import ScriptedHTTP, page, redirect
+from tests.helpers.recording import all_recordings
+from tests.helpers.sockets import Connection, Server
 from tests.net.dns.simulated import Set
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")

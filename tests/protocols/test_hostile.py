@@ -24,12 +24,12 @@ from service_precheck.targets import schemes
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Scheme, Target
 from service_precheck.targets.values import LINE, Wrong
-from tests.bed.asking import Ask
-from tests.bed.facts import Lie, folder_of, protocol_of
-from tests.bed.mutation import mutate
-from tests.bed.recording import all_recordings, at, play, replay, shown, steady_random
-from tests.bed.sockets import Behaviour, Connection, Server, close, flood, hang, reset, say
-from tests.bed.tls import TLS, Authority
+from tests.helpers.asking import Ask
+from tests.helpers.facts import Lie, folder_of, protocol_of
+from tests.helpers.mutation import mutate
+from tests.helpers.recording import all_recordings, at, play, replay, shown, steady_random
+from tests.helpers.sockets import Behaviour, Connection, Server, close, flood, hang, reset, say
+from tests.helpers.tls import TLS, Authority
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("one_root")]
 
@@ -319,7 +319,7 @@ def test_every_service_is_recorded(name: str) -> None:
     imports use these recordings as well.
     """
     own = [recording for recording in RECORDINGS.values() if recording.scheme.name == name]
-    command = f"python -m tests.bed.recording {folder_of(name)}"
+    command = f"python -m tests.helpers.recording {folder_of(name)}"
     # The recording of a TLS variant is derived from the recording without TLS.
     plain = scheme_of(name).plain or name
     assert own, f"{name} has no recording; run {command} '{plain}://{{place}}' HOST:PORT"

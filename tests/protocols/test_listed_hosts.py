@@ -14,11 +14,11 @@ from service_precheck.core.errors import NotReady
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns import message
 from service_precheck.net.dns.resolver import Resolver
-from tests.bed.asking import probe
-from tests.bed.fixtures import Enter
-from tests.bed.names import Reply, ScriptedDNS
-from tests.bed.process import Gate
-from tests.bed.sockets import Behaviour, Server, answer, hang
+from tests.helpers.asking import probe
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import Reply, ScriptedDNS
+from tests.helpers.process import Gate
+from tests.helpers.sockets import Behaviour, Server, answer, hang
 from tests.net.dns.simulated import Clock, Set, Zone, denial, make_resolver
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")

@@ -8,15 +8,15 @@ import pytest
 from service_precheck.targets import schemes
 from service_precheck.targets.options import proxies
 from service_precheck.targets.parsing import grammar
-from tests.bed.asking import Ask
-from tests.bed.facts import protocol_of
-from tests.bed.fixtures import Enter
-from tests.bed.pages import Proxy, ScriptedHTTP, page, redirect
-from tests.bed.ports import free_port
-from tests.bed.process import run
-from tests.bed.recording import Recording, all_recordings, play, steady_random
-from tests.bed.tinyproxy import Tinyproxy
-from tests.bed.tls import TLS, Authority
+from tests.helpers.asking import Ask
+from tests.helpers.facts import protocol_of
+from tests.helpers.fixtures import Enter
+from tests.helpers.pages import Proxy, ScriptedHTTP, page, redirect
+from tests.helpers.ports import free_port
+from tests.helpers.process import run
+from tests.helpers.recording import Recording, all_recordings, play, steady_random
+from tests.helpers.tinyproxy import Tinyproxy
+from tests.helpers.tls import TLS, Authority
 from tests.protocols.test_absence import is_gone
 
 OVER_HTTP = [name for name in schemes.BUILT_IN if protocol_of(name) in ("http", "grpc")]

@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.process import run
-from tests.bed.sockets import Behaviour, Connection, Server, answer, close, flood, hang, say
-from tests.bed.tls import TLS, Authority
+from tests.helpers.asking import Ask
+from tests.helpers.process import run
+from tests.helpers.sockets import Behaviour, Connection, Server, answer, close, flood, hang, say
+from tests.helpers.tls import TLS, Authority
 
 QUIT = answer(b"QUIT\r\n", b"221 bye\r\n")
 

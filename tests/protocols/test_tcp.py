@@ -24,11 +24,11 @@ from service_precheck.system import clock
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.bed.asking import Ask, probe, verdict_on
-from tests.bed.fixtures import Enter
-from tests.bed.names import ScriptedDNS
-from tests.bed.ports import free_port
-from tests.bed.sockets import (
+from tests.helpers.asking import Ask, probe, verdict_on
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.ports import free_port
+from tests.helpers.sockets import (
     Behaviour,
     Connection,
     Full,
@@ -42,7 +42,7 @@ from tests.bed.sockets import (
     say,
     trickle,
 )
-from tests.bed.world import HOST, NET, PORT, PROHIBITED, RESET, World
+from tests.helpers.world import HOST, NET, PORT, PROHIBITED, RESET, World
 from tests.net.dns.simulated import Clock, Set
 
 FOUR, SIX = "10.53.0.2", "fd00:53::2"

@@ -19,10 +19,10 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 from service_precheck.core.errors import OperatorError
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.bed.asking import Ask
-from tests.bed.fixtures import Enter
-from tests.bed.mistakes import reports
-from tests.bed.sockets import (
+from tests.helpers.asking import Ask
+from tests.helpers.fixtures import Enter
+from tests.helpers.mistakes import reports
+from tests.helpers.sockets import (
     Behaviour,
     Full,
     Server,
@@ -34,8 +34,8 @@ from tests.bed.sockets import (
     say,
     trickle,
 )
-from tests.bed.tls import TLS, Authority
-from tests.bed.webservers import Nginx
+from tests.helpers.tls import TLS, Authority
+from tests.helpers.webservers import Nginx
 
 TLS_1_2 = ssl.TLSVersion.TLSv1_2
 

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.fixtures import Enter
-from tests.bed.process import need_root
-from tests.bed.sockets import Connection, Server, close, hang, reset, say
-from tests.bed.webservers import Nginx
+from tests.helpers.asking import Ask
+from tests.helpers.fixtures import Enter
+from tests.helpers.process import need_root
+from tests.helpers.sockets import Connection, Server, close, hang, reset, say
+from tests.helpers.webservers import Nginx
 
 
 @pytest.mark.slow

@@ -15,8 +15,8 @@ import pytest
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus, Outcome
 from service_precheck.report.jsonlines import JsonLines
-from tests.bed.process import Gate, run
-from tests.bed.sockets import Server, hang
+from tests.helpers.process import Gate, run
+from tests.helpers.sockets import Server, hang
 from tests.report import states
 
 SCHEMA = json.loads((Path(__file__).parents[2] / "docs/schemas/events-v1.json").read_text())

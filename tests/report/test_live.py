@@ -16,9 +16,9 @@ from pathlib import Path
 import pytest
 
 from service_precheck.report.display import WRAP
-from tests.bed.lateness import as_if_punctual
-from tests.bed.process import GATE, SOURCE, Gate
-from tests.bed.sockets import Server, echo, hang
+from tests.helpers.lateness import as_if_punctual
+from tests.helpers.process import GATE, SOURCE, Gate
+from tests.helpers.sockets import Server, echo, hang
 from tests.report.screen import Screen
 
 pytestmark = pytest.mark.slow

@@ -15,9 +15,9 @@ from service_precheck.engine.state import ExitStatus, Outcome
 from service_precheck.report.plain import RECENT_SECONDS, Plain
 from service_precheck.report.words import advice, line, needs_advice, reasons, sentence
 from service_precheck.system import clock
-from tests.bed.lateness import as_if_punctual
-from tests.bed.process import PATIENT_GATE, Gate, run
-from tests.bed.sockets import Server, hang
+from tests.helpers.lateness import as_if_punctual
+from tests.helpers.process import PATIENT_GATE, Gate, run
+from tests.helpers.sockets import Server, hang
 from tests.report import states
 from tests.report.states import group, leaf, unchecked
 

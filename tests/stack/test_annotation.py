@@ -14,7 +14,7 @@ import yaml
 from service_precheck.command_line import WAIT_FOR
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.api.injection import CONTAINER
-from tests.bed.process import call
+from tests.helpers.process import call
 from tests.stack.builders import Json, applied, graph_of, release, service, with_pod, workload
 from tests.stack.test_suggest import (
     DATABASE_LIMIT,

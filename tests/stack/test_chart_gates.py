@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from service_precheck.cli import lint
-from tests.bed.process import need_cached
+from tests.helpers.process import need_cached
 from tests.stack.builders import release
 from tests.stack.charts import application, chart_with, client
 from tests.stack.inputs.trees import write

@@ -11,7 +11,7 @@ import yaml
 from service_precheck.stack.graph import drawing, show
 from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.graph.namespace import with_likely_namespace
-from tests.bed.process import TOOLBOX, call, run
+from tests.helpers.process import TOOLBOX, call, run
 from tests.stack.builders import (
     Json,
     applied,

@@ -12,7 +12,7 @@ import yaml
 
 from service_precheck.cli import graph, lint, suggest
 from service_precheck.core.errors import OperatorError
-from tests.bed.process import SOURCE, need_cached
+from tests.helpers.process import SOURCE, need_cached
 from tests.stack.inputs.trees import write
 from tests.stack.test_suggest import (
     ANONYMOUS,

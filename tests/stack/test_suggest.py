@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from service_precheck.cli import lint, suggest
-from tests.bed.process import need_cached
+from tests.helpers.process import need_cached
 
 Object = dict[str, Any]
 PASSWORD = "hunter2#@/ $x"

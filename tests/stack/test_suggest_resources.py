@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.bed.process import need_cached
+from tests.helpers.process import need_cached
 from tests.stack.inputs.trees import flux, manifest, write
 from tests.stack.sizes import CASES, COPY, SMALL, Case, cpu, gate, limit_range, quota, shop
 from tests.stack.test_suggest import Object, gates, run, suggested

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.bed.process import need_cached
+from tests.helpers.process import need_cached
 from tests.stack.test_suggest import (
     ANONYMOUS,
     DB,

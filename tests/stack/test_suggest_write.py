@@ -17,7 +17,7 @@ from service_precheck.cli import suggest, verbs
 from service_precheck.core.errors import OperatorError
 from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.repository import read_stacks
-from tests.bed.process import need_cached
+from tests.helpers.process import need_cached
 from tests.stack.inputs.trees import flux, manifest, write
 from tests.stack.test_suggest import Object, pod, server
 from tests.stack.test_suggest import run as printed

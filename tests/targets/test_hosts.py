@@ -14,8 +14,8 @@ from service_precheck.system import clock
 from service_precheck.targets import schemes
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.bed.asking import Ask
-from tests.bed.ports import free_port
+from tests.helpers.asking import Ask
+from tests.helpers.ports import free_port
 
 SEVERAL = [
     scheme.name

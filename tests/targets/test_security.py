@@ -16,9 +16,9 @@ from service_precheck.targets.options import security
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Option, Scheme, Target
 from service_precheck.targets.values import TEXT
-from tests.bed.facts import facts_of, path_of
-from tests.bed.mistakes import reports
-from tests.bed.sockets import Server, hang
+from tests.helpers.facts import facts_of, path_of
+from tests.helpers.mistakes import reports
+from tests.helpers.sockets import Server, hang
 
 
 def probe(_: Target, __: object) -> Verdict:

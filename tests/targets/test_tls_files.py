@@ -11,9 +11,9 @@ import pytest
 
 from service_precheck.targets import schemes
 from service_precheck.targets.target import Scheme
-from tests.bed.asking import Ask
-from tests.bed.sockets import Server, hang
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.sockets import Server, hang
+from tests.helpers.tls import Authority
 
 
 def of(name: str) -> Scheme:

@@ -13,8 +13,8 @@ import pytest
 
 from service_precheck.core import project
 from service_precheck.core.project import VERSION
-from tests.bed.guides import ROOT
-from tests.bed.process import need_cached
+from tests.helpers.guides import ROOT
+from tests.helpers.process import need_cached
 from tools import names
 
 pytestmark = pytest.mark.slow

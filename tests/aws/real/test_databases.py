@@ -9,10 +9,10 @@ import pytest
 
 from service_precheck.net.aws import sigv4
 from service_precheck.net.stream import Stream
-from tests.bed.asking import Ask
-from tests.bed.aws import ACCESS, SECRET, SESSION, STATIC, use
-from tests.bed.process import need_root
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.aws import ACCESS, SECRET, SESSION, STATIC, use
+from tests.helpers.process import need_root
+from tests.helpers.tls import Authority
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.real.test_logins import PermissivePam
 from tests.protocols.postgresql.server import PostgreSQL

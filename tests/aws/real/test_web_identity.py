@@ -10,10 +10,10 @@ from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 from botocore.session import Session
 
-from tests.bed.aws import use, web_identity
-from tests.bed.keycloak import Keycloak
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
+from tests.helpers.aws import use, web_identity
+from tests.helpers.keycloak import Keycloak
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
 from tests.protocols.s3.server import MinIO
 
 pytestmark = [pytest.mark.xdist_group("aws"), pytest.mark.timeout(360)]

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import yaml
 
-from tests.cluster.bed import IMAGES, Namespace, Object, gate_result, new, until
+from tests.cluster.helpers import IMAGES, Namespace, Object, gate_result, new, until
 from tools.cluster.settings import BIN
 
 CHARTS = Path(__file__).parent

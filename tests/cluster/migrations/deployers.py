@@ -11,11 +11,11 @@ from typing import Protocol
 import yaml
 
 from service_precheck.core.project import IMAGE
-from tests.bed.fixtures import Enter
-from tests.bed.guides import commands, guide
-from tests.bed.process import Gate
-from tests.cluster.bed import EXAMPLES, IMAGES, TIMEOUT_SECONDS, Namespace, until
+from tests.cluster.helpers import EXAMPLES, IMAGES, TIMEOUT_SECONDS, Namespace, until
 from tests.cluster.migrations.versions import EXAMPLE
+from tests.helpers.fixtures import Enter
+from tests.helpers.guides import commands, guide
+from tests.helpers.process import Gate
 from tools.cluster.flux import Flux
 from tools.cluster.settings import BIN, kubeconfig
 

@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from enum import Enum, auto
 
-from tests.cluster.bed import TIMEOUT_SECONDS, Namespace, Object, until
+from tests.cluster.helpers import TIMEOUT_SECONDS, Namespace, Object, until
 from tests.cluster.migrations.deployers import Deployer
 from tests.cluster.migrations.versions import EXAMPLE, FAILING, FIRST, QUICK, SLOW, TAKE_LOCK
 

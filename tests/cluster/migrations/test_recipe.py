@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.fixtures import Enter
-from tests.bed.process import TOOLBOX, run
-from tests.cluster.bed import Namespace, until
+from tests.cluster.helpers import Namespace, until
 from tests.cluster.migrations.deployers import Deployer, HelmDeployer
 from tests.cluster.migrations.story import Releases, Step
 from tests.cluster.migrations.versions import EXAMPLE, FAILING, SLOW, load_images
 from tests.cluster.test_manifests import program
+from tests.helpers.fixtures import Enter
+from tests.helpers.process import TOOLBOX, run
 
 pytestmark = [pytest.mark.timeout(900)]
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.bed.process import need
-from tests.cluster.bed import EXAMPLES, Cluster, exclusively
+from tests.cluster.helpers import EXAMPLES, Cluster, exclusively
+from tests.helpers.process import need
 from tools.cluster import images
 from tools.cluster.daemons import nodes
 from tools.cluster.settings import BIN

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import yaml
 
-from tests.bed.action import Runner
-from tests.bed.fixtures import Enter
-from tests.bed.guides import DOCS, ROOT, blocks, commands, guide
-from tests.bed.process import Gate, need
-from tests.bed.world import World
 from tests.examples.shop import APP, Shop
+from tests.helpers.action import Runner
+from tests.helpers.fixtures import Enter
+from tests.helpers.guides import DOCS, ROOT, blocks, commands, guide
+from tests.helpers.process import Gate, need
+from tests.helpers.world import World
 from tests.protocols.postgresql.server import PostgreSQL
 
 DATABASES = """

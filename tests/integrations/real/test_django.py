@@ -11,8 +11,8 @@ from urllib.parse import quote, urlencode
 
 import pytest
 
-from tests.bed.fixtures import Enter
-from tests.bed.ports import free_port
+from tests.helpers.fixtures import Enter
+from tests.helpers.ports import free_port
 from tests.integrations.django_project import DjangoProject
 from tests.monitor.running import until
 from tests.protocols.mysql.mariadb import MariaDB

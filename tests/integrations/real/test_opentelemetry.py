@@ -20,8 +20,8 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 from psycopg_pool import ConnectionPool, PoolTimeout
 
 from service_precheck.monitor import folder
-from tests.bed.ports import free_port
-from tests.bed.webservers import Nginx
+from tests.helpers.ports import free_port
+from tests.helpers.webservers import Nginx
 from tests.integrations.tracing import INSTANT, Traced
 from tests.monitor.running import until
 from tests.protocols.postgresql.server import PostgreSQL

@@ -10,8 +10,8 @@ import pytest
 
 from service_precheck.monitor.health import Health
 from service_precheck.monitor.server import PageServer
-from tests.bed.browser import chromium, console
-from tests.bed.ports import free_port
+from tests.helpers.browser import chromium, console
+from tests.helpers.ports import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

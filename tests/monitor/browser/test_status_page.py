@@ -23,10 +23,10 @@ from service_precheck.monitor.health import (
     Sample,
     Timeline,
 )
-from tests.bed.browser import console
-from tests.bed.ports import free_port
-from tests.bed.process import TOOLBOX, Gate
-from tests.bed.sockets import Server
+from tests.helpers.browser import console
+from tests.helpers.ports import free_port
+from tests.helpers.process import TOOLBOX, Gate
+from tests.helpers.sockets import Server
 from tests.report.states import group, leaf
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.ports import free_port
+from tests.helpers.ports import free_port
 from tests.monitor.replicas import Replica
 from tests.protocols.postgresql.server import PostgreSQL
 

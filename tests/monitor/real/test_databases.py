@@ -15,9 +15,9 @@ from typing import Self
 import pytest
 
 from service_precheck import Event, Monitor
-from tests.bed.fixtures import Enter
-from tests.bed.ports import free_port
-from tests.bed.sockets import Server
+from tests.helpers.fixtures import Enter
+from tests.helpers.ports import free_port
+from tests.helpers.sockets import Server
 from tests.monitor.replicas import Replica
 from tests.monitor.running import until
 from tests.protocols.postgresql.server import PostgreSQL

@@ -12,8 +12,8 @@ from tempfile import NamedTemporaryFile
 
 import pytest
 
-from tests.bed.ports import free_port
-from tests.bed.process import need_root
+from tests.helpers.ports import free_port
+from tests.helpers.process import need_root
 from tests.monitor.replicas import Replica, ready_all_the_time
 from tests.protocols.redis.server import Redis
 

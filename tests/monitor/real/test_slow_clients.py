@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.fixtures import Enter
+from tests.helpers.fixtures import Enter
 from tests.monitor.servers import Server
 
 # `/read` reads the body, and `/hang` then hangs. `/count` returns the number of requests whose

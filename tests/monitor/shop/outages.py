@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 import psycopg
 
-from tests.bed.pages import page
+from tests.helpers.pages import page
 from tests.monitor.shop.scene import PASSWORD, POLL_SECONDS, Report, Servers, Shop
 
 TIMEOUT_SECONDS = 60.0

@@ -15,9 +15,9 @@ from pathlib import Path
 from typing import Generic, NamedTuple, TypeVar
 
 from service_precheck import CallLimits
-from tests.bed.pages import ScriptedHTTP, page
-from tests.bed.ports import free_port
-from tests.bed.process import SOURCE
+from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.ports import free_port
+from tests.helpers.process import SOURCE
 from tests.monitor.replicas import Replica
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis

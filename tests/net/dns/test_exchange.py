@@ -11,12 +11,12 @@ from service_precheck.core.errors import NotReady
 from service_precheck.net.dns import message
 from service_precheck.net.dns.exchange import HEDGE_SECONDS, Servers, shown
 from service_precheck.system import clock
-from tests.bed.fixtures import Enter
-from tests.bed.names import Query, Reply, ScriptedDNS
-from tests.bed.ports import free_port
-from tests.bed.sockets import Server as Listener
-from tests.bed.sockets import close, hang
-from tests.bed.world import RESET, World
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import Query, Reply, ScriptedDNS
+from tests.helpers.ports import free_port
+from tests.helpers.sockets import Server as Listener
+from tests.helpers.sockets import close, hang
+from tests.helpers.world import RESET, World
 
 NAME = "x.example"
 

@@ -15,12 +15,12 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.system import clock
-from tests.bed.fixtures import Enter
-from tests.bed.names import Reply, ScriptedDNS
-from tests.bed.nameservers import ClusterDNS
-from tests.bed.process import run
-from tests.bed.sockets import Server, say
-from tests.bed.world import Etc, World, resolv_conf
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import Reply, ScriptedDNS
+from tests.helpers.nameservers import ClusterDNS
+from tests.helpers.process import run
+from tests.helpers.sockets import Server, say
+from tests.helpers.world import Etc, World, resolv_conf
 from tests.net.dns.simulated import Set
 
 POD = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")

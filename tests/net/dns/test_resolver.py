@@ -21,10 +21,10 @@ from service_precheck.net.dns.exchange import Server
 from service_precheck.net.dns.replicas import CONFIRMATIONS
 from service_precheck.net.dns.resolver import Found, Resolver
 from service_precheck.system import clock
-from tests.bed.fixtures import Enter
-from tests.bed.names import Reply, ScriptedDNS
-from tests.bed.ports import free_port
-from tests.bed.world import World
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import Reply, ScriptedDNS
+from tests.helpers.ports import free_port
+from tests.helpers.world import World
 from tests.net.dns import simulated
 from tests.net.dns.simulated import Set
 

@@ -15,10 +15,18 @@ from service_precheck.net.dns import message
 from service_precheck.net.dns.replicas import CONFIRMATIONS
 from service_precheck.net.dns.resolver import Found, Resolver
 from service_precheck.system import clock
-from tests.bed.fixtures import Enter
-from tests.bed.names import ScriptedDNS
-from tests.bed.nameservers import Authoritative, Bind, CoreDNS, Dnsmasq, Knot, NameServer, Unbound
-from tests.bed.process import Gate
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.nameservers import (
+    Authoritative,
+    Bind,
+    CoreDNS,
+    Dnsmasq,
+    Knot,
+    NameServer,
+    Unbound,
+)
+from tests.helpers.process import Gate
 from tests.net.dns.simulated import Set
 
 pytestmark = pytest.mark.system

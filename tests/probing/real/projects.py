@@ -18,7 +18,7 @@ from textwrap import dedent
 
 import pytest
 
-from tests.bed.process import Gate, need, need_cached
+from tests.helpers.process import Gate, need, need_cached
 from tests.probing.real.databases import BRAKE, BRAKE_TABLE, PASSWORD, ShopDatabase
 from tests.probing.real.releases import Release
 from tools.servers import maven, npm

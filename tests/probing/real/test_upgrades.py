@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.process import Gate
+from tests.helpers.process import Gate
 from tests.probing.real.databases import ShopDatabase
 from tests.probing.real.projects import (
     AlembicProject,

@@ -27,14 +27,14 @@ from typing import TYPE_CHECKING, Self
 import pika
 import pytest
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need
 
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.bed.tls import Authority
+    from tests.helpers.tls import Authority
 
 # Do not use the script in PATH, because it would use Debian's user and folders.
 PROGRAM = Path("/usr/lib/rabbitmq/bin/rabbitmq-server")
@@ -75,7 +75,7 @@ class RabbitMQ:
         if not PROGRAM.exists():
             pytest.skip(f"needs {PROGRAM} (Debian package rabbitmq-server)")
         self.port, self.tls_port, self._distribution = free_port(), free_port(), free_port()
-        self.folder = Path(tempfile.mkdtemp(prefix="bed-mq-"))
+        self.folder = Path(tempfile.mkdtemp(prefix="test-mq-"))
         try:
             self._prepare()
             self._daemon = Daemon(*self._argv(), env=self._environment()).__enter__()

@@ -11,9 +11,9 @@ from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.protocols.amqp import errors, messages
 from service_precheck.protocols.amqp.client import ServerError
 from service_precheck.targets.parsing import grammar
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
-from tests.bed.sockets import Behaviour, Connection, Server, answer, close, hang, say
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
+from tests.helpers.sockets import Behaviour, Connection, Server, answer, close, hang, say
 
 
 def start(mechanisms: str = "PLAIN", *capabilities: str) -> bytes:

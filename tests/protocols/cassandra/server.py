@@ -29,15 +29,15 @@ from cryptography.hazmat.primitives.serialization import (
     load_pem_private_key,
 )
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need
 from tools.servers import maven
 
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.bed.tls import Authority
+    from tests.helpers.tls import Authority
 
 # With these settings, a node requires a login and checks permissions. It creates the user
 # `cassandra`, whose password is `cassandra`.
@@ -118,7 +118,7 @@ class Cassandra(Daemon):
         self.port: int = seed.port if seed else free_port()
         self._storage_port: int = seed._storage_port if seed else free_port()
         self.place = f"{self.host}:{self.port}"
-        self.folder = Path(tempfile.mkdtemp(prefix="bed-cassandra-"))
+        self.folder = Path(tempfile.mkdtemp(prefix="test-cassandra-"))
         self._settings = dict(settings or {})
         self.secure_port = self._settings.get("native_transport_port_ssl")
         libs = maven.folder("cassandra") / "libs"

@@ -16,9 +16,9 @@ from service_precheck.net.fields import blob, text
 from service_precheck.protocols.cassandra import frames
 from service_precheck.protocols.cassandra.probe import MAX_PARTS
 from service_precheck.targets.parsing.grammar import parse
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
-from tests.bed.sockets import Connection, Server
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
+from tests.helpers.sockets import Connection, Server
 
 ERROR, READY, AUTHENTICATE, RESULT, CHALLENGE, SUCCESS = 0, 2, 3, 8, 14, 16
 TEXT, SET = 13, 0x22

@@ -4,8 +4,8 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.targets.parsing.grammar import parse
-from tests.bed.asking import Ask
-from tests.bed.pages import ScriptedHTTP, page
+from tests.helpers.asking import Ask
+from tests.helpers.pages import ScriptedHTTP, page
 
 START = b'{"meta": [{"name": "a"}], "data": '
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie
+from tests.helpers.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("OpenSearch 2.19", "Elasticsearch 5.6", "Elasticsearch 7.17", "Elasticsearch 8.19"),

@@ -34,7 +34,7 @@ from cryptography.hazmat.primitives.serialization import (
 from tests.protocols.elasticsearch.server import OpenSearch, installed
 
 if TYPE_CHECKING:
-    from tests.bed.tls import Authority
+    from tests.helpers.tls import Authority
 
 API = "/_plugins/_security/api"
 # The key with which the tests sign tokens.

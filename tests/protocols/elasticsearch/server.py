@@ -25,9 +25,9 @@ from typing import TYPE_CHECKING, Any, Self
 
 import pytest
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need
 from tools.servers import maven
 from tools.servers.paths import cache
 
@@ -55,7 +55,7 @@ class Node:
 
     def __enter__(self) -> Self:
         self.port, self.transport_port = free_port(), free_port()
-        self.folder = Path(tempfile.mkdtemp(prefix="bed-es-"))
+        self.folder = Path(tempfile.mkdtemp(prefix="test-es-"))
         try:
             self._daemon = Daemon(*self._argv()).__enter__()
         except BaseException:

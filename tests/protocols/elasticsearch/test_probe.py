@@ -17,10 +17,10 @@ from service_precheck.protocols.elasticsearch.client import ServerError, quoted
 from service_precheck.protocols.elasticsearch.health import check_health, check_state, check_writes
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
-from tests.bed.pages import ScriptedHTTP, later, page
-from tests.bed.tls import TLS, Authority
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
+from tests.helpers.pages import ScriptedHTTP, later, page
+from tests.helpers.tls import TLS, Authority
 from tests.net.test_http1 import read
 
 HEALTH = {

@@ -17,15 +17,15 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need, need_cached
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need, need_cached
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from types import TracebackType
 
-    from tests.bed.tls import Authority, Certificate
+    from tests.helpers.tls import Authority, Certificate
 
 OLD, NEW = "Debian's", "the newest"
 
@@ -51,7 +51,7 @@ class Etcd(Daemon):
         self.port, self._peer_port = free_port(), free_port()
         self.place = f"127.0.0.1:{self.port}"
         self.peer = f"{name}=http://127.0.0.1:{self._peer_port}"
-        self.folder = Path(tempfile.mkdtemp(prefix="bed-etcd-"))
+        self.folder = Path(tempfile.mkdtemp(prefix="test-etcd-"))
         self._secure = certificate is not None
         client = f"{'https' if self._secure else 'http'}://{self.place}"
         url = self.peer.partition("=")[2]

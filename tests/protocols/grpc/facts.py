@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie
+from tests.helpers.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("grpcio 1.85",),

@@ -19,13 +19,13 @@ from typing import TYPE_CHECKING, Any, Self
 import grpc
 from grpc_health.v1 import health, health_pb2, health_pb2_grpc
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from tests.bed.tls import Authority, Certificate
+    from tests.helpers.tls import Authority, Certificate
 
 SET = "/bed.Control/Set"
 Metadata = tuple[tuple[str, str], ...]

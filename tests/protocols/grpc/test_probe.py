@@ -16,10 +16,10 @@ from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.net import protobuf
 from service_precheck.net.protobuf import Message
 from service_precheck.targets.parsing import grammar
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
-from tests.bed.sockets import Server
-from tests.bed.tls import TLS, Authority
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
+from tests.helpers.sockets import Server
+from tests.helpers.tls import TLS, Authority
 from tests.protocols.grpc.scripted import Reply, Scripted, only, reply, status
 
 SERVING = reply(protobuf.number(1, 1))

@@ -2,6 +2,6 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts
+from tests.helpers.facts import Facts
 
 FACTS = Facts(user_alone=True, uses_path=True)

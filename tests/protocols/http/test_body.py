@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 
 from service_precheck.targets.parsing import grammar
-from tests.bed.asking import Ask
-from tests.bed.fixtures import Enter
-from tests.bed.pages import ScriptedHTTP, page, redirect
-from tests.bed.process import run
+from tests.helpers.asking import Ask
+from tests.helpers.fixtures import Enter
+from tests.helpers.pages import ScriptedHTTP, page, redirect
+from tests.helpers.process import run
 
 
 @pytest.mark.parametrize(

@@ -6,11 +6,11 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.targets.parsing import grammar
-from tests.bed.asking import Ask
-from tests.bed.fixtures import Enter
-from tests.bed.pages import ScriptedHTTP, page, redirect
-from tests.bed.process import run
-from tests.bed.webservers import Nginx
+from tests.helpers.asking import Ask
+from tests.helpers.fixtures import Enter
+from tests.helpers.pages import ScriptedHTTP, page, redirect
+from tests.helpers.process import run
+from tests.helpers.webservers import Nginx
 
 HEADERS = [
     ("Content-Type", "application/json; charset=utf-8"),

@@ -15,10 +15,10 @@ import pytest
 from service_precheck.core.errors import OperatorError
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.parsing import grammar
-from tests.bed.asking import Ask
-from tests.bed.fixtures import Enter
-from tests.bed.mistakes import reports
-from tests.bed.pages import (
+from tests.helpers.asking import Ask
+from tests.helpers.fixtures import Enter
+from tests.helpers.mistakes import reports
+from tests.helpers.pages import (
     HOLD,
     Answer,
     Proxy,
@@ -34,9 +34,9 @@ from tests.bed.pages import (
     redirect,
     slow,
 )
-from tests.bed.sockets import Behaviour, Connection, Full, Server, close, hang, reset, say
-from tests.bed.tls import TLS, Authority
-from tests.bed.webservers import Asgi, Health, Nginx
+from tests.helpers.sockets import Behaviour, Connection, Full, Server, close, hang, reset, say
+from tests.helpers.tls import TLS, Authority
+from tests.helpers.webservers import Asgi, Health, Nginx
 
 
 def another_origin(enter: Enter) -> ScriptedHTTP:

@@ -15,14 +15,14 @@ import urllib.request
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need
 
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.bed.tls import Certificate
+    from tests.helpers.tls import Certificate
 
 
 class InfluxDB(Daemon):
@@ -31,7 +31,7 @@ class InfluxDB(Daemon):
     def __init__(self, certificate: Certificate | None = None, *, logins: bool = False) -> None:
         self.address = f"127.0.0.1:{free_port()}"
         self._scheme = "http" if certificate is None else "https"
-        self._folder = Path(tempfile.mkdtemp(prefix="bed-influxdb-"))
+        self._folder = Path(tempfile.mkdtemp(prefix="test-influxdb-"))
         secure = ""
         if certificate is not None:
             secure = f"""

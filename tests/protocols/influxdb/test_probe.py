@@ -11,9 +11,9 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.targets.parsing import grammar
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
-from tests.bed.pages import ScriptedHTTP, page, redirect
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
+from tests.helpers.pages import ScriptedHTTP, page, redirect
 
 HEALTHY = page(
     200, b'{"name":"influxdb", "message":"ready for queries and writes", "status":"pass"}'

@@ -26,16 +26,16 @@ from typing import TYPE_CHECKING, Any, Self
 
 import pytest
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need
 from tests.protocols.kafka.driver import kafka
 from tools.servers import maven
 
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.bed.tls import Certificate
+    from tests.helpers.tls import Certificate
 
 # These options make the JVM start fast and use little memory.
 JAVA = ("-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
@@ -85,7 +85,7 @@ class Kafka:
         if not jars.exists():
             pytest.skip("needs Kafka (python -m tools.servers services)")
         java = need("java", "default-jre-headless")
-        self.folder = Path(tempfile.mkdtemp(prefix="bed-kafka-"))
+        self.folder = Path(tempfile.mkdtemp(prefix="test-kafka-"))
         # Kafka loads the keys of an identity provider only from URLs on this list.
         keys = self._settings.get("sasl.oauthbearer.jwks.endpoint.url", "")
         options = (*JAVA, f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={keys}")

@@ -20,11 +20,11 @@ from service_precheck.protocols.kafka.login import Connector
 from service_precheck.protocols.kafka.messages import Api
 from service_precheck.protocols.kafka.probe import MAX_FAILED_BROKERS
 from service_precheck.targets.parsing.grammar import parse
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
-from tests.bed.recording import Recording
-from tests.bed.sockets import Connection, Server, close, hang, say
-from tests.bed.tls import TLS, Authority
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
+from tests.helpers.recording import Recording
+from tests.helpers.sockets import Connection, Server, close, hang, say
+from tests.helpers.tls import TLS, Authority
 
 VERSIONS = {2: (0, 5), 3: (0, 9), 17: (0, 1), 18: (0, 3), 36: (0, 1)}
 

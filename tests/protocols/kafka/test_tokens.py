@@ -19,12 +19,12 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
-from tests.bed.asking import Ask, verdict_on
-from tests.bed.fixtures import Enter
-from tests.bed.pages import Proxy, ScriptedHTTP, later, page, redirect
-from tests.bed.ports import free_port
-from tests.bed.process import run
-from tests.bed.sockets import Server, hang
+from tests.helpers.asking import Ask, verdict_on
+from tests.helpers.fixtures import Enter
+from tests.helpers.pages import Proxy, ScriptedHTTP, later, page, redirect
+from tests.helpers.ports import free_port
+from tests.helpers.process import run
+from tests.helpers.sockets import Server, hang
 from tests.protocols.kafka.test_probe import Broker, array, metadata, string
 from tests.test_imports import loaded
 

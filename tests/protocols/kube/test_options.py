@@ -12,8 +12,8 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.protocols.kube import fields
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
 from tests.kubernetes.objects import ANY_OBJECT, READY, Object, condition
 from tests.kubernetes.scripted import ApiServer, listed
 

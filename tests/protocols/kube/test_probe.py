@@ -15,10 +15,10 @@ from service_precheck.core.errors import OperatorError
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import locate
 from service_precheck.targets.parsing.grammar import parse
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
-from tests.bed.sockets import Server, say
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
+from tests.helpers.sockets import Server, say
+from tests.helpers.tls import Authority
 from tests.kubernetes.objects import READY_OBJECTS, Changes, Object, changed, condition
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed, named, ok, status
 

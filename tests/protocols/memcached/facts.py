@@ -1,6 +1,6 @@
 """Facts about memcached, for the shared tests."""
 
-from tests.bed.facts import Facts, Lie
+from tests.helpers.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("memcached 1.6",),

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.sockets import Server, answer, close
+from tests.helpers.asking import Ask
+from tests.helpers.sockets import Server, answer, close
 
 
 @pytest.mark.parametrize(

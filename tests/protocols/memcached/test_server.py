@@ -11,12 +11,12 @@ import pytest
 
 from service_precheck import check
 from service_precheck.integrations.django.services import cache_urls
-from tests.bed.asking import Ask
-from tests.bed.daemon import Daemon
-from tests.bed.facts import check_version
-from tests.bed.ports import free_port
-from tests.bed.process import need
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.daemon import Daemon
+from tests.helpers.facts import check_version
+from tests.helpers.ports import free_port
+from tests.helpers.process import need
+from tests.helpers.tls import Authority
 
 pytestmark = pytest.mark.system
 

@@ -28,17 +28,17 @@ import pymongo
 from pymongo.errors import OperationFailure, PyMongoError
 from pymongo.read_preferences import make_read_preference, read_pref_mode_from_name
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need_cached
-from tests.bed.sockets import Connection, Server
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need_cached
+from tests.helpers.sockets import Connection, Server
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from types import TracebackType
 
-    from tests.bed.process import Wrapper
-    from tests.bed.tls import TLS, Authority
+    from tests.helpers.process import Wrapper
+    from tests.helpers.tls import TLS, Authority
 
 Document = dict[str, Any]
 Client = pymongo.MongoClient[Document]
@@ -62,7 +62,7 @@ class MongoDB(Daemon):
         demand: bool = False,
         inside: Sequence[Wrapper] = (),
     ) -> None:
-        self._folder = tempfile.TemporaryDirectory(prefix="bed-mongodb-")
+        self._folder = tempfile.TemporaryDirectory(prefix="test-mongodb-")
         folder = Path(self._folder.name)
         self.set_name = set_name
         self.port = free_port()

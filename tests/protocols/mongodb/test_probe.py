@@ -23,10 +23,10 @@ from service_precheck.protocols.mongodb.member import MAX_MEMBERS, Member
 from service_precheck.protocols.mongodb.options import Spec
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
-from tests.bed.sockets import Behaviour, Connection, Server, close, hang, reset, say
-from tests.bed.tls import TLS, Authority
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
+from tests.helpers.sockets import Behaviour, Connection, Server, close, hang, reset, say
+from tests.helpers.tls import TLS, Authority
 
 NAMES = st.text(st.characters(exclude_characters="\0", exclude_categories=["Cs"]), max_size=8)
 TEXTS = st.text(st.characters(exclude_categories=["Cs"]), max_size=20)

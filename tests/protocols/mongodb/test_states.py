@@ -12,10 +12,10 @@ from unittest import mock
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.fixtures import Enter
-from tests.bed.sockets import hang
-from tests.bed.tls import TLS, Authority
+from tests.helpers.asking import Ask
+from tests.helpers.fixtures import Enter
+from tests.helpers.sockets import hang
+from tests.helpers.tls import TLS, Authority
 from tests.protocols.mongodb.server import (
     Document,
     Member,

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.sockets import Server, answer
+from tests.helpers.asking import Ask
+from tests.helpers.sockets import Server, answer
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie
+from tests.helpers.facts import Facts, Lie
 
 _READ_ONLY = Lie(b"\x09read_only\x03OFF", b"\x09read_only\x03YES", "read-only")
 FACTS = Facts(

@@ -24,9 +24,9 @@ from typing import TYPE_CHECKING, Any, Self, cast
 
 import pymysql
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import Wrapper, need
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import Wrapper, need
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -92,7 +92,7 @@ class MariaDB:
         shutil.rmtree(self.folder)
 
     def _make_folder(self) -> Path:
-        return Path(tempfile.mkdtemp(prefix="bed-my-"))
+        return Path(tempfile.mkdtemp(prefix="test-my-"))
 
     def _install(self) -> None:
         need(self.program, self.package)

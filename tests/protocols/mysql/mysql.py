@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.process import need_root
+from tests.helpers.process import need_root
 from tests.protocols.mysql.mariadb import MariaDB
 from tools.servers import chroot
 
@@ -41,7 +41,7 @@ def _argv(*options: str) -> list[str]:
 
 def _new_folder() -> Path:
     """Create a folder for a server. It is inside the chroot in which MySQL runs."""
-    made = Path(tempfile.mkdtemp(prefix="bed-my-", dir=chroot.SID.folder / "tmp"))
+    made = Path(tempfile.mkdtemp(prefix="test-my-", dir=chroot.SID.folder / "tmp"))
     made.chmod(0o755)
     return made
 

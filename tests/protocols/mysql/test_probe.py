@@ -27,9 +27,9 @@ from service_precheck.protocols.mysql.client import Fields, Greeting, ServerErro
 from service_precheck.protocols.mysql.errors import explain, refuses_login
 from service_precheck.protocols.mysql.login import Login
 from service_precheck.targets.parsing.grammar import parse
-from tests.bed.asking import Ask
-from tests.bed.process import Gate
-from tests.bed.sockets import Connection, Server, close, say
+from tests.helpers.asking import Ask
+from tests.helpers.process import Gate
+from tests.helpers.sockets import Connection, Server, close, say
 
 KEY = rsa.generate_private_key(65537, 2048)
 PEM = KEY.public_key().public_bytes(

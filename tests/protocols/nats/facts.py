@@ -1,6 +1,6 @@
 """Facts about NATS, for the shared tests."""
 
-from tests.bed.facts import Facts, Lie
+from tests.helpers.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("NATS 2.9", "NATS 2.15"),

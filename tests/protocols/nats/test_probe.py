@@ -8,8 +8,8 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.targets.parsing.grammar import parse
-from tests.bed.asking import Ask
-from tests.bed.sockets import Connection, Server, flood, say
+from tests.helpers.asking import Ask
+from tests.helpers.sockets import Connection, Server, flood, say
 
 GREETING = b'INFO {"headers":true,"cluster":"shop"}\r\n'
 

@@ -14,9 +14,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need
 from tests.protocols.postgresql.server import PostgreSQL, hand_over, unprivileged
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ class PgBouncer:
 
     def __enter__(self) -> Self:
         self.port = free_port()
-        self.folder = Path(tempfile.mkdtemp(prefix="bed-pool-"))
+        self.folder = Path(tempfile.mkdtemp(prefix="test-pool-"))
         users = self.folder / "users.txt"
         users.write_text("".join(f'"{name}" "{word}"\n' for name, word in self._users.items()))
         ini = self.folder / "pgbouncer.ini"

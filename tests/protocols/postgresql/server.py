@@ -24,14 +24,14 @@ from typing import TYPE_CHECKING, Any, Self
 import psycopg
 import pytest
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
 
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.bed.process import Wrapper
-    from tests.bed.tls import Authority
+    from tests.helpers.process import Wrapper
+    from tests.helpers.tls import Authority
 
 NOBODY = 65534
 HBA = (
@@ -115,7 +115,7 @@ class PostgreSQL:
 
     def __enter__(self) -> Self:
         self.port = self.port or free_port()
-        self.folder = Path(tempfile.mkdtemp(prefix="bed-pg-"))
+        self.folder = Path(tempfile.mkdtemp(prefix="test-pg-"))
         self.data = self.folder / "data"
         try:
             self._install()

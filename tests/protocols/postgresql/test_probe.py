@@ -26,9 +26,9 @@ from service_precheck.protocols.postgresql.options import Spec
 from service_precheck.system import clock
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
-from tests.bed.sockets import Server, close, hang, say
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
+from tests.helpers.sockets import Server, close, hang, say
 
 
 def message(kind: bytes, body: bytes) -> bytes:

@@ -11,9 +11,9 @@ import pytest
 
 from service_precheck import check
 from service_precheck.engine.state import ExitStatus
-from tests.bed.asking import Ask
-from tests.bed.fixtures import Enter
-from tests.bed.process import Gate
+from tests.helpers.asking import Ask
+from tests.helpers.fixtures import Enter
+from tests.helpers.process import Gate
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis

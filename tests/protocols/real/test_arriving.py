@@ -2,8 +2,8 @@
 servers.
 
 Each test takes a line from the page, replaces the addresses in it, and runs both sides.
-`tests/bed/arriving.py` explains how to provide the programs that the project does not install. The
-lines for Kubernetes are in `tests/cluster`.
+`tests/helpers/arriving.py` explains how to provide the programs that the project does not install.
+The lines for Kubernetes are in `tests/cluster`.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.arriving import (
+from tests.helpers.arriving import (
     BOTH,
     NEITHER,
     ONLY_GATE,
@@ -28,11 +28,11 @@ from tests.bed.arriving import (
     for_lines,
     provided,
 )
-from tests.bed.nameservers import Bind
-from tests.bed.pages import ScriptedHTTP, page, redirect
-from tests.bed.process import need, need_root
-from tests.bed.sockets import Server, hang
-from tests.bed.world import Etc, World, resolv_conf
+from tests.helpers.nameservers import Bind
+from tests.helpers.pages import ScriptedHTTP, page, redirect
+from tests.helpers.process import need, need_root
+from tests.helpers.sockets import Server, hang
+from tests.helpers.world import Etc, World, resolv_conf
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis

@@ -22,11 +22,11 @@ import requests
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from tests.bed.asking import Ask
-from tests.bed.fixtures import Enter
-from tests.bed.process import need
-from tests.bed.sockets import Connection, Server
-from tests.bed.tls import TLS, Authority
+from tests.helpers.asking import Ask
+from tests.helpers.fixtures import Enter
+from tests.helpers.process import need
+from tests.helpers.sockets import Connection, Server
+from tests.helpers.tls import TLS, Authority
 from tests.protocols.cassandra.driver import Driver as CassandraDriver
 from tests.protocols.kafka.driver import Driver
 

@@ -11,8 +11,8 @@ import pytest
 import redis
 
 from service_precheck import OperatorError, check
-from tests.bed.sockets import Server
-from tests.bed.tls import TLS, Authority
+from tests.helpers.sockets import Server
+from tests.helpers.tls import TLS, Authority
 from tests.protocols import false_servers
 from tests.protocols.databases import java, sqlalchemy_works
 from tests.protocols.false_servers import PASSWORD, got_password

@@ -6,10 +6,10 @@ import struct
 import subprocess
 from pathlib import Path
 
-from tests.bed.asking import Ask
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need_cached, run
+from tests.helpers.asking import Ask
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need_cached, run
 from tests.protocols.real.test_others import example
 
 GGUF_STRING = 8

@@ -17,11 +17,11 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.targets.parsing import grammar
-from tests.bed.asking import Ask
-from tests.bed.daemon import Daemon
-from tests.bed.exim import exim
-from tests.bed.ports import free_port
-from tests.bed.process import PIP, need, need_cached, run
+from tests.helpers.asking import Ask
+from tests.helpers.daemon import Daemon
+from tests.helpers.exim import exim
+from tests.helpers.ports import free_port
+from tests.helpers.process import PIP, need, need_cached, run
 from tests.protocols.postgresql.server import PostgreSQL
 
 ROOT = Path(__file__).parents[3]

@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.process import Gate
+from tests.helpers.process import Gate
 from tests.protocols.stack import Stack
 
 pytestmark = [pytest.mark.xdist_group("stack"), pytest.mark.timeout(300)]

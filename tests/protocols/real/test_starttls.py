@@ -6,11 +6,11 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.exim import exim
-from tests.bed.ports import free_port
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.exim import exim
+from tests.helpers.ports import free_port
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
 
 
 def works(port: int, authority: Authority) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.bed.facts import Facts, Lie
+from tests.helpers.facts import Facts, Lie
 
 FACTS = Facts(
     tested=("Redis 7.0", "Valkey 9.1"),

@@ -29,9 +29,9 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import Wrapper, need, need_root
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import Wrapper, need, need_root
 from tools.servers import chroot
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ class Redis:
 
     def __enter__(self) -> Self:
         root = self._root()
-        self.folder = Path(tempfile.mkdtemp(prefix="bed-redis-", dir=root / "tmp"))
+        self.folder = Path(tempfile.mkdtemp(prefix="test-redis-", dir=root / "tmp"))
         own = Path("/") / self.folder.relative_to(root)
         settings = [
             "--port",
@@ -154,7 +154,7 @@ class Sentinel(Redis):
         self._settings = settings
 
     def __enter__(self) -> Self:
-        self.folder = Path(tempfile.mkdtemp(prefix="bed-sentinel-"))
+        self.folder = Path(tempfile.mkdtemp(prefix="test-sentinel-"))
         conf = self.folder / "sentinel.conf"
         lines = (
             f"port {self.port}",

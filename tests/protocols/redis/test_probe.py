@@ -20,9 +20,9 @@ from service_precheck.protocols.redis import client, errors, state
 from service_precheck.protocols.redis.client import Client, Info, ServerError
 from service_precheck.system import clock
 from service_precheck.targets.parsing import grammar
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
-from tests.bed.sockets import Behaviour, Connection, Server
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
+from tests.helpers.sockets import Behaviour, Connection, Server
 
 
 class Replies(Stream):

@@ -4,8 +4,8 @@ import pytest
 
 from service_precheck.core.errors import OperatorError
 from service_precheck.targets.parsing.grammar import parse
-from tests.bed.asking import Ask
-from tests.bed.sockets import Server, say
+from tests.helpers.asking import Ask
+from tests.helpers.sockets import Server, say
 
 OWN, PRIMARY = "kettle-of-fish", "barrel-with-eels"
 

@@ -23,14 +23,14 @@ from typing import TYPE_CHECKING
 import urllib3
 from minio import Minio, S3Error
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need_cached
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need_cached
 
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.bed.tls import Certificate
+    from tests.helpers.tls import Certificate
 
 USER, PASSWORD = "admin", "s3cret-word"
 
@@ -43,7 +43,7 @@ class Store(Daemon):
     def __init__(self, **env: str) -> None:
         self.port = free_port()
         self.place = f"127.0.0.1:{self.port}"
-        self.folder = Path(tempfile.mkdtemp(prefix="bed-s3-"))
+        self.folder = Path(tempfile.mkdtemp(prefix="test-s3-"))
         super().__init__(env={"HOME": str(self.folder)} | env)
 
     def __exit__(

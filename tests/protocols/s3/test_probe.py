@@ -14,10 +14,10 @@ from service_precheck.net.aws import sigv4
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.http1 import Location
 from service_precheck.targets.parsing import grammar
-from tests.bed.asking import Ask, probe
-from tests.bed.mistakes import reports
-from tests.bed.names import ScriptedDNS
-from tests.bed.pages import ScriptedHTTP, page
+from tests.helpers.asking import Ask, probe
+from tests.helpers.mistakes import reports
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.pages import ScriptedHTTP, page
 from tests.net.dns.simulated import Set
 
 KEYS = "app:s3cret-word@"

@@ -4,8 +4,8 @@ import ssl
 import struct
 from contextlib import suppress
 
-from tests.bed.sockets import Behaviour, Connection, hang
-from tests.bed.tls import Certificate
+from tests.helpers.sockets import Behaviour, Connection, hang
+from tests.helpers.tls import Certificate
 
 
 def refuse_service(connection: Connection) -> None:

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.process import run
+from tests.helpers.asking import Ask
+from tests.helpers.process import run
 
 pytestmark = pytest.mark.slow
 

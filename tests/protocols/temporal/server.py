@@ -11,9 +11,9 @@ from typing import Self
 
 import grpc
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need_cached
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need_cached
 
 # Temporal creates its home folder if it can. Even root cannot create this one.
 _NO_HOME = {"HOME": "/proc/no-home"}

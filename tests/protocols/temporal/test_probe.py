@@ -11,9 +11,9 @@ from service_precheck.core.errors import OperatorError
 from service_precheck.net import protobuf
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing import grammar
-from tests.bed.asking import Ask
-from tests.bed.mistakes import reports
-from tests.bed.sockets import Server
+from tests.helpers.asking import Ask
+from tests.helpers.mistakes import reports
+from tests.helpers.sockets import Server
 from tests.protocols.grpc.scripted import Reply, Scripted, reply, status
 
 SERVING = reply(protobuf.number(1, 1))

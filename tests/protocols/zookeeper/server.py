@@ -34,15 +34,15 @@ from cryptography.hazmat.primitives.serialization import (
     load_pem_private_key,
 )
 
-from tests.bed.daemon import Daemon
-from tests.bed.ports import free_port
-from tests.bed.process import need
+from tests.helpers.daemon import Daemon
+from tests.helpers.ports import free_port
+from tests.helpers.process import need
 from tools.servers import maven
 
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.bed.tls import Authority, Certificate
+    from tests.helpers.tls import Authority, Certificate
 
 JARS = ("zookeeper", "slf4j-simple", "netty-codec", "netty-resolver")
 # These options make the JVM start fast and use little memory.
@@ -97,7 +97,7 @@ class ZooKeeper(Daemon):
         self.port = port or free_port()
         self.host = host
         self.place = f"{host}:{self.port}"
-        self.folder = Path(tempfile.mkdtemp(prefix="bed-zookeeper-"))
+        self.folder = Path(tempfile.mkdtemp(prefix="test-zookeeper-"))
         self.secure_port = 0
         self._number = number
         self._peers = dict(peers or {})

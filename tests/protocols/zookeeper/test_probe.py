@@ -12,11 +12,11 @@ from service_precheck.protocols.zookeeper.client import ServerError
 from service_precheck.protocols.zookeeper.probe import znode
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.bed.asking import Ask, probe
-from tests.bed.fixtures import Enter
-from tests.bed.mistakes import reports
-from tests.bed.ports import free_port
-from tests.bed.sockets import Behaviour, Connection, Server, close, hang
+from tests.helpers.asking import Ask, probe
+from tests.helpers.fixtures import Enter
+from tests.helpers.mistakes import reports
+from tests.helpers.ports import free_port
+from tests.helpers.sockets import Behaviour, Connection, Server, close, hang
 
 SESSION = (7).to_bytes(8, "big") + (16).to_bytes(4, "big") + b"p" * 16
 

@@ -17,7 +17,7 @@ from service_precheck.core.errors import OperatorError
 from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import read_stacks
-from tests.bed.process import SOURCE, TOOLBOX, need_root, run
+from tests.helpers.process import SOURCE, TOOLBOX, need_root, run
 from tests.stack.builders import service, shell, with_pod, workload
 from tests.stack.inputs.trees import flux, read, services, write
 

@@ -18,12 +18,12 @@ from service_precheck.cli import graph
 from service_precheck.stack.inputs.helm.downloads import Downloads
 from service_precheck.stack.inputs.helm.pull import DownloadFailure, NotDownloaded
 from service_precheck.stack.inputs.helm.requests import RemoteChart
-from tests.bed.fixtures import Enter
-from tests.bed.ports import free_port
-from tests.bed.process import need_cached
-from tests.bed.registry import oci_registry
-from tests.bed.tls import Authority
-from tests.bed.webservers import Nginx
+from tests.helpers.fixtures import Enter
+from tests.helpers.ports import free_port
+from tests.helpers.process import need_cached
+from tests.helpers.registry import oci_registry
+from tests.helpers.tls import Authority
+from tests.helpers.webservers import Nginx
 from tests.stack.builders import release
 from tests.stack.inputs.trees import manifest, write
 from tools.cluster.flux import tar_gz

@@ -16,7 +16,7 @@ from service_precheck.cli import graph, lint, suggest
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.helm.downloads import Downloads
 from service_precheck.stack.inputs.repository import read_stacks
-from tests.bed.process import need_cached
+from tests.helpers.process import need_cached
 from tests.stack.builders import service, shell, with_pod, workload
 from tests.stack.inputs.trees import flux, manifest, read, services
 

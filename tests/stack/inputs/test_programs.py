@@ -14,7 +14,7 @@ import pytest
 from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.model.objects.configs import ConfigMap
 from service_precheck.system import programs
-from tests.bed.process import TOOLBOX, Gate, need_cached, run
+from tests.helpers.process import TOOLBOX, Gate, need_cached, run
 from tests.stack.builders import service, with_pod, workload
 from tests.stack.inputs.helm.charts import chart
 from tests.stack.inputs.trees import read, write

@@ -10,7 +10,7 @@ import pytest
 from service_precheck.cli import lint
 from service_precheck.core.errors import OperatorError
 from service_precheck.stack.inputs.gaps import Unseen
-from tests.bed.process import call
+from tests.helpers.process import call
 from tests.stack.builders import service, workload
 from tests.stack.inputs.helm.charts import SOURCES, helm_release
 from tests.stack.inputs.trees import flux, manifest, read, services, write

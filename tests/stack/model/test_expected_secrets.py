@@ -11,7 +11,7 @@ from service_precheck.stack.model.api.unknown import MARK
 from service_precheck.stack.model.needs.edges import needs
 from service_precheck.stack.model.objects.configs import Secret
 from service_precheck.stack.model.objects.stack import Stack
-from tests.bed.process import need_cached
+from tests.helpers.process import need_cached
 from tests.stack.builders import Json, graph_of, service, shell, with_pod, workload
 from tests.stack.inputs.trees import flux, manifest, read
 from tests.stack.model.test_operators import OPERATORS, key

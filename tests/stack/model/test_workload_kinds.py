@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.stack.model.objects import workload_kinds
-from tests.bed.process import run
+from tests.helpers.process import run
 from tests.stack.builders import Json, service, shell, with_pod, workload
 
 pytestmark = pytest.mark.slow

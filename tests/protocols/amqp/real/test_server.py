@@ -15,11 +15,11 @@ import pika
 import pika.exceptions
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.facts import check_version
-from tests.bed.opening import opened
-from tests.bed.process import Gate, run
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.facts import check_version
+from tests.helpers.opening import opened
+from tests.helpers.process import Gate, run
+from tests.helpers.tls import Authority
 from tests.protocols.amqp.server import RabbitMQ
 
 pytestmark = pytest.mark.xdist_group("amqp")

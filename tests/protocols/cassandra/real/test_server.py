@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.verdict import Verdict
-from tests.bed.asking import Ask
-from tests.bed.facts import check_version
-from tests.bed.opening import opened
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.facts import check_version
+from tests.helpers.opening import opened
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
 from tests.protocols.cassandra.driver import Driver
 from tests.protocols.cassandra.server import ADMIN, LOGINS, Cassandra, encryption
 

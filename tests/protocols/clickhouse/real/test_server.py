@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.clickhouse import PASSWORD, ClickHouse
-from tests.bed.facts import check_version
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.clickhouse import PASSWORD, ClickHouse
+from tests.helpers.facts import check_version
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
 
 
 @pytest.fixture(scope="module")

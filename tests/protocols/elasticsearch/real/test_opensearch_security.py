@@ -16,12 +16,12 @@ from typing import Any
 import opensearchpy
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.facts import check_version
-from tests.bed.fixtures import Enter
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
-from tests.bed.webservers import Nginx
+from tests.helpers.asking import Ask
+from tests.helpers.facts import check_version
+from tests.helpers.fixtures import Enter
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
+from tests.helpers.webservers import Nginx
 from tests.protocols.elasticsearch.opensearch_security import SecuredOpenSearch
 
 pytestmark = [pytest.mark.xdist_group("opensearch-security"), pytest.mark.timeout(300)]

@@ -13,14 +13,14 @@ from typing import Any
 import opensearchpy
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.facts import check_version
-from tests.bed.fixtures import Enter
-from tests.bed.opening import opened
-from tests.bed.ports import free_port
-from tests.bed.process import Gate, run
-from tests.bed.tls import Authority
-from tests.bed.webservers import Nginx
+from tests.helpers.asking import Ask
+from tests.helpers.facts import check_version
+from tests.helpers.fixtures import Enter
+from tests.helpers.opening import opened
+from tests.helpers.ports import free_port
+from tests.helpers.process import Gate, run
+from tests.helpers.tls import Authority
+from tests.helpers.webservers import Nginx
 from tests.protocols.elasticsearch.server import (
     Elasticsearch5,
     Elasticsearch7,

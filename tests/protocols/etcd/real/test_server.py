@@ -14,12 +14,12 @@ import grpc
 import pytest
 
 from service_precheck.net import protobuf
-from tests.bed.asking import Ask
-from tests.bed.facts import check_version
-from tests.bed.fixtures import Enter
-from tests.bed.opening import opened
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.facts import check_version
+from tests.helpers.fixtures import Enter
+from tests.helpers.opening import opened
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
 from tests.protocols.etcd.server import NEW, OLD, Etcd, EtcdCluster
 from tests.protocols.grpc.server import GrpcServer, call
 

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.keycloak import Keycloak
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.keycloak import Keycloak
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
 from tests.protocols.kafka.driver import Driver, Token
 from tests.protocols.kafka.server import Kafka, keystore
 

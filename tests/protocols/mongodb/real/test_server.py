@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.facts import check_version
-from tests.bed.opening import opened
-from tests.bed.process import Gate
-from tests.bed.sockets import Server, close
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.facts import check_version
+from tests.helpers.opening import opened
+from tests.helpers.process import Gate
+from tests.helpers.sockets import Server, close
+from tests.helpers.tls import Authority
 from tests.protocols.mongodb.server import MongoDB, client, writes
 
 pytestmark = pytest.mark.xdist_group("mongodb")

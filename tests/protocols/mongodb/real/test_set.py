@@ -10,14 +10,14 @@ from collections.abc import Callable, Iterator
 import pytest
 from pymongo.errors import OperationFailure, PyMongoError
 
-from tests.bed.asking import Ask
-from tests.bed.daemon import Daemon
-from tests.bed.fixtures import Enter
-from tests.bed.opening import opened
-from tests.bed.ports import free_port
-from tests.bed.process import Gate, need_cached
-from tests.bed.sockets import Behaviour, Connection, Server
-from tests.bed.world import World
+from tests.helpers.asking import Ask
+from tests.helpers.daemon import Daemon
+from tests.helpers.fixtures import Enter
+from tests.helpers.opening import opened
+from tests.helpers.ports import free_port
+from tests.helpers.process import Gate, need_cached
+from tests.helpers.sockets import Behaviour, Connection, Server
+from tests.helpers.world import World
 from tests.protocols.mongodb.server import MongoDB, client, initiate, reads, writes
 
 pytestmark = pytest.mark.xdist_group("mongodb")

@@ -10,13 +10,13 @@ import pytest
 from paho.mqtt.client import Client
 from paho.mqtt.enums import CallbackAPIVersion
 
-from tests.bed.asking import Ask
-from tests.bed.brokers import PASSWORD, USER, Mosquitto
-from tests.bed.facts import check_version
-from tests.bed.fixtures import Enter
-from tests.bed.opening import opened
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.brokers import PASSWORD, USER, Mosquitto
+from tests.helpers.facts import check_version
+from tests.helpers.fixtures import Enter
+from tests.helpers.opening import opened
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
 
 
 @contextmanager

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.tls import Authority
 from tests.protocols.databases import PASSWORD, java, opens, sqlalchemy_works
 from tests.protocols.mysql.mariadb import MariaDB
 

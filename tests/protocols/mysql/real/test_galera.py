@@ -10,9 +10,9 @@ from typing import Any
 import pymysql
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.ports import free_port
-from tests.bed.process import Gate
+from tests.helpers.asking import Ask
+from tests.helpers.ports import free_port
+from tests.helpers.process import Gate
 from tests.protocols.mysql.checks import ACCOUNTS, inserts, not_ready, until
 from tests.protocols.mysql.mariadb import MariaDB
 

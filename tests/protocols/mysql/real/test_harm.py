@@ -13,10 +13,10 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from service_precheck.core.verdict import Verdict
-from tests.bed.asking import Ask
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
-from tests.bed.world import Etc, World
+from tests.helpers.asking import Ask
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
+from tests.helpers.world import Etc, World
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import Hosts, MySQL
 

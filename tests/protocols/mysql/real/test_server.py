@@ -14,11 +14,11 @@ import pymysql
 import pytest
 
 from service_precheck.targets.options.security import USER_ALONE
-from tests.bed.asking import Ask
-from tests.bed.facts import check_version
-from tests.bed.fixtures import Enter
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.facts import check_version
+from tests.helpers.fixtures import Enter
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
 from tests.protocols.mysql.checks import not_ready
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import MySQL

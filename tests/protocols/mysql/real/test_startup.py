@@ -16,10 +16,10 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.daemon import Daemon
-from tests.bed.opening import opened
-from tests.bed.process import Gate
+from tests.helpers.asking import Ask
+from tests.helpers.daemon import Daemon
+from tests.helpers.opening import opened
+from tests.helpers.process import Gate
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import MySQL
 

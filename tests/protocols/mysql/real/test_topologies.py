@@ -12,8 +12,8 @@ from functools import partial
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.process import Gate
+from tests.helpers.asking import Ask
+from tests.helpers.process import Gate
 from tests.protocols.mysql.checks import ACCOUNTS, inserts, not_ready, until
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import MySQL

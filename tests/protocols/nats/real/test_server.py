@@ -16,14 +16,14 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from nats.aio.client import Client
 from nats.js import JetStreamContext
 
-from tests.bed.asking import Ask
-from tests.bed.brokers import JETSTREAM, LOGIN, PASSWORD, USER, Nats, nats_cluster
-from tests.bed.facts import check_version
-from tests.bed.fixtures import Enter
-from tests.bed.opening import opened
-from tests.bed.ports import free_port
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.brokers import JETSTREAM, LOGIN, PASSWORD, USER, Nats, nats_cluster
+from tests.helpers.facts import check_version
+from tests.helpers.fixtures import Enter
+from tests.helpers.opening import opened
+from tests.helpers.ports import free_port
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
 
 Start = Callable[..., Nats]
 Action = Callable[[JetStreamContext], Awaitable[object]]

@@ -15,10 +15,10 @@ import pytest
 
 from service_precheck.targets.options.security import USER_ALONE
 from service_precheck.targets.target import MAX_UNMASKED_LENGTH
-from tests.bed.asking import Ask
-from tests.bed.process import Gate, need
-from tests.bed.sockets import Server, hang, say
-from tests.bed.tls import TLS, Authority
+from tests.helpers.asking import Ask
+from tests.helpers.process import Gate, need
+from tests.helpers.sockets import Server, hang, say
+from tests.helpers.tls import TLS, Authority
 from tests.protocols.false_servers import relay_to_postgresql
 from tests.protocols.postgresql.server import HBA, PostgreSQL, works
 from tests.stack.test_suggest import gates, pod, suggested

@@ -10,10 +10,10 @@ from collections.abc import Callable, Iterator
 import psycopg
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.facts import check_version
-from tests.bed.ports import free_port
-from tests.bed.process import Gate
+from tests.helpers.asking import Ask
+from tests.helpers.facts import check_version
+from tests.helpers.ports import free_port
+from tests.helpers.process import Gate
 from tests.protocols.postgresql.pgbouncer import PgBouncer
 from tests.protocols.postgresql.server import PostgreSQL, program, works
 

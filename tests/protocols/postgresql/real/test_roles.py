@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.process import Gate
+from tests.helpers.asking import Ask
+from tests.helpers.process import Gate
 from tests.protocols.postgresql.server import PostgreSQL, works
 
 pytestmark = pytest.mark.xdist_group("postgresql")

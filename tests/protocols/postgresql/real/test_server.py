@@ -15,10 +15,10 @@ from collections.abc import Iterator
 import psycopg
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.facts import check_version
-from tests.bed.process import TOOLBOX, run
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.facts import check_version
+from tests.helpers.process import TOOLBOX, run
+from tests.helpers.tls import Authority
 from tests.protocols.postgresql.server import PostgreSQL, program, works
 
 pytestmark = pytest.mark.xdist_group("postgresql")

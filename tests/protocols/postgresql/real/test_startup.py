@@ -15,9 +15,9 @@ from service_precheck.protocols.postgresql import probe
 from service_precheck.system import clock
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.bed.asking import Ask, verdict_on
-from tests.bed.opening import opened
-from tests.bed.process import Gate
+from tests.helpers.asking import Ask, verdict_on
+from tests.helpers.opening import opened
+from tests.helpers.process import Gate
 from tests.protocols.postgresql.server import PostgreSQL, works
 
 pytestmark = pytest.mark.xdist_group("postgresql")

@@ -15,14 +15,14 @@ import pytest
 import redis
 
 from service_precheck.targets.options.security import USER_ALONE
-from tests.bed.asking import Ask
-from tests.bed.facts import check_version
-from tests.bed.fixtures import Enter
-from tests.bed.opening import opened
-from tests.bed.ports import free_port
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
-from tests.bed.world import World
+from tests.helpers.asking import Ask
+from tests.helpers.facts import check_version
+from tests.helpers.fixtures import Enter
+from tests.helpers.opening import opened
+from tests.helpers.ports import free_port
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
+from tests.helpers.world import World
 from tests.protocols.redis.server import Redis, Valkey
 
 pytestmark = pytest.mark.xdist_group("redis")

@@ -15,12 +15,12 @@ from redis.exceptions import RedisClusterException
 from redis.retry import Retry
 from redis.sentinel import Sentinel as SentinelClient
 
-from tests.bed.asking import Ask
-from tests.bed.fixtures import Enter
-from tests.bed.opening import opened
-from tests.bed.ports import free_port
-from tests.bed.process import Gate
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.fixtures import Enter
+from tests.helpers.opening import opened
+from tests.helpers.ports import free_port
+from tests.helpers.process import Gate
+from tests.helpers.tls import Authority
 from tests.protocols.redis.real.test_server import BOTH, rights, works, writes
 from tests.protocols.redis.server import NAME, Redis, Sentinel, Valkey, cluster
 

@@ -22,15 +22,15 @@ from minio.credentials.providers import AssumeRoleProvider, StaticProvider
 from service_precheck.net.attempt import Shared
 from service_precheck.net.aws import sigv4
 from service_precheck.net.dns.resolver import Resolver
-from tests.bed.asking import Ask, probe
-from tests.bed.daemon import Daemon
-from tests.bed.facts import check_version
-from tests.bed.fixtures import Enter
-from tests.bed.names import ScriptedDNS
-from tests.bed.opening import opened
-from tests.bed.process import Gate, need_cached, run
-from tests.bed.tls import Authority
-from tests.bed.world import World
+from tests.helpers.asking import Ask, probe
+from tests.helpers.daemon import Daemon
+from tests.helpers.facts import check_version
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.opening import opened
+from tests.helpers.process import Gate, need_cached, run
+from tests.helpers.tls import Authority
+from tests.helpers.world import World
 from tests.net.dns.simulated import Set
 from tests.protocols.s3.server import PASSWORD, USER, MinIO, SeaweedFS, Store
 

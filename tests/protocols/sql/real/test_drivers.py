@@ -6,11 +6,11 @@ from queue import Queue
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.ports import free_port
-from tests.bed.process import Gate, run
-from tests.bed.sockets import Connection, Server, hang
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.ports import free_port
+from tests.helpers.process import Gate, run
+from tests.helpers.sockets import Connection, Server, hang
+from tests.helpers.tls import Authority
 from tests.protocols.sql.scripted import refuse_login, refuse_service, sql_server
 
 MSSQL = "mssql+pymssql://app:canary@{}/shop"

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.asking import Ask
-from tests.bed.firebird import PASSWORD, Firebird
-from tests.bed.process import Gate, run
+from tests.helpers.asking import Ask
+from tests.helpers.firebird import PASSWORD, Firebird
+from tests.helpers.process import Gate, run
 
 
 @pytest.fixture(scope="module")

@@ -13,14 +13,14 @@ from pathlib import Path
 import pytest
 
 from service_precheck.net import protobuf
-from tests.bed.asking import Ask
-from tests.bed.daemon import Daemon
-from tests.bed.facts import check_version
-from tests.bed.fixtures import Enter
-from tests.bed.opening import opened
-from tests.bed.ports import free_port
-from tests.bed.process import Gate, need
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask
+from tests.helpers.daemon import Daemon
+from tests.helpers.facts import check_version
+from tests.helpers.fixtures import Enter
+from tests.helpers.opening import opened
+from tests.helpers.ports import free_port
+from tests.helpers.process import Gate, need
+from tests.helpers.tls import Authority
 from tests.protocols.temporal.server import Temporal
 
 pytestmark = pytest.mark.xdist_group("temporal")

@@ -19,14 +19,14 @@ from kazoo.security import make_digest_acl
 
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
-from tests.bed.asking import Ask, probe
-from tests.bed.facts import check_version
-from tests.bed.fixtures import Enter
-from tests.bed.names import ScriptedDNS
-from tests.bed.opening import opened
-from tests.bed.process import Gate
-from tests.bed.sockets import Connection, Server
-from tests.bed.tls import Authority
+from tests.helpers.asking import Ask, probe
+from tests.helpers.facts import check_version
+from tests.helpers.fixtures import Enter
+from tests.helpers.names import ScriptedDNS
+from tests.helpers.opening import opened
+from tests.helpers.process import Gate
+from tests.helpers.sockets import Connection, Server
+from tests.helpers.tls import Authority
 from tests.net.dns.simulated import Set
 from tests.protocols.zookeeper.server import Ensemble, ZooKeeper, later_release
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bed.process import need_cached
+from tests.helpers.process import need_cached
 
 
 @pytest.fixture(autouse=True)

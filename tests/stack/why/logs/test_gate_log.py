@@ -15,9 +15,9 @@ from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.clients.causes import meaning
 from service_precheck.stack.why.logs import gate_log
 from service_precheck.stack.why.logs.gate_log import GateLine
-from tests.bed.ports import free_port
-from tests.bed.process import run
-from tests.bed.sockets import Server, hang
+from tests.helpers.ports import free_port
+from tests.helpers.process import run
+from tests.helpers.sockets import Server, hang
 from tests.report import states
 from tests.report.test_plain import written
 from tests.stack.why.asking import Fault, ask, expect
