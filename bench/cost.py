@@ -83,7 +83,7 @@ def cases(
     """Start a ready target of each kind. Yield the title and the command lines."""
     with contextlib.ExitStack() as stack:
         scene = stack.enter_context(pod())
-        ports = stack.enter_context(Ports(scene.world, 1))
+        ports = stack.enter_context(Ports(scene.netns, 1))
         ports.open(0)
         scene.publish(READY_NAME)
         authority = stack.enter_context(Authority())
@@ -92,7 +92,7 @@ def cases(
                 "location = /healthz { return 200 ok; }",
                 certificate=authority.issue(HOST),
                 host=HOST,
-                place=scene.world,
+                place=scene.netns,
             )
         )
         roots = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="bench-roots-")))
@@ -142,7 +142,7 @@ def limits(field: Field, *, quick: bool) -> Iterator[Row]:
     """Measure how long programs take to find an open port and exit, with a CPU limit of 100m."""
     rivals = field.of(PORT, GATE, WAIT4X, WAIT_FOR_IT)
     times: dict[str, list[float]] = {name: [] for name in rivals}
-    with pod() as scene, Ports(scene.world, 1) as ports:
+    with pod() as scene, Ports(scene.netns, 1) as ports:
         ports.open(0)
         for name, command in list(rivals.items()) * (3 if quick else 9):
             # Start each program in a new control group. In a shared group, the CPU time of one

@@ -71,7 +71,7 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
     with contextlib.ExitStack() as stack:
         scene = stack.enter_context(pod())
         count = len(short) + len(middle) + len(long)
-        ports = stack.enter_context(Ports(scene.world, count))
+        ports = stack.enter_context(Ports(scene.netns, count))
         steps: Steps = []
         # The launcher notices no exit while it starts programs, so few programs must start at once.
         for place, after in enumerate([*long, *middle, *short]):
@@ -160,7 +160,7 @@ def queries(field: Field, *, quick: bool) -> Iterator[Row]:
         field.set_up()
         waiting = []
         for rival, scene in scenes.items():
-            ports = stack.enter_context(Ports(scene.world, COPIES))
+            ports = stack.enter_context(Ports(scene.netns, COPIES))
             on_names = [
                 scene.launcher.start(command(name))
                 for command in field.of(NAME, rival).values()

@@ -29,7 +29,7 @@ def many(field: Field, *, quick: bool) -> Iterator[Row]:
         for turn in range(rounds):
             times = opening_times(count, turn, rounds)
             for rival, command in rivals.items():
-                with pod() as scene, Ports(scene.world, count) as ports:
+                with pod() as scene, Ports(scene.netns, count) as ports:
                     targets = [ports.address(index) for index in range(count)]
                     up, seen, run = _run_round(scene, ports, command(*targets), times)
                     late[rival].append((run.ended - up) * MILLI)
@@ -64,7 +64,7 @@ def closed(field: Field, *, quick: bool) -> Row:
     rounds, seconds, count = 1 if quick else 5, 10, 100
     rivals = field.of(PORT, GATE, WAIT4X)
     spent: dict[str, list[float]] = {rival: [] for rival in rivals}
-    with pod() as scene, Ports(scene.world, count) as ports:
+    with pod() as scene, Ports(scene.netns, count) as ports:
         targets = [ports.address(index) for index in range(count)]
         for _ in range(rounds):
             runs = {

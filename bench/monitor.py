@@ -25,8 +25,8 @@ from bench.results import MILLI, Goal, Row
 from bench.rivals import BLACKBOX, GATE, HEALTH_CHECK, PACKAGE, WATCH, Field
 from bench.scene import HOST, SILENT, Ports
 from bench.services import PASSWORD, SCRAM
+from tests.helpers.netns import NetworkNamespace, Pod
 from tests.helpers.ports import free_port
-from tests.helpers.world import Pod, World
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 
@@ -96,20 +96,20 @@ class Scene:
     """All programs, by name, and the servers that they watch."""
 
     def __init__(self, field: Field, stack: contextlib.ExitStack) -> None:
-        self.world = stack.enter_context(World(HOST, SILENT))
-        self.ports = stack.enter_context(Ports(self.world, MANY))
-        self.silent = stack.enter_context(Ports(self.world, 1, SILENT))
+        self.netns = stack.enter_context(NetworkNamespace(HOST, SILENT))
+        self.ports = stack.enter_context(Ports(self.netns, MANY))
+        self.silent = stack.enter_context(Ports(self.netns, 1, SILENT))
         for ports in (self.ports, self.silent):
             for index in range(len(ports.ports)):
                 ports.open(index)
         settings = "log_connections = on", "log_statement = all", "log_line_prefix = '%d '"
         self.postgres = stack.enter_context(
-            PostgreSQL(*settings, "max_connections = 60", hba=SCRAM, inside=(self.world,))
+            PostgreSQL(*settings, "max_connections = 60", hba=SCRAM, inside=(self.netns,))
         )
         self.postgres.sql(f"CREATE USER app PASSWORD '{PASSWORD}'")
-        self.redis = stack.enter_context(Redis(inside=(self.world,)))
+        self.redis = stack.enter_context(Redis(inside=(self.netns,)))
         # The processes of an application find each other in its pod's /dev/shm.
-        self._launcher = stack.enter_context(Launcher(self.world, stack.enter_context(Pod())))
+        self._launcher = stack.enter_context(Launcher(self.netns, stack.enter_context(Pod())))
         commands = field.of(WATCH, GATE, BLACKBOX)
         self.few = {name: self._watch(name, commands[name], FEW) for name in commands}
         self.many = {name: self._watch(name, commands[name], MANY) for name in commands}
@@ -193,15 +193,15 @@ def monitor(field: Field, *, quick: bool) -> Iterator[Row]:  # noqa: ARG001 it a
     """Measure programs that watch ports, and applications that watch their own servers."""
     with contextlib.ExitStack() as stack:
         scene = Scene(field, stack)
-        scene.world.inside(scene.wait)
+        scene.netns.inside(scene.wait)
         # The first probes follow each other more quickly than later ones.
         time.sleep(INTERVAL_SECONDS)
         before = scene.logged()
-        cpu = scene.world.inside(lambda: spent(scene.programs()))
+        cpu = scene.netns.inside(lambda: spent(scene.programs()))
         after = scene.logged()
         memory = {program: program.memory() for program in scene.programs()}
-        noticed = scene.world.inside(lambda: notice(scene))
-        silence = scene.world.inside(lambda: in_silence(scene))
+        noticed = scene.netns.inside(lambda: notice(scene))
+        silence = scene.netns.inside(lambda: in_silence(scene))
     for count, programs in ((FEW, scene.few), (MANY, scene.many)):
         yield Row(
             f"monitor/memory-{count}",
@@ -317,7 +317,7 @@ def in_silence(scene: Scene) -> dict[str, list[float]]:
             time.sleep(0.2)
         return times
 
-    scene.world.drop(SILENT)
+    scene.netns.drop(SILENT)
     scene.postgres.pause()
     watching = [*scene.few.items(), *((name, app) for name, app in scene.apps.items() if app.pages)]
     found: dict[str, list[float]] = {}

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Self
 
 from tests.helpers.names import ScriptedDNS
-from tests.helpers.world import Etc, World, resolv_conf
+from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
 
 from .launch import Failed, Launcher
 
@@ -27,8 +27,8 @@ ADDRESS = "10.96.0.7"
 class Pod:
     """A network with a DNS server, the files of a pod, and a launcher inside."""
 
-    def __init__(self, world: World, dns: ScriptedDNS, launcher: Launcher) -> None:
-        self.world = world
+    def __init__(self, netns: NetworkNamespace, dns: ScriptedDNS, launcher: Launcher) -> None:
+        self.netns = netns
         self.dns = dns
         self.launcher = launcher
 
@@ -49,12 +49,12 @@ def pod(*, servers: Sequence[str] = (RESOLVER,), resolver: str = RESOLVER) -> It
     The scripted DNS server has the address `resolver`.
     """
     with (
-        World(RESOLVER, DEAD, UPSTREAM, HOST, SILENT) as world,
-        ScriptedDNS(host=resolver, port=53, place=world) as dns,
+        NetworkNamespace(RESOLVER, DEAD, UPSTREAM, HOST, SILENT) as netns,
+        ScriptedDNS(host=resolver, port=53, place=netns) as dns,
         Etc(resolv_conf(*servers, search=SEARCH, options=OPTIONS)) as etc,
-        Launcher(world, etc) as launcher,
+        Launcher(netns, etc) as launcher,
     ):
-        yield Pod(world, dns, launcher)
+        yield Pod(netns, dns, launcher)
 
 
 class Ports:
@@ -63,9 +63,9 @@ class Ports:
     After that, the kernel accepts connections.
     """
 
-    def __init__(self, world: World, count: int, host: str = HOST) -> None:
+    def __init__(self, netns: NetworkNamespace, count: int, host: str = HOST) -> None:
         self.host = host
-        self._sockets = world.inside(lambda: [self._bound(host) for _ in range(count)])
+        self._sockets = netns.inside(lambda: [self._bound(host) for _ in range(count)])
         self.ports: list[int] = [sock.getsockname()[1] for sock in self._sockets]
 
     @staticmethod

@@ -31,11 +31,11 @@ def sigterm(field: Field, *, quick: bool) -> Iterator[Row]:
     rounds = 8 if quick else 40
     with (
         pod() as scene,
-        Ports(scene.world, 1) as ports,
-        Server(hang, host=HOST, place=scene.world) as hanging,
+        Ports(scene.netns, 1) as ports,
+        Server(hang, host=HOST, place=scene.netns) as hanging,
         Authority() as authority,
     ):
-        scene.world.drop(SILENT)
+        scene.netns.drop(SILENT)
         closed, silent = ports.address(0), f"{SILENT}:80"
         many = [f"{SILENT}:{1000 + place}" for place in range(1000)]
         # The image contains no other program that waits.
@@ -54,14 +54,14 @@ def sigterm(field: Field, *, quick: bool) -> Iterator[Row]:
         ]
         for text, rivals in phases:
             yield _phase(scene, text, rivals, rounds if "thousand" not in text else rounds // 4)
-        scene.world.drop(RESOLVER)
+        scene.netns.drop(RESOLVER)
         named = words(NAME, "db-0.db.shop")
         yield _phase(scene, "while the program waits for a silent DNS server", named, rounds)
         ask = field.of(PORT, GATE)[GATE]
         spoken: list[float] = []
         for recording in all_recordings():
             behaviour = _drawled(recording, shown(authority))
-            with Server(behaviour, host=HOST, place=scene.world) as service:
+            with Server(behaviour, host=HOST, place=scene.netns) as service:
                 rivals = {GATE: ask(at(recording.target, service.address, authority))}
                 spoken += _taken(scene, recording.name, rivals, rounds // 4)[GATE]
         yield _row("while a service replies one byte at a time", {GATE: spoken})

@@ -28,9 +28,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.helpers.names import ScriptedDNS
+from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
 from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.process import Gate
-from tests.helpers.world import Etc, World, resolv_conf
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.redis.server import Redis
 from tests.report.screen import Screen
@@ -95,17 +95,17 @@ def main() -> int:
 
 
 @contextlib.contextmanager
-def stack() -> Iterator[tuple[tuple[World, Etc], Steps]]:
+def stack() -> Iterator[tuple[tuple[NetworkNamespace, Etc], Steps]]:
     """Prepare the servers.
 
     Yield the gate's environment, and the steps that make the servers ready.
     """
     with (
-        World(DNS, DATABASE, CACHE, WEB) as world,
-        ScriptedDNS(host=DNS, port=53, place=world) as names,
-        ScriptedHTTP(host=WEB, port=80, place=world) as web,
-        Redis("--bind", CACHE, "--protected-mode", "no", port=6379, inside=(world,)) as cache,
-        MariaDB("--port=3306", "--read-only", host=DATABASE, inside=(world,)) as database,
+        NetworkNamespace(DNS, DATABASE, CACHE, WEB) as netns,
+        ScriptedDNS(host=DNS, port=53, place=netns) as names,
+        ScriptedHTTP(host=WEB, port=80, place=netns) as web,
+        Redis("--bind", CACHE, "--protected-mode", "no", port=6379, inside=(netns,)) as cache,
+        MariaDB("--port=3306", "--read-only", host=DATABASE, inside=(netns,)) as database,
         Etc(resolv_conf(DNS)) as etc,
     ):
         names.negative_ttl = 1
@@ -116,7 +116,7 @@ def stack() -> Iterator[tuple[tuple[World, Etc], Steps]]:
         database.stop()
         cache.stop()
         yield (
-            (world, etc),
+            (netns, etc),
             (
                 (1.5, cache.start),
                 (3.0, database.launch),
@@ -127,7 +127,7 @@ def stack() -> Iterator[tuple[tuple[World, Etc], Steps]]:
         )
 
 
-def record(inside: tuple[World, Etc], steps: Steps) -> Recording:
+def record(inside: tuple[NetworkNamespace, Etc], steps: Steps) -> Recording:
     """Run the gate in a terminal while the steps happen. Return what it writes."""
     written: list[tuple[float, bytes]] = []
     ours, theirs = os.openpty()

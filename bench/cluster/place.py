@@ -21,7 +21,7 @@ import dns.query
 from bench.launch import Failed
 from tests.cluster.helpers import ROOT, Cluster
 from tests.helpers.daemon import Daemon
-from tests.helpers.world import inside
+from tests.helpers.netns import inside
 from tools.cluster import __main__ as run
 from tools.cluster.settings import BIN
 

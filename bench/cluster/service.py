@@ -19,7 +19,7 @@ from bench.results import Row
 from bench.rivals import DEBIAN, GATE, PORT, WAIT4X, Field
 from bench.slow_start import MAX_WAIT_SECONDS, Start, draw_waits, rows
 from tests.cluster.helpers import IMAGES, Namespace, Object, new, until
-from tests.helpers.world import Etc, inside, resolv_conf
+from tests.helpers.netns import Etc, inside, resolv_conf
 from tools.cluster.daemons import nodes
 
 from .place import Network, running_cluster

@@ -20,8 +20,8 @@ from bench.monitor import Program
 from bench.results import Goal, Row, as_json, from_json, table
 from bench.rivals import PORT, WAIT4X, Field
 from bench.verdicts import PORT_CHECK, USUAL, judged, page_states
+from tests.helpers.netns import Etc
 from tests.helpers.process import need, need_root
-from tests.helpers.world import Etc
 
 pytestmark = pytest.mark.system
 

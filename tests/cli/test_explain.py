@@ -14,8 +14,8 @@ from service_precheck.report.explanation import attempts
 from service_precheck.targets import schemes
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
+from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
 from tests.helpers.process import GATE, TOOLBOX, Finished, Wrapper, call, run
-from tests.helpers.world import Etc, World, resolv_conf
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -141,11 +141,11 @@ def test_the_search_domains_of_the_node(pod: Path) -> None:
 @pytest.mark.system
 def test_the_gate_looks_up_the_names_in_the_output(enter: Enter) -> None:
     """The gate's first lookup sends queries for exactly the names that the output lists."""
-    world = enter(World("10.96.0.10"))
-    server = enter(ScriptedDNS(host="10.96.0.10", port=53, place=world))
+    netns = enter(NetworkNamespace("10.96.0.10"))
+    server = enter(ScriptedDNS(host="10.96.0.10", port=53, place=netns))
     etc = enter(Etc(resolv_conf("10.96.0.10", search=SEARCH, options="ndots:5")))
-    explained = told("db.shop", inside=[world, etc])
-    gate = run("db.shop", "--timeout", "2s", command=GATE, inside=[world, etc])
+    explained = told("db.shop", inside=[netns, etc])
+    gate = run("db.shop", "--timeout", "2s", command=GATE, inside=[netns, etc])
     assert gate.status == 124, gate.stderr
     listed = {line.split()[1] for line in fields(explained.stdout)["names"]}
     assert len(listed) == len(SEARCH) + 1

@@ -12,11 +12,11 @@ import pytest
 
 from tests.helpers.fixtures import Enter
 from tests.helpers.limits import PID1, Cgroup
+from tests.helpers.netns import Pod
 from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.ports import free_port
 from tests.helpers.process import TOOLBOX, Gate, Wrapper, run
 from tests.helpers.sockets import Full, Server, hang
-from tests.helpers.world import Pod
 
 pytestmark = pytest.mark.slow
 

@@ -14,9 +14,9 @@ from image import packages, release, wheels
 from image.variants import Variant
 from tests.docker.engine import HERE, Engine, running_engine
 from tests.helpers.guides import ROOT
+from tests.helpers.netns import inside
 from tests.helpers.process import need
 from tests.helpers.registry import oci_registry
-from tests.helpers.world import inside
 from tests.image.containers import Image
 from tools.servers import chroot
 

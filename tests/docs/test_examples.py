@@ -21,8 +21,8 @@ from service_precheck.core.project import IMAGE
 from service_precheck.targets.groups import leaves
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
+from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
 from tests.helpers.process import PIP, Gate, run
-from tests.helpers.world import Etc, World, resolv_conf
 
 ROOT = Path(__file__).parents[2]
 EXAMPLES = ROOT / "examples"
@@ -238,12 +238,12 @@ def test_names_manifests_run(story: str, enter: Enter) -> None:
     """The gates of two examples wait until all names resolve, and then exit with status 0."""
     (container,) = gates(EXAMPLES / "kubernetes" / story)
     args = container["args"]
-    world = enter(World("10.96.0.10"))
-    dns = enter(ScriptedDNS(host="10.96.0.10", port=53, place=world))
+    netns = enter(NetworkNamespace("10.96.0.10"))
+    dns = enter(ScriptedDNS(host="10.96.0.10", port=53, place=netns))
     zone = "svc.cluster.local"
     search = [f"namespace.{zone}", zone, "cluster.local"]
     etc = enter(Etc(resolv_conf("10.96.0.10", search=search, options="ndots:5")))
-    gate = enter(Gate(*args, inside=[world, etc]))
+    gate = enter(Gate(*args, inside=[netns, etc]))
     for name in args:
         gate.wait_output(f"no such name: {name}")
     for name in args[:-1]:

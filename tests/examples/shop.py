@@ -19,8 +19,8 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Self
 
+from tests.helpers.netns import Etc, NetworkNamespace, Pod
 from tests.helpers.process import SOURCE, Gate, Wrapper
-from tests.helpers.world import Etc, Pod, World
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 
@@ -40,17 +40,17 @@ class Shop:
 
     def __enter__(self) -> Self:
         with contextlib.ExitStack() as stack:
-            self.world = stack.enter_context(World(CACHE, QUEUE))
+            self.netns = stack.enter_context(NetworkNamespace(CACHE, QUEUE))
             self._etc = stack.enter_context(Etc(hosts=HOSTS))
             open_to_all = ("local all all trust", "host all all 0.0.0.0/0 trust")
             self.database = stack.enter_context(
-                PostgreSQL(hba=open_to_all, inside=[self.world], port=5432)
+                PostgreSQL(hba=open_to_all, inside=[self.netns], port=5432)
             )
             self.database.sql("CREATE ROLE app LOGIN")
             self.database.sql("CREATE DATABASE orders")
             self.cache, self.queue = (
                 stack.enter_context(
-                    Redis("--bind", host, "--protected-mode", "no", port=6379, inside=(self.world,))
+                    Redis("--bind", host, "--protected-mode", "no", port=6379, inside=(self.netns,))
                 )
                 for host in (CACHE, QUEUE)
             )
@@ -76,21 +76,21 @@ class Shop:
         words = [str(Path(sys.executable).with_name(program)), *arguments]
         environment = {"PYTHONPATH": str(package), **(variables or {})}
         with Pod() as pod:
-            place: list[Wrapper] = [self.world, self._etc, pod]
+            place: list[Wrapper] = [self.netns, self._etc, pod]
             folder = EXAMPLES / example
             with Gate(command=words, inside=place, cwd=folder, env=environment) as server:
                 yield server
 
     def push(self, name: str, item: str) -> None:
         """Add an item to a list in the queue."""
-        with self.world.connect(QUEUE, 6379) as connection:
+        with self.netns.connect(QUEUE, 6379) as connection:
             connection.sendall(f"RPUSH {name} '{item}'\r\n".encode())
             assert connection.recv(100).startswith(b":")
 
     def get(self, path: str, port: int = PAGES, host: str = "10.0.0.7") -> tuple[int, str]:
         """Return the status and the text of a page. `host` is the value of the header `Host`."""
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as connection:
-            connection.sock = self.world.connect("127.0.0.1", port, 10)
+            connection.sock = self.netns.connect("127.0.0.1", port, 10)
             connection.request("GET", path, headers={"Host": host})
             reply = connection.getresponse()
             return reply.status, reply.read().decode()

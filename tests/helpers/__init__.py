@@ -16,7 +16,7 @@
 | `lateness`    | the output of a gate that a busy machine has made late                   |
 | `limits`      | limited memory, CPU time and processes; running as process 1             |
 | `daemon`      | any server program, which a test can pause and stop                      |
-| `world`       | a network namespace with its own addresses, faults and /etc files        |
+| `netns`       | a network namespace with its own addresses, faults and /etc files        |
 | `mesh`        | a pod in a service mesh, with a real proxy                               |
 | `recording`   | recorded exchanges with real servers                                     |
 | `facts`       | facts about each protocol, for the tests that all protocols share        |

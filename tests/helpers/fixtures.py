@@ -9,8 +9,8 @@
 | `pages`     | a `ScriptedHTTP` without any pages                                             |
 | `authority` | an `Authority`, shared by all tests of a process                               |
 | `one_root`  | nothing; OpenSSL trusts only the `authority`, and not the system's authorities |
-| `world`     | a `World` with the addresses 10.53.0.2 and fd00:53::2, besides 127.0.0.1       |
-| `now`       | the value of `time.time()`, which then stays the same                          |
+| `netns`     | a `NetworkNamespace` with the addresses 10.53.0.2 and fd00:53::2, besides 127.0.0.1
+| | `now`       | the value of `time.time()`, which then stays the same                          |
 | `folder`    | a folder with a short name, because a Unix socket's path has at most 107 bytes |
 """
 
@@ -30,10 +30,10 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
 from tests.helpers.asking import Ask, probe
 from tests.helpers.names import ScriptedDNS
+from tests.helpers.netns import NetworkNamespace
 from tests.helpers.pages import ScriptedHTTP
 from tests.helpers.process import Gate
 from tests.helpers.tls import Authority
-from tests.helpers.world import World
 
 T = TypeVar("T")
 
@@ -105,10 +105,10 @@ def one_root(authority: Authority, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def world() -> Iterator[World]:
+def netns() -> Iterator[NetworkNamespace]:
     """Return a private network for this test."""
-    with World("10.53.0.2", "fd00:53::2") as world:
-        yield world
+    with NetworkNamespace("10.53.0.2", "fd00:53::2") as netns:
+        yield netns
 
 
 @pytest.fixture

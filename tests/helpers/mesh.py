@@ -3,8 +3,8 @@
     with Mesh() as mesh, Server(hang, host=SERVER, place=mesh.network) as server:
         mesh.pod.inside(lambda: probe(server.address, Shared()))
 
-`mesh.pod` and `mesh.network` are `World`s, joined by a cable. The network has the addresses
-`SERVER`, `SERVER6` and `SILENT`, and drops all packets to `SILENT`.
+`mesh.pod` and `mesh.network` are `NetworkNamespace`s, joined by a cable. The network has the
+addresses `SERVER`, `SERVER6` and `SILENT`, and drops all packets to `SILENT`.
 
 As in Istio, nftables redirects the pod's connections to port 15001. There, HAProxy accepts them and
 connects to the original destination. If that is not possible within 3 s, HAProxy closes the
@@ -26,8 +26,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
 from tests.helpers.daemon import Daemon
+from tests.helpers.netns import NetworkNamespace
 from tests.helpers.process import need
-from tests.helpers.world import World
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -80,15 +80,15 @@ class Mesh:
     """A pod in a service mesh. See the module's docstring."""
 
     def __init__(self, *, redirected: bool = True) -> None:
-        self.pod = World()
-        self.network = World(SERVER, SERVER6, SILENT)
+        self.pod = NetworkNamespace()
+        self.network = NetworkNamespace(SERVER, SERVER6, SILENT)
         self._redirected = redirected
         self._exit = contextlib.ExitStack()
 
     def __enter__(self) -> Self:
         with contextlib.ExitStack() as stack:
-            for world in (self.pod, self.network):
-                stack.enter_context(world)
+            for netns in (self.pod, self.network):
+                stack.enter_context(netns)
             _run("ip", CABLE.format(pod=self.pod.name, network=self.network.name))
             _run("ip", POD, self.pod)
             _run("ip", NETWORK, self.network)
@@ -121,9 +121,9 @@ class Mesh:
         proxy.wait_until(lambda: f":{PROXY_PORT:04X} " in self.pod.inside(listeners.read_text))
 
 
-def _run(program: str, lines: str, world: World | None = None) -> None:
+def _run(program: str, lines: str, netns: NetworkNamespace | None = None) -> None:
     """Run `ip` or `nft` with these lines as its input, in a network."""
     batch = {"ip": ("-batch", "-"), "nft": ("-f", "-")}[program]
-    prefix = [] if world is None else world.prefix
+    prefix = [] if netns is None else netns.prefix
     path = need(program, {"ip": "iproute2", "nft": "nftables"}[program])
     subprocess.run([*prefix, path, *batch], input=lines.encode(), check=True)

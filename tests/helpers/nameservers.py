@@ -1,6 +1,7 @@
 """Real DNS servers, started for a test.
 
-They listen on a free port of 127.0.0.1, unless you set `host`, `port` or `place` (a `World`).
+They listen on a free port of 127.0.0.1, unless you set `host`, `port` or `place` (a
+`NetworkNamespace`).
 
 | server                            | what it does                                                 |
 |-----------------------------------|--------------------------------------------------------------|
@@ -52,7 +53,7 @@ from tests.helpers.process import need, need_cached
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.helpers.world import World
+    from tests.helpers.netns import NetworkNamespace
 
 # The test helpers sends a query for this name to find out whether a server runs. No test uses or
 # counts this name.
@@ -66,7 +67,11 @@ class NameServer:
     query_line = ""  # finds queries in the log; its groups are `name` and `type`
 
     def __init__(
-        self, *, host: str = "127.0.0.1", port: int | None = None, place: World | None = None
+        self,
+        *,
+        host: str = "127.0.0.1",
+        port: int | None = None,
+        place: NetworkNamespace | None = None,
     ) -> None:
         self.host = host
         self.port = free_port(host, place) if port is None else port
@@ -145,7 +150,7 @@ class Authoritative(NameServer):
         negative_ttl: int = 30,
         host: str = "127.0.0.1",
         port: int | None = None,
-        place: World | None = None,
+        place: NetworkNamespace | None = None,
     ) -> None:
         super().__init__(host=host, port=port, place=place)
         self.zone = absolute(zone)
@@ -284,7 +289,7 @@ class CoreDNS(Authoritative):
         negative_ttl: int = 30,
         host: str = "127.0.0.1",
         port: int | None = None,
-        place: World | None = None,
+        place: NetworkNamespace | None = None,
     ) -> None:
         super().__init__(zone, negative_ttl=negative_ttl, host=host, port=port, place=place)
         self._cache = cache
@@ -344,7 +349,7 @@ class Unbound(NameServer):
         negative_ttl: int = 3600,
         host: str = "127.0.0.1",
         port: int | None = None,
-        place: World | None = None,
+        place: NetworkNamespace | None = None,
     ) -> None:
         super().__init__(host=host, port=port, place=place)
         self._upstream = upstream
@@ -399,7 +404,7 @@ class Dnsmasq(NameServer):
         upstream: tuple[str, int] | None = None,
         host: str = "127.0.0.1",
         port: int | None = None,
-        place: World | None = None,
+        place: NetworkNamespace | None = None,
     ) -> None:
         super().__init__(host=host, port=port, place=place)
         self.zone = zone

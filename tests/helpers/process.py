@@ -10,13 +10,14 @@
 |----------------------------|---------------------------------------------------------------------|
 | `command=PIP`, `TOOLBOX`   | run pip's script, or `precheck`, instead of the fast start (`GATE`) |
 | `command=[...]`            | run any program                                                     |
-| `inside=[world, cgroup]`   | run it in a `World`, with an `Etc`, in a `Cgroup`, or as `PID1`     |
-| `env={...}`                | add variables; by default there are only PATH and LANG              |
-| `stdin=`, `stdout=`, `...` | use this descriptor or file (default: no input, captured output)    |
-| `tty=(80, 24)`             | make stdout and stderr a terminal of this size                      |
-| `user=12345`               | use this user and group id                                          |
-| `metered=True`             | measure CPU time and peak memory, for `Finished`                    |
-| `defect=True`              | allow the gate to report a defect in itself                         |
+| `inside=[network namespace, cgroup]`   | run it in a `NetworkNamespace`, with an `Etc`, in a
+`Cgroup`, or as `PID1`     | | `env={...}`                | add variables; by default there are only
+PATH and LANG              | | `stdin=`, `stdout=`, `...` | use this descriptor or file (default: no
+input, captured output)    | | `tty=(80, 24)`             | make stdout and stderr a terminal of
+this size                      | | `user=12345`               | use this user and group id
+| | `metered=True`             | measure CPU time and peak memory, for `Finished`
+| | `defect=True`              | allow the gate to report a defect in itself
+|
 
 | on a running gate                         | |
 |-------------------------------------------|------------------------------------------------------|
@@ -25,7 +26,7 @@
 | `wait_output(text)`, `wait(timeout)`      | fail after their timeout, and show all output        |
 | `fds()`, `threads()`, `signals("SigIgn")` | descriptors, thread names and signals, from /proc    |
 
-See `limits` and `world` for what a program can run `inside`, and `daemon` for servers.
+See `limits` and `netns` for what a program can run `inside`, and `daemon` for servers.
 `need("knotd", "knot")` finds a program from Debian or skips the test. `need_cached("minio")` does
 the same for conda-forge.
 """

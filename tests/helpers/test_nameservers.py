@@ -20,8 +20,8 @@ from tests.helpers.nameservers import (
     NameServer,
     Unbound,
 )
+from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
 from tests.helpers.process import need, run
-from tests.helpers.world import Etc, World, resolv_conf
 
 pytestmark = pytest.mark.system
 
@@ -129,21 +129,21 @@ def test_pausing_a_server(enter: Enter) -> None:
 
 
 @pytest.mark.parametrize("kind", [Bind, Knot, CoreDNS, Dnsmasq])
-def test_a_server_in_a_world(
-    enter: Enter, world: World, kind: type[Bind | Knot | CoreDNS | Dnsmasq]
+def test_a_server_in_a_netns(
+    enter: Enter, netns: NetworkNamespace, kind: type[Bind | Knot | CoreDNS | Dnsmasq]
 ) -> None:
-    """In a `World`, a DNS server can listen on port 53. Programs in the same `World` can use it."""
-    server: Zoned = kind("example", host="10.53.0.2", port=53, place=world)
+    """In a `NetworkNamespace`, a DNS server can listen on port 53. Programs in the same `NetworkNamespace` can use it."""
+    server: Zoned = kind("example", host="10.53.0.2", port=53, place=netns)
     enter(server)
     server.add("db.example", "A", "192.0.2.8")
     etc = enter(Etc(resolv_conf("10.53.0.2", search=["example"])))
     command = [need("getent", "libc-bin")]
-    assert "192.0.2.8" in run("ahostsv4", "db", command=command, inside=[world, etc]).stdout
+    assert "192.0.2.8" in run("ahostsv4", "db", command=command, inside=[netns, etc]).stdout
 
 
-def test_unbound_in_a_world(enter: Enter, world: World) -> None:
-    """In a `World`, Unbound reaches its upstream server over IPv4 and IPv6."""
-    upstream = enter(ScriptedDNS(host="fd00:53::2", port=5353, place=world))
+def test_unbound_in_a_netns(enter: Enter, netns: NetworkNamespace) -> None:
+    """In a `NetworkNamespace`, Unbound reaches its upstream server over IPv4 and IPv6."""
+    upstream = enter(ScriptedDNS(host="fd00:53::2", port=5353, place=netns))
     upstream.add("db.example", "A", "192.0.2.8")
-    server = enter(Unbound(upstream.address, host="fd00:53::2", port=53, place=world))
+    server = enter(Unbound(upstream.address, host="fd00:53::2", port=53, place=netns))
     assert server.values("db.example") == ["192.0.2.8"]

@@ -18,10 +18,10 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.fixtures import Enter
+from tests.helpers.netns import NetworkNamespace
 from tests.helpers.sockets import Server, hang
 from tests.helpers.tls import Authority
 from tests.helpers.webservers import Asgi, Health, Nginx
-from tests.helpers.world import World
 
 pytestmark = pytest.mark.system
 
@@ -99,19 +99,21 @@ def test_nginx_as_a_proxy(enter: Enter) -> None:
     assert get(f"{nginx.url}/slow")[0] == 504
 
 
-def test_nginx_with_tls_and_in_a_world(enter: Enter, world: World, authority: Authority) -> None:
-    """nginx returns the same pages with and without TLS. It can also run in a `World`."""
+def test_nginx_with_tls_and_in_a_netns(
+    enter: Enter, netns: NetworkNamespace, authority: Authority
+) -> None:
+    """nginx returns the same pages with and without TLS. It can also run in a `NetworkNamespace`."""
     pages = "location / { return 200 fine; }"
     context = ssl.create_default_context(cafile=authority.file)
     nginx = enter(Nginx(pages, certificate=authority.issue()))
     assert get(nginx.https_url, context=context) == (200, b"fine")
     for host in ("10.53.0.2", "fd00:53::2"):
-        inside = enter(Nginx(pages, host=host, place=world))
-        assert world.inside(partial(get, inside.url)) == (200, b"fine")
+        inside = enter(Nginx(pages, host=host, place=netns))
+        assert netns.inside(partial(get, inside.url)) == (200, b"fine")
 
 
-def test_asgi_application(enter: Enter, world: World, folder: Path) -> None:
-    """An ASGI application can listen on TCP, on a Unix socket, and in a `World`."""
+def test_asgi_application(enter: Enter, netns: NetworkNamespace, folder: Path) -> None:
+    """An ASGI application can listen on TCP, on a Unix socket, and in a `NetworkNamespace`."""
     health = Health()
     server = enter(Asgi(health))
     assert get(server.url)[0] == 503
@@ -120,5 +122,5 @@ def test_asgi_application(enter: Enter, world: World, folder: Path) -> None:
     assert (status, json.loads(body)) == (200, {"status": "UP"})
     enter(Asgi(health, path=folder / "s"))
     assert over_unix(folder / "s", "/")[0] == 200
-    inside = enter(Asgi(health, host="fd00:53::2", place=world))
-    assert world.inside(lambda: get(inside.url))[0] == 200
+    inside = enter(Asgi(health, host="fd00:53::2", place=netns))
+    assert netns.inside(lambda: get(inside.url))[0] == 200

@@ -44,8 +44,8 @@ from tests.helpers.sockets import Place, make_socket
 if TYPE_CHECKING:
     from types import TracebackType
 
+    from tests.helpers.netns import NetworkNamespace
     from tests.helpers.tls import Certificate
-    from tests.helpers.world import World
 
 Message = MutableMapping[str, Any]
 Application = Callable[
@@ -64,7 +64,7 @@ class Nginx:
         certificate: Certificate | None = None,
         files: Mapping[str, str] | None = None,
         host: str = "127.0.0.1",
-        place: World | None = None,
+        place: NetworkNamespace | None = None,
     ) -> None:
         self.locations = locations
         self.certificate = certificate

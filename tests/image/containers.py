@@ -31,7 +31,7 @@ from tools import cgroups
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from tests.helpers.world import World
+    from tests.helpers.netns import NetworkNamespace
 
 Json = dict[str, Any]
 # The memory limits that the documentation recommends: for names and ports, and for everything else.
@@ -106,7 +106,7 @@ class Container(Gate):
         *arguments: str,
         entrypoint: list[str] | None = None,
         user: int | None = None,
-        world: World | None = None,
+        netns: NetworkNamespace | None = None,
         host_network: bool = False,
         files: dict[str, Path] | None = None,
         environment: dict[str, str] | None = None,
@@ -123,7 +123,7 @@ class Container(Gate):
             resources["memory"] = {"limit": memory, "swap": memory}
         if cpu is not None:
             resources["cpu"] = {"quota": round(cpu * 100_000), "period": 100_000}
-        network = {"type": "network"} | ({"path": f"/run/netns/{world.name}"} if world else {})
+        network = {"type": "network"} | ({"path": f"/run/netns/{netns.name}"} if netns else {})
         self.identity = f"precheck-{os.getpid()}-{next(_numbers)}"
         config = {
             "ociVersion": "1.0.2",

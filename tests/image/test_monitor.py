@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.fixtures import Enter
+from tests.helpers.netns import NetworkNamespace
 from tests.helpers.pages import HOLD, Answer, ScriptedHTTP, page
-from tests.helpers.world import World
 from tests.image.containers import LIMIT_BYTES, Container, Image
 
 pytestmark = pytest.mark.timeout(300)
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.timeout(300)
 PAGES = ("/livez", "/readyz?verbose", "/healthz", "/", "/metrics")
 
 
-def read(world: World, path: str) -> str:
+def read(netns: NetworkNamespace, path: str) -> str:
     """Return the content of a page of the monitor."""
 
     def request() -> str:
@@ -34,7 +34,7 @@ def read(world: World, path: str) -> str:
         with reply:
             return str(reply.read().decode())
 
-    return world.inside(request)
+    return netns.inside(request)
 
 
 @pytest.mark.parametrize("answer", [page(200), page(503), [HOLD]], ids=["up", "down", "silent"])
@@ -47,8 +47,8 @@ def test_needs_at_most_48_mib(
     This is true for the memory of the process, which includes shared libraries, and for that of the
     container, which includes the page cache and the files in /dev/shm.
     """
-    world = enter(World())
-    pages = enter(ScriptedHTTP(place=world))
+    netns = enter(NetworkNamespace())
+    pages = enter(ScriptedHTTP(place=netns))
     pages.on("*", answer)
     targets = [f"{pages.url}/{number}#attempt-timeout=1s#optional" for number in range(count)]
     shared = tmp_path / "shm"
@@ -62,7 +62,7 @@ def test_needs_at_most_48_mib(
             "--every=1s",
             *targets,
             entrypoint=["precheck", "monitor"],
-            world=world,
+            netns=netns,
             files={"/dev/shm": shared},
             memory=LIMIT_BYTES,
         )
@@ -72,12 +72,12 @@ def test_needs_at_most_48_mib(
     min_probes = 0
     while min_probes < 5:
         assert time.monotonic() < end
-        metrics = [read(world, path) for path in PAGES][-1]
+        metrics = [read(netns, path) for path in PAGES][-1]
         probes = re.findall(
             r"^precheck_dependency_probe_seconds_count.* (\d+)\.0$", metrics, re.MULTILINE
         )
         assert len(probes) == count
         min_probes = min(map(int, probes))
-    assert "<html" in read(world, "/")
+    assert "<html" in read(netns, "/")
     assert monitor.resident() <= LIMIT_BYTES
     assert monitor.peak() <= LIMIT_BYTES

@@ -14,9 +14,9 @@ import pytest
 
 from service_precheck.command_line import VERBS
 from tests.helpers.names import ScriptedDNS
+from tests.helpers.netns import NetworkNamespace, resolv_conf
 from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.tls import TLS, Authority
-from tests.helpers.world import World, resolv_conf
 from tests.image.containers import LIMIT_BYTES, SMALL_LIMIT_BYTES, Container, Image
 
 pytestmark = pytest.mark.timeout(300)
@@ -58,14 +58,14 @@ def start(own_image: Image, root: Path, tmp_path: Path) -> Start:
 
 
 @pytest.fixture
-def world() -> Iterator[World]:
-    with World(RESOLVER, "10.9.0.1") as made:
+def netns() -> Iterator[NetworkNamespace]:
+    with NetworkNamespace(RESOLVER, "10.9.0.1") as made:
         yield made
 
 
 @pytest.fixture
-def cluster(world: World) -> Iterator[ScriptedDNS]:
-    with ScriptedDNS(host=RESOLVER, port=53, place=world) as dns:
+def cluster(netns: NetworkNamespace) -> Iterator[ScriptedDNS]:
+    with ScriptedDNS(host=RESOLVER, port=53, place=netns) as dns:
         yield dns
 
 
@@ -89,14 +89,14 @@ def termination_log(folder: Path) -> dict[str, Path]:
 def test_waits_for_names_like_those_of_a_statefulset(
     names: list[str],
     start: Start,
-    world: World,
+    netns: NetworkNamespace,
     cluster: ScriptedDNS,
     pod_files: dict[str, Path],
     tmp_path: Path,
 ) -> None:
     """The container waits until each name resolves, then it exits with 0."""
     files = pod_files | termination_log(tmp_path)
-    with start(*names, world=world, files=files, memory=SMALL_LIMIT_BYTES) as gate:
+    with start(*names, netns=netns, files=files, memory=SMALL_LIMIT_BYTES) as gate:
         for number, name in enumerate(names):
             full_name = f"{name}.svc.cluster.local"
             until(partial(contains, tmp_path / "termination-log", name), gate)
@@ -113,7 +113,7 @@ def test_waits_within_a_small_pods_limits(
     cpu: float,
     log: bool,
     start: Start,
-    world: World,
+    netns: NetworkNamespace,
     cluster: ScriptedDNS,
     pod_files: dict[str, Path],
     tmp_path: Path,
@@ -125,7 +125,7 @@ def test_waits_within_a_small_pods_limits(
     name = "db.namespace"
     files = pod_files | (termination_log(tmp_path) if log else {})
     with start(
-        name, world=world, files=files, memory=SMALL_LIMIT_BYTES, cpu=cpu, user=1_234_567_890
+        name, netns=netns, files=files, memory=SMALL_LIMIT_BYTES, cpu=cpu, user=1_234_567_890
     ) as gate:
         until(lambda: cluster.count(f"{name}.svc.cluster.local") > 2, gate)
         assert gate.peak() <= SMALL_LIMIT_BYTES
@@ -139,7 +139,7 @@ def test_a_signal_ends_process_one(
     number: int,
     status: int,
     start: Start,
-    world: World,
+    netns: NetworkNamespace,
     cluster: ScriptedDNS,
     pod_files: dict[str, Path],
 ) -> None:
@@ -147,18 +147,18 @@ def test_a_signal_ends_process_one(
 
     The kernel drops all signals for which PID 1 has no handler.
     """
-    with start("never.namespace", world=world, files=pod_files) as gate:
+    with start("never.namespace", netns=netns, files=pod_files) as gate:
         until(lambda: cluster.count("never.namespace.svc.cluster.local") > 0, gate)
         gate.signal(number)
         assert gate.wait().status == status
 
 
 def test_a_signal_ends_a_gate_with_a_dead_dns_server(
-    start: Start, world: World, pod_files: dict[str, Path]
+    start: Start, netns: NetworkNamespace, pod_files: dict[str, Path]
 ) -> None:
     """The gate reacts to SIGTERM while it waits for a dead DNS server."""
-    world.drop(RESOLVER)
-    with start("never.namespace", "-v", world=world, files=pod_files) as gate:
+    netns.drop(RESOLVER)
+    with start("never.namespace", "-v", netns=netns, files=pod_files) as gate:
         gate.wait_output("never.namespace")
         gate.signal(signal.SIGTERM)
         assert gate.wait().status == 143
@@ -172,11 +172,13 @@ def test_an_invalid_target_is_an_error(start: Start) -> None:
     assert "tcp" in done.stderr
 
 
-def test_connects_to_a_port(start: Start, world: World, pod_files: dict[str, Path]) -> None:
+def test_connects_to_a_port(
+    start: Start, netns: NetworkNamespace, pod_files: dict[str, Path]
+) -> None:
     """The gate opens when the port accepts connections. An IP address needs no DNS server."""
-    with start("10.9.0.1:8080", world=world, files=pod_files, memory=SMALL_LIMIT_BYTES) as gate:
+    with start("10.9.0.1:8080", netns=netns, files=pod_files, memory=SMALL_LIMIT_BYTES) as gate:
         gate.wait_output("10.9.0.1:8080")
-        listener = world.socket(socket.AF_INET, socket.SOCK_STREAM)
+        listener = netns.socket(socket.AF_INET, socket.SOCK_STREAM)
         with listener:
             listener.bind(("10.9.0.1", 8080))
             listener.listen()
@@ -184,20 +186,20 @@ def test_connects_to_a_port(start: Start, world: World, pod_files: dict[str, Pat
 
 
 def test_a_page_over_tls_within_48_mib(
-    start: Start, world: World, pod_files: dict[str, Path], authority: Authority
+    start: Start, netns: NetworkNamespace, pod_files: dict[str, Path], authority: Authority
 ) -> None:
     """48 MiB of memory is enough to load a page over TLS.
 
     Your own root certificates can replace the public ones.
     """
     pages = ScriptedHTTP(
-        host="10.9.0.1", place=world, tls=TLS(authority.issue("10.9.0.1", "api.namespace"))
+        host="10.9.0.1", place=netns, tls=TLS(authority.issue("10.9.0.1", "api.namespace"))
     )
     files = pod_files | {"/etc/ssl/certs": authority.directory}
     with pages:
         pages.on("/healthz", page(503), page(200, b"ok"))
         target = f"{pages.url}/healthz"
-        with start(target, world=world, files=files, memory=LIMIT_BYTES) as gate:
+        with start(target, netns=netns, files=files, memory=LIMIT_BYTES) as gate:
             done = gate.wait()
     assert done.status == 0, done
     assert len(pages.requests) >= 2
@@ -216,12 +218,12 @@ def test_both_commands_are_on_the_path(start: Start, own_image: Image) -> None:
 
 
 def test_explain_runs_next_to_a_waiting_gate(
-    start: Start, world: World, cluster: ScriptedDNS, pod_files: dict[str, Path]
+    start: Start, netns: NetworkNamespace, cluster: ScriptedDNS, pod_files: dict[str, Path]
 ) -> None:
     """`kubectl exec` can run `precheck explain` in a waiting container. 32 MiB of memory is enough
     for both programs."""
     name = "never.namespace"
-    with start(name, world=world, files=pod_files, memory=SMALL_LIMIT_BYTES) as gate:
+    with start(name, netns=netns, files=pod_files, memory=SMALL_LIMIT_BYTES) as gate:
         until(lambda: cluster.count(f"{name}.svc.cluster.local") > 0, gate)
         explained = gate.execute("precheck", "explain", name)
         assert gate.running()

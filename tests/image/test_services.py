@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.helpers.netns import NetworkNamespace
 from tests.helpers.ports import free_port
 from tests.helpers.tls import Authority
-from tests.helpers.world import World
 from tests.image.containers import LIMIT_BYTES, Container, Image
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.postgresql.server import PostgreSQL
@@ -26,14 +26,14 @@ Waits = Callable[..., None]
 
 
 @pytest.fixture
-def world() -> Iterator[World]:
+def netns() -> Iterator[NetworkNamespace]:
     """Return a network for the servers and the container. They use its loopback address."""
-    with World() as made:
+    with NetworkNamespace() as made:
         yield made
 
 
 @pytest.fixture
-def waits(own_image: Image, root: Path, world: World, tmp_path: Path) -> Waits:
+def waits(own_image: Image, root: Path, netns: NetworkNamespace, tmp_path: Path) -> Waits:
     """Return a function that runs the gate, then starts the server and checks that the gate
     opens."""
     secret = tmp_path / "secret"
@@ -44,14 +44,14 @@ def waits(own_image: Image, root: Path, world: World, tmp_path: Path) -> Waits:
     def wait(target: str, start: Callable[[], object], proven: str, **files: Path) -> None:
         mounted = {"/run/secrets/password": secret, **{f"/{n}": p for n, p in files.items()}}
         words = (f"{target}#password-file=/run/secrets/password", LAST, "--timeout", "60s")
-        options = {"world": world, "files": mounted, "memory": LIMIT_BYTES, "user": 1_234_567_890}
+        options = {"netns": netns, "files": mounted, "memory": LIMIT_BYTES, "user": 1_234_567_890}
         with Container(own_image, root, tmp_path, *words, **options) as gate:  # type: ignore[arg-type]
             gate.wait_output("refused the connection [refused]")
             start()
             gate.wait_output(proven)
             print(f"{target}: {gate.peak() / (1 << 20):.1f} MiB")
             host, _, port = LAST.rpartition(":")
-            with world.socket(socket.AF_INET, socket.SOCK_STREAM) as listener:
+            with netns.socket(socket.AF_INET, socket.SOCK_STREAM) as listener:
                 listener.bind((host, int(port)))
                 listener.listen()
                 done = gate.wait()
@@ -60,9 +60,9 @@ def waits(own_image: Image, root: Path, world: World, tmp_path: Path) -> Waits:
     return wait
 
 
-def test_mysql(waits: Waits, world: World) -> None:
+def test_mysql(waits: Waits, netns: NetworkNamespace) -> None:
     """The gate logs in to MariaDB."""
-    with MariaDB(inside=[world]) as server:
+    with MariaDB(inside=[netns]) as server:
         server.sql(f"CREATE USER app@'%' IDENTIFIED BY '{PASSWORD}'")
         server.stop()
         target = f"mysql://app@{server.place}#role=primary"
@@ -70,29 +70,29 @@ def test_mysql(waits: Waits, world: World) -> None:
 
 
 @pytest.mark.smoke
-def test_postgresql(waits: Waits, world: World) -> None:
+def test_postgresql(waits: Waits, netns: NetworkNamespace) -> None:
     """The gate logs in to PostgreSQL with SCRAM-SHA-256 and 4,096 rounds."""
-    with PostgreSQL(inside=[world]) as server:
+    with PostgreSQL(inside=[netns]) as server:
         server.sql(f"CREATE USER app PASSWORD '{PASSWORD}'")
         server.stop()
         target = f"postgresql://app@{server.address}/postgres#role=primary"
         waits(target, server.start, PROVEN)
 
 
-def test_redis(waits: Waits, world: World) -> None:
+def test_redis(waits: Waits, netns: NetworkNamespace) -> None:
     """The gate logs in to Redis with a password."""
-    with Redis("--requirepass", PASSWORD, inside=(world,)) as server:
+    with Redis("--requirepass", PASSWORD, inside=(netns,)) as server:
         server.stop()
         target = f"redis://{server.place}#role=primary"
         waits(target, server.start, PROVEN)
 
 
-def test_redis_over_tls(waits: Waits, world: World, authority: Authority) -> None:
+def test_redis_over_tls(waits: Waits, netns: NetworkNamespace, authority: Authority) -> None:
     """The gate logs in to Redis over TLS, and checks the certificate with a mounted CA file."""
     certificate, port = authority.issue(), free_port()
     words = ("--tls-port", str(port), "--tls-auth-clients", "no", "--requirepass", PASSWORD)
     files = ("--tls-cert-file", str(certificate.chain), "--tls-key-file", str(certificate.key))
-    with Redis("--port", "0", *words, *files, port=port, inside=(world,)) as server:
+    with Redis("--port", "0", *words, *files, port=port, inside=(netns,)) as server:
         server.stop()
         target = f"rediss://{server.place}#role=primary#ca=/ca.pem"
         waits(target, server.start, PROVEN, **{"ca.pem": authority.file})

@@ -25,9 +25,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
 from tests.helpers.daemon import Daemon
+from tests.helpers.netns import Pod
 from tests.helpers.ports import free_port
 from tests.helpers.process import SOURCE
-from tests.helpers.world import Pod
 
 if TYPE_CHECKING:
     from types import TracebackType

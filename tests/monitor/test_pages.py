@@ -28,10 +28,10 @@ from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.calls import Totals
 from service_precheck.monitor.health import CallCounts, Condition, Dependency, Health, Urgency
 from service_precheck.monitor.metrics import HealthCollector
+from tests.helpers.netns import Etc, NetworkNamespace, Pod, resolv_conf
 from tests.helpers.ports import free_port
 from tests.helpers.process import SOURCE, TOOLBOX, Gate, Wrapper
 from tests.helpers.sockets import Server, hang, say
-from tests.helpers.world import Etc, Pod, World, resolv_conf
 from tests.monitor.test_server import (
     MAX_REPLY_SECONDS,
     connect,
@@ -380,24 +380,24 @@ def test_hammered() -> None:
 
 
 @pytest.mark.system
-def test_deaf(world: World) -> None:
+def test_deaf(netns: NetworkNamespace) -> None:
     """No DNS server replies, and every page still arrives within 50 ms."""
-    world.drop("10.53.0.2", 53, "udp")
+    netns.drop("10.53.0.2", 53, "udp")
     targets = ("db.shop.svc:5432", "cache.shop.svc:6379")
     with (
         Etc(resolv_conf("10.53.0.2")) as etc,
         Pod() as pod,
-        monitoring(*targets, inside=[world, etc, pod]) as port,
+        monitoring(*targets, inside=[netns, etc, pod]) as port,
     ):
-        while b"resolver-timeout" not in world.inside(lambda: fetch(port, "/healthz"))[1]:
+        while b"resolver-timeout" not in netns.inside(lambda: fetch(port, "/healthz"))[1]:
             time.sleep(0.01)
         for path in PATHS:
-            assert min(duration(port, path, world) for _ in range(10)) < MAX_REPLY_SECONDS
+            assert min(duration(port, path, netns) for _ in range(10)) < MAX_REPLY_SECONDS
 
 
-def duration(port: int, path: str, world: World) -> float:
+def duration(port: int, path: str, netns: NetworkNamespace) -> float:
     """Return how long a page takes, in seconds."""
-    with world.connect("127.0.0.1", port) as client:
+    with netns.connect("127.0.0.1", port) as client:
         begun = time.monotonic()
         client.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\n\r\n".encode())
         assert received(client)[0] in (200, 503)

@@ -14,11 +14,11 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.fixtures import Enter
+from tests.helpers.netns import Pod
 from tests.helpers.pages import Request, ScriptedHTTP, page
 from tests.helpers.ports import free_port
 from tests.helpers.process import SOURCE, TOOLBOX, Gate, run
 from tests.helpers.sockets import Server
-from tests.helpers.world import Pod
 from tests.monitor.replicas import Replica, ready_all_the_time
 
 pytestmark = pytest.mark.system

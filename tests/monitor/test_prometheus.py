@@ -19,10 +19,10 @@ import yaml
 
 from tests.helpers.daemon import Daemon
 from tests.helpers.fixtures import Enter
+from tests.helpers.netns import Pod
 from tests.helpers.ports import free_port
 from tests.helpers.process import SOURCE, Gate, need
 from tests.helpers.sockets import Server, hang
-from tests.helpers.world import Pod
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "monitoring"
 DASHBOARD: dict[str, Any] = json.loads((EXAMPLES / "dashboard.json").read_text())

@@ -15,10 +15,10 @@ from service_precheck.net.attempt import Attempt
 from tests.helpers.fixtures import Enter
 from tests.helpers.mesh import SERVER, Mesh
 from tests.helpers.names import ScriptedDNS
+from tests.helpers.netns import PORT, Etc, resolv_conf
 from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.process import Gate, own_threads
 from tests.helpers.sockets import Server, close, hang
-from tests.helpers.world import PORT, Etc, resolv_conf
 from tests.monitor.running import until
 
 pytestmark = pytest.mark.slow

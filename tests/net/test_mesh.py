@@ -19,9 +19,9 @@ from service_precheck.net.attempt import Shared
 from service_precheck.net.mesh import TcpCounters, tcp_counters
 from tests.helpers.asking import probe
 from tests.helpers.mesh import EXCLUDED, PORT6, SERVER, SERVER6, SILENT, Mesh
+from tests.helpers.netns import PORT, RESET
 from tests.helpers.ports import free_port
 from tests.helpers.sockets import Connection, Server, hang, say
-from tests.helpers.world import PORT, RESET
 
 # A proxy that accepts every connection keeps it open for this long before it counts.
 SETTLE = 2.0

@@ -27,6 +27,7 @@ from service_precheck.net.stream import CHUNK_BYTES, MAX_BUFFERED_BYTES, Stream
 from service_precheck.net.tls_settings import Settings
 from service_precheck.system import clock
 from tests.helpers.fixtures import Enter
+from tests.helpers.netns import NetworkNamespace
 from tests.helpers.sockets import (
     Connection,
     Full,
@@ -41,7 +42,6 @@ from tests.helpers.sockets import (
     trickle,
 )
 from tests.helpers.tls import TLS, Authority
-from tests.helpers.world import World
 
 Connect = Callable[..., Stream]
 
@@ -300,9 +300,9 @@ def test_a_refused_address_does_not_delay_the_next(enter: Enter) -> None:
 @pytest.mark.system
 def test_a_silent_address_does_not_delay_the_next(enter: Enter) -> None:
     """If one address drops all packets, we try the next one after 250 ms."""
-    world = enter(World("10.53.0.2", "10.53.0.3"))
-    server = enter(Server(echo, host="10.53.0.2", place=world))
-    world.drop("10.53.0.3", server.port)
+    netns = enter(NetworkNamespace("10.53.0.2", "10.53.0.3"))
+    server = enter(Server(echo, host="10.53.0.2", place=netns))
+    netns.drop("10.53.0.3", server.port)
 
     def reach() -> float:
         limits = attempt(30)
@@ -310,7 +310,7 @@ def test_a_silent_address_does_not_delay_the_next(enter: Enter) -> None:
             assert client.peer == f"10.53.0.2:{server.port}"
         return clock.monotonic() - limits.started
 
-    assert 0.25 <= world.inside(reach) < 15
+    assert 0.25 <= netns.inside(reach) < 15
 
 
 @pytest.mark.slow

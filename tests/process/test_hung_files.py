@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
+from tests.helpers.netns import HUNG
 from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.process import TOOLBOX, Gate, run
 from tests.helpers.sockets import Server, hang
-from tests.helpers.world import HUNG
 
 pytestmark = pytest.mark.system
 

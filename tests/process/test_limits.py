@@ -21,11 +21,11 @@ import pytest
 from tests.helpers.lateness import as_if_punctual
 from tests.helpers.limits import PID1, Cgroup
 from tests.helpers.names import ScriptedDNS
+from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
 from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.process import GATE, SOURCE, Gate, Wrapper, need_root, run
 from tests.helpers.sockets import Connection, Full, Server, hang
 from tests.helpers.tls import TLS, Authority
-from tests.helpers.world import Etc, World, resolv_conf
 from tests.monitor.running import until
 
 pytestmark = pytest.mark.slow
@@ -335,15 +335,15 @@ def test_deadlines_do_not_use_the_wall_clock() -> None:
 def test_a_thousand_targets_in_48_mib() -> None:
     """With 48 MiB of memory, the gate returns the right verdict on each of a thousand targets,
     although 900 of them are silent."""
-    with World("10.54.0.1") as world, ExitStack() as stack:
-        world.drop("10.54.0.1")
-        server = stack.enter_context(Server(hang, place=world))
-        refusing = stack.enter_context(Server(hang, place=world, opened=False))
+    with NetworkNamespace("10.54.0.1") as netns, ExitStack() as stack:
+        netns.drop("10.54.0.1")
+        server = stack.enter_context(Server(hang, place=netns))
+        refusing = stack.enter_context(Server(hang, place=netns, opened=False))
         targets = [f"10.54.0.1:{10_000 + n}#attempt-timeout=1s" for n in range(900)]
         targets += [f"127.0.0.1:{server.port}#name=open{n}" for n in range(50)]
         targets += [f"127.0.0.1:{refusing.port}#name=closed{n}" for n in range(50)]
         group = stack.enter_context(Cgroup(memory=48 << 20))
-        inside: list[Wrapper] = [world, group]
+        inside: list[Wrapper] = [netns, group]
         gate = stack.enter_context(Gate("--from", "-", inside=inside, stdin=subprocess.PIPE))
         gate.stdin.write("\n".join(targets).encode())
         gate.stdin.close()
@@ -373,13 +373,13 @@ def test_a_thousand_targets_in_48_mib() -> None:
 def test_any_of_a_thousand_targets() -> None:
     """With 48 MiB of memory, the gate opens for a group in which only the last of a thousand
     members replies."""
-    with World("10.54.0.1") as world, Server(hang, place=world) as server:
-        world.drop("10.54.0.1")
+    with NetworkNamespace("10.54.0.1") as netns, Server(hang, place=netns) as server:
+        netns.drop("10.54.0.1")
         members = ", ".join(f"10.54.0.1:{10_000 + n}#attempt-timeout=500ms" for n in range(999))
         with Cgroup(memory=48 << 20) as group:
             done = run(
                 f"any({members}, 127.0.0.1:{server.port})",
-                inside=[world, group],
+                inside=[netns, group],
                 timeout=120,
             )
         assert done.status == 0, done.stderr
@@ -443,7 +443,7 @@ def test_silent_targets_do_not_block_others() -> None:
 
 
 @pytest.mark.system
-def test_a_pods_resolver(world: World) -> None:
+def test_a_pods_resolver(netns: NetworkNamespace) -> None:
     """The names of two pods appear in DNS one after the other.
 
     The gate finds each name as soon as it appears.
@@ -451,9 +451,9 @@ def test_a_pods_resolver(world: World) -> None:
     zone = "default.svc.cluster.local"
     search = [zone, "svc.cluster.local", "cluster.local"]
     with (
-        ScriptedDNS(host="10.53.0.2", port=53, place=world) as names,
+        ScriptedDNS(host="10.53.0.2", port=53, place=netns) as names,
         Etc(resolv_conf("10.53.0.2", search=search, options="ndots:5")) as etc,
-        Gate("db-0.db", "db-1.db", inside=[world, etc]) as gate,
+        Gate("db-0.db", "db-1.db", inside=[netns, etc]) as gate,
     ):
         gate.wait_output("waiting: db-1.db")
         names.negative_ttl = 0

@@ -24,12 +24,12 @@ import pytest
 
 from tests.helpers.limits import PID1
 from tests.helpers.names import Reply, ScriptedDNS
+from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
 from tests.helpers.process import Gate, Wrapper, run
 from tests.helpers.recording import all_recordings, play
 from tests.helpers.sockets import Connection, Full, Server, hang
 from tests.helpers.suspending import count_hanging_gates, suspend_a_monitor
 from tests.helpers.tls import Authority
-from tests.helpers.world import Etc, World, resolv_conf
 
 pytestmark = pytest.mark.slow
 
@@ -230,11 +230,11 @@ def test_sigquit_for_process_1() -> None:
 
 
 @pytest.mark.system
-def test_a_signal_while_dns_is_silent(world: World) -> None:
+def test_a_signal_while_dns_is_silent(netns: NetworkNamespace) -> None:
     """A signal ends the gate while it waits for a DNS server that a network policy may block."""
-    world.drop("10.53.0.2")
+    netns.drop("10.53.0.2")
     with Etc(resolv_conf("10.53.0.2")) as etc:
-        inside: list[Wrapper] = [world, etc]
+        inside: list[Wrapper] = [netns, etc]
         for moment in (0.05, 0.5, 1.5):
             with Gate("db.shop", "db.shop:3306", inside=inside) as gate:
                 while "service_precheck" not in gate.proc("cmdline").read_text():

@@ -15,12 +15,12 @@ from service_precheck.library import check
 from service_precheck.targets import schemes
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import Reply, ScriptedDNS
+from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
 from tests.helpers.pages import Proxy, ScriptedHTTP, page, redirect
 from tests.helpers.ports import free_port
 from tests.helpers.process import run
 from tests.helpers.sockets import Server, hang
 from tests.helpers.tls import TLS, Authority
-from tests.helpers.world import Etc, World, resolv_conf
 
 
 def is_gone(target: str) -> bool:
@@ -198,39 +198,39 @@ def test_every_member_of_etcd_must_be_gone(enter: Enter) -> None:
 
 
 @pytest.mark.system
-def test_all_addresses_must_be_gone(world: World, enter: Enter) -> None:
+def test_all_addresses_must_be_gone(netns: NetworkNamespace, enter: Enter) -> None:
     """A name may have several addresses.
 
     If only one of them refuses connections, the target is not gone.
     """
     etc = enter(Etc(hosts="127.0.0.1 db\n10.53.0.2 db\n"))
-    silent, open_port, closed = (free_port(place=world) for _ in range(3))
-    world.drop("10.53.0.2", silent)
-    enter(Server(hang, host="10.53.0.2", port=open_port, place=world))
+    silent, open_port, closed = (free_port(place=netns) for _ in range(3))
+    netns.drop("10.53.0.2", silent)
+    enter(Server(hang, host="10.53.0.2", port=open_port, place=netns))
     for target in (f"db:{silent}", f"db:{silent}#each", f"db:{open_port}", f"db:{open_port}#each"):
-        done = run(f"not({target})", "--timeout", "0.5s", inside=[world, etc])
+        done = run(f"not({target})", "--timeout", "0.5s", inside=[netns, etc])
         assert done.status == ExitStatus.TIMED_OUT
     for target in (f"db:{closed}", f"db:{closed}#each"):
         assert (
-            run(f"not({target})", "--timeout", "5s", inside=[world, etc]).status == ExitStatus.OPEN
+            run(f"not({target})", "--timeout", "5s", inside=[netns, etc]).status == ExitStatus.OPEN
         )
 
 
 @pytest.mark.system
-def test_name_that_only_the_cluster_denies(world: World, enter: Enter) -> None:
+def test_name_that_only_the_cluster_denies(netns: NetworkNamespace, enter: Enter) -> None:
     """The cluster's DNS server denies its own names.
 
     But the DNS server for all other names is down, so the name as written may still exist.
     """
-    dns = enter(ScriptedDNS(host="10.53.0.2", port=53, place=world))
+    dns = enter(ScriptedDNS(host="10.53.0.2", port=53, place=netns))
     dns.script("db.example.com", Reply("SERVFAIL"))
     search = ["shop.svc.cluster.local", "svc.cluster.local", "cluster.local"]
     etc = enter(Etc(resolv_conf("10.53.0.2", search=search, options="ndots:5")))
     target = "not(db.example.com:5432)"
-    done = run(target, "--timeout", "1s", inside=[world, etc])
+    done = run(target, "--timeout", "1s", inside=[netns, etc])
     assert (done.status, "so it may still be there" in done.stderr) == (ExitStatus.TIMED_OUT, True)
     dns.script("db.example.com", Reply("NXDOMAIN"))
-    assert run(target, "--timeout", "5s", inside=[world, etc]).status == ExitStatus.OPEN
+    assert run(target, "--timeout", "5s", inside=[netns, etc]).status == ExitStatus.OPEN
 
 
 @pytest.mark.slow

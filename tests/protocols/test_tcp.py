@@ -27,6 +27,7 @@ from service_precheck.targets.target import Target
 from tests.helpers.asking import Ask, probe, verdict_on
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
+from tests.helpers.netns import HOST, NET, PORT, PROHIBITED, RESET, NetworkNamespace
 from tests.helpers.ports import free_port
 from tests.helpers.sockets import (
     Behaviour,
@@ -42,15 +43,14 @@ from tests.helpers.sockets import (
     say,
     trickle,
 )
-from tests.helpers.world import HOST, NET, PORT, PROHIBITED, RESET, World
 from tests.net.dns.simulated import Clock, Set
 
 FOUR, SIX = "10.53.0.2", "fd00:53::2"
 
 
-def probe_inside(text: str, world: World, timeout: float = 5.0) -> Verdict:
-    """Make one attempt from inside `world`, which is a separate network."""
-    return world.inside(lambda: probe(text, Shared(), timeout))
+def probe_inside(text: str, netns: NetworkNamespace, timeout: float = 5.0) -> Verdict:
+    """Make one attempt from inside `netns`, which is a separate network."""
+    return netns.inside(lambda: probe(text, Shared(), timeout))
 
 
 @pytest.mark.slow
@@ -374,44 +374,46 @@ def test_a_full_connection_queue_is_a_timeout(ask: Ask) -> None:
         (RESET, {"refused"}),
     ],
 )
-def test_a_firewall_that_rejects(world: World, host: str, how: str, causes: set[str]) -> None:
+def test_a_firewall_that_rejects(
+    netns: NetworkNamespace, host: str, how: str, causes: set[str]
+) -> None:
     """If a firewall rejects the connection, the cause depends on the packet that it sends back."""
-    with Server(hang, host=host, place=world) as server:
-        world.reject(host, server.port, how)
-        assert probe_inside(server.address, world, 30).cause in causes
+    with Server(hang, host=host, place=netns) as server:
+        netns.reject(host, server.port, how)
+        assert probe_inside(server.address, netns, 30).cause in causes
 
 
 @pytest.mark.system
 @pytest.mark.parametrize("host", [FOUR, SIX])
-def test_a_firewall_that_drops_packets(world: World, host: str) -> None:
+def test_a_firewall_that_drops_packets(netns: NetworkNamespace, host: str) -> None:
     """If a firewall drops packets, the cause is `connect-timeout`.
 
     After the firewall's rule is removed, the next attempt succeeds.
     """
-    with Server(hang, host=host, place=world) as server:
-        world.drop(host, server.port)
-        assert probe_inside(server.address, world, 0.5).cause == "connect-timeout"
-        world.clear()
-        assert probe_inside(server.address, world).ready
+    with Server(hang, host=host, place=netns) as server:
+        netns.drop(host, server.port)
+        assert probe_inside(server.address, netns, 0.5).cause == "connect-timeout"
+        netns.clear()
+        assert probe_inside(server.address, netns).ready
 
 
 @pytest.mark.system
-def test_a_missing_route_is_unreachable(world: World) -> None:
+def test_a_missing_route_is_unreachable(netns: NetworkNamespace) -> None:
     """If there is no route to the server, the gate reports that at once.
 
     The cause is `unreachable`.
     """
-    verdict = probe_inside("192.0.2.1:80", world)
+    verdict = probe_inside("192.0.2.1:80", netns)
     assert verdict.cause == "unreachable"
     assert "no route to its network" in verdict.seen
-    world.unroute("192.0.2.0/24")
-    assert probe_inside("192.0.2.1:80", world).cause == "unreachable"
+    netns.unroute("192.0.2.0/24")
+    assert probe_inside("192.0.2.1:80", netns).cause == "unreachable"
 
 
-def named(world: World, *addresses: str) -> Callable[[str], Verdict]:
+def named(netns: NetworkNamespace, *addresses: str) -> Callable[[str], Verdict]:
     """Return a function that probes from a separate network, in which db.example has these
     addresses."""
-    dns = ScriptedDNS(host=FOUR, place=world)
+    dns = ScriptedDNS(host=FOUR, place=netns)
     four = [a for a in addresses if ":" not in a]
     six = [a for a in addresses if ":" in a]
 
@@ -421,7 +423,7 @@ def named(world: World, *addresses: str) -> Callable[[str], Verdict]:
             if six:
                 dns.add("db.example", "AAAA", *six)
             names = Shared(Resolver(Set(servers=(dns.address,))))
-            return world.inside(lambda: probe(text, names, 5.0))
+            return netns.inside(lambda: probe(text, names, 5.0))
 
     return ask
 
@@ -433,8 +435,11 @@ def test_many_addresses_are_watched_at_the_same_time() -> None:
     Watching one connection after the other would take six seconds.
     """
     addresses = [f"10.9.0.{number}" for number in range(1, 61)]
-    with World(FOUR, *addresses) as world, Server(hang, host="0.0.0.0", place=world) as server:
-        ask = named(world, *addresses)
+    with (
+        NetworkNamespace(FOUR, *addresses) as netns,
+        Server(hang, host="0.0.0.0", place=netns) as server,
+    ):
+        ask = named(netns, *addresses)
         begun = time.monotonic()
         verdict = ask(f"tcp://db.example.:{server.port}#each")
         assert verdict.seen == "all 60 addresses accept connections"
@@ -448,43 +453,43 @@ def test_one_of_several_addresses_is_dead() -> None:
     With `each`, all addresses must accept connections, and the verdict names the one that does not.
     """
     with (
-        World(FOUR, "10.9.0.1", "10.9.0.2", SIX) as world,
-        Server(hang, host="10.9.0.2", place=world) as server,
+        NetworkNamespace(FOUR, "10.9.0.1", "10.9.0.2", SIX) as netns,
+        Server(hang, host="10.9.0.2", place=netns) as server,
     ):
-        ask = named(world, "10.9.0.1", "10.9.0.2")
+        ask = named(netns, "10.9.0.1", "10.9.0.2")
         assert ask(f"db.example.:{server.port}").ready
         refused = ask(f"tcp://db.example.:{server.port}#each")
         assert refused.cause == "refused"
         assert f"10.9.0.1:{server.port}" in refused.seen
-        world.drop("10.9.0.1")
+        netns.drop("10.9.0.1")
         begun = time.monotonic()
         assert ask(f"db.example.:{server.port}").ready
         assert time.monotonic() - begun < 4
         silent = ask(f"tcp://db.example.:{server.port}#each")
         assert silent.cause == "connect-timeout"
         assert f"10.9.0.1:{server.port}" in silent.seen
-        world.clear()
-        with Server(hang, host="10.9.0.1", port=server.port, place=world):
+        netns.clear()
+        with Server(hang, host="10.9.0.1", port=server.port, place=netns):
             assert ask(f"tcp://db.example.:{server.port}#each").seen == (
                 "both addresses accept connections"
             )
 
 
 @pytest.mark.system
-def test_a_name_with_ipv4_and_ipv6_addresses(world: World) -> None:
+def test_a_name_with_ipv4_and_ipv6_addresses(netns: NetworkNamespace) -> None:
     """If a name has an IPv4 and an IPv6 address, one of them is enough.
 
     If both fail, the verdict contains both.
     """
-    with Server(hang, host=SIX, place=world) as server:
-        ask = named(world, FOUR, SIX)
+    with Server(hang, host=SIX, place=netns) as server:
+        ask = named(netns, FOUR, SIX)
         assert ask(f"db.example.:{server.port}").seen.startswith(f"[{SIX}]")
         refused = ask(f"db.example.:{free_port()}")
         assert refused.cause == "refused"
         assert FOUR in refused.seen
         assert SIX in refused.seen
-    with Server(hang, host=FOUR, place=world) as server:
-        assert named(world, FOUR, SIX)(f"db.example.:{server.port}").ready
+    with Server(hang, host=FOUR, place=netns) as server:
+        assert named(netns, FOUR, SIX)(f"db.example.:{server.port}").ready
 
 
 def test_a_name_that_does_not_resolve_is_the_cause(names: ScriptedDNS) -> None:
@@ -600,32 +605,34 @@ def test_a_port_that_opens_gets_one_connection(names: ScriptedDNS) -> None:
 
 
 @pytest.mark.system
-def test_a_pod_that_moves_is_found_at_once(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_pod_that_moves_is_found_at_once(
+    netns: NetworkNamespace, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """If the old address no longer refuses connections, because its pod is gone, the same attempt
     looks up the name and connects to the new address. Even a short attempt has enough time for
     this."""
     monkeypatch.setattr("service_precheck.net.connect.REFUSAL_SECONDS", 60.0)
     with (
-        ScriptedDNS(host=FOUR, place=world) as inside,
-        Server(say(b"welcome"), host=SIX, place=world) as server,
+        ScriptedDNS(host=FOUR, place=netns) as inside,
+        Server(say(b"welcome"), host=SIX, place=netns) as server,
     ):
         inside.add("db.example", "A", FOUR, ttl=3600)
         ask = attempts(inside, timeout=2.0)
         target = f"db.example.:{server.port}"
-        assert world.inside(lambda: ask(target)).cause == "refused"
+        assert netns.inside(lambda: ask(target)).cause == "refused"
         inside.remove("db.example")
         inside.add("db.example", "AAAA", SIX, ttl=3600)
-        world.drop(FOUR, server.port)
-        assert world.inside(lambda: ask(target)).ready
+        netns.drop(FOUR, server.port)
+        assert netns.inside(lambda: ask(target)).ready
 
 
 @pytest.mark.system
-def test_lost_packets(world: World) -> None:
+def test_lost_packets(netns: NetworkNamespace) -> None:
     """If 30% of packets are lost, most attempts still connect, and the others time out."""
-    with Server(hang, host=FOUR, place=world) as server:
-        world.loss(FOUR, 30)
+    with Server(hang, host=FOUR, place=netns) as server:
+        netns.loss(FOUR, 30)
         with ThreadPoolExecutor(12) as pool:
-            attempts = [pool.submit(probe_inside, server.address, world, 8.0) for _ in range(12)]
+            attempts = [pool.submit(probe_inside, server.address, netns, 8.0) for _ in range(12)]
             verdicts = [attempt.result() for attempt in attempts]
     assert {verdict.cause for verdict in verdicts} <= {None, "connect-timeout"}
     assert sum(verdict.ready for verdict in verdicts) >= 4

@@ -13,8 +13,8 @@ from tests.examples.shop import APP, Shop
 from tests.helpers.action import Runner
 from tests.helpers.fixtures import Enter
 from tests.helpers.guides import DOCS, ROOT, blocks, commands, guide
+from tests.helpers.netns import NetworkNamespace
 from tests.helpers.process import Gate, need
-from tests.helpers.world import World
 from tests.protocols.postgresql.server import PostgreSQL
 
 DATABASES = """
@@ -91,12 +91,12 @@ def test_pytest(enter: Enter, tmp_path: Path) -> None:
     """The example's test waits for both servers. Without one, it fails as the guide shows."""
     shutil.copytree(ROOT / "examples/pytest", tmp_path, dirs_exist_ok=True)
     assert (tmp_path / "test_shop.py").exists()
-    world = enter(World())
+    netns = enter(NetworkNamespace())
     page = guide("pytest")
     _, (*redis, _), (_, *web, _), _ = commands(page)
 
     def start(*command: str) -> Gate:
-        return enter(Gate(command=command, inside=[world], cwd=tmp_path))
+        return enter(Gate(command=command, inside=[netns], cwd=tmp_path))
 
     failing = start(sys.executable, "-m", "pytest")
     start(need(redis[0], "redis-server"), *redis[1:])
@@ -113,11 +113,11 @@ def test_ci(tmp_path: Path) -> None:
     job = workflow["jobs"]["test"]
     password = job["services"]["db"]["env"]["POSTGRES_PASSWORD"]
     hba = "local all all trust", "host all all 127.0.0.1/32 scram-sha-256"
-    with World() as world, PostgreSQL(hba=hba, inside=[world], port=5432) as database:
+    with NetworkNamespace() as netns, PostgreSQL(hba=hba, inside=[netns], port=5432) as database:
         database.sql(f"ALTER ROLE postgres PASSWORD '{password}'")
         runner = Runner(tmp_path)
         # The installation needs the machine's own network.
         assert runner.run({"targets": "localhost"}, tmp_path)[0] == 0
-        status, log = world.inside(lambda: runner.run(job["steps"][1]["with"], tmp_path))
+        status, log = netns.inside(lambda: runner.run(job["steps"][1]["with"], tmp_path))
     assert status == 0, log
     assert "answers queries" in log

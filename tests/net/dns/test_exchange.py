@@ -13,10 +13,10 @@ from service_precheck.net.dns.exchange import HEDGE_SECONDS, Servers, shown
 from service_precheck.system import clock
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import Query, Reply, ScriptedDNS
+from tests.helpers.netns import RESET, NetworkNamespace
 from tests.helpers.ports import free_port
 from tests.helpers.sockets import Server as Listener
 from tests.helpers.sockets import close, hang
-from tests.helpers.world import RESET, World
 
 NAME = "x.example"
 
@@ -261,26 +261,28 @@ def test_silence_over_tcp_ends_at_the_deadline(names: ScriptedDNS) -> None:
         ("drop", "resolver-timeout", "did not answer over TCP"),
     ],
 )
-def test_a_firewall_blocks_only_tcp(world: World, fault: str, cause: str, problem: str) -> None:
+def test_a_firewall_blocks_only_tcp(
+    netns: NetworkNamespace, fault: str, cause: str, problem: str
+) -> None:
     """After a truncated answer, the resolver repeats its query over TCP. If a firewall blocks TCP,
     the verdict says so."""
-    with ScriptedDNS(host="10.53.0.2", place=world) as server:
+    with ScriptedDNS(host="10.53.0.2", place=netns) as server:
         server.script(NAME, Reply(truncated=True))
         if fault == "drop":
-            world.drop("10.53.0.2", server.port)
+            netns.drop("10.53.0.2", server.port)
         else:
-            world.reject("10.53.0.2", server.port, RESET)
-        verdict = world.inside(lambda: failure(server.address, within=0.8)).verdict
+            netns.reject("10.53.0.2", server.port, RESET)
+        verdict = netns.inside(lambda: failure(server.address, within=0.8)).verdict
     assert verdict.cause == cause
     assert problem in verdict.seen
 
 
 @pytest.mark.system
-def test_this_machines_firewall_blocks_the_query(world: World) -> None:
+def test_this_machines_firewall_blocks_the_query(netns: NetworkNamespace) -> None:
     """If this machine's own firewall blocks the query, the verdict says so at once."""
-    world._change_filter("add chain inet bed out { type filter hook output priority 0; }")
-    world._change_filter("add rule inet bed out udp dport 53 drop")
-    verdict = world.inside(lambda: failure(("10.53.0.2", 53), within=30)).verdict
+    netns._change_filter("add chain inet bed out { type filter hook output priority 0; }")
+    netns._change_filter("add rule inet bed out udp dport 53 drop")
+    verdict = netns.inside(lambda: failure(("10.53.0.2", 53), within=30)).verdict
     assert verdict.cause == "resolver-failure"
     assert "blocked by this machine's firewall" in verdict.seen
 
@@ -352,14 +354,14 @@ def test_a_server_with_an_ipv6_address(enter: Enter) -> None:
 
 
 @pytest.mark.system
-def test_an_unreachable_server_is_reported(world: World) -> None:
+def test_an_unreachable_server_is_reported(netns: NetworkNamespace) -> None:
     """If there is no route to the DNS server, or if an ICMP message reports an error, the verdict
     says so before the deadline."""
-    with ScriptedDNS(host="10.53.0.2", place=world) as server:
-        world.reject("10.53.0.2", server.port, "host", protocol="udp")
+    with ScriptedDNS(host="10.53.0.2", place=netns) as server:
+        netns.reject("10.53.0.2", server.port, "host", protocol="udp")
         verdicts = [
-            world.inside(lambda: failure(("10.53.0.2", server.port), within=30)).verdict,
-            world.inside(lambda: failure(("192.0.2.1", 53), within=30)).verdict,
+            netns.inside(lambda: failure(("10.53.0.2", server.port), within=30)).verdict,
+            netns.inside(lambda: failure(("192.0.2.1", 53), within=30)).verdict,
         ]
     assert [verdict.cause for verdict in verdicts] == ["resolver-failure"] * 2
     assert "cannot be reached" in verdicts[0].seen
@@ -367,14 +369,14 @@ def test_an_unreachable_server_is_reported(world: World) -> None:
 
 
 @pytest.mark.system
-def test_lost_packets(world: World) -> None:
+def test_lost_packets(netns: NetworkNamespace) -> None:
     """With 30% loss in each direction, most queries still succeed."""
-    with ScriptedDNS(host="10.53.0.2", place=world) as server:
+    with ScriptedDNS(host="10.53.0.2", place=netns) as server:
         server.add(NAME, "A", "192.0.2.1")
-        world.loss("10.53.0.2", 30)
+        netns.loss("10.53.0.2", 30)
         with ThreadPoolExecutor(16) as pool:
             results = [
-                pool.submit(world.inside, lambda: _outcome(server.address)) for _ in range(16)
+                pool.submit(netns.inside, lambda: _outcome(server.address)) for _ in range(16)
             ]
             good = sum(not isinstance(result.result(), NotReady) for result in results)
     # Half of all exchanges fail, and the resolver tries each query twice. So about 12 of 16 queries

@@ -18,9 +18,9 @@ from service_precheck.system import clock
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import Reply, ScriptedDNS
 from tests.helpers.nameservers import ClusterDNS
+from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
 from tests.helpers.process import run
 from tests.helpers.sockets import Server, say
-from tests.helpers.world import Etc, World, resolv_conf
 from tests.net.dns.simulated import Set
 
 POD = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")
@@ -288,15 +288,15 @@ def test_the_gate_never_connects_to_a_stranger(enter: Enter, target: str) -> Non
 
     It sends nothing to that server, and its log contains both full spellings.
     """
-    world = enter(World("10.96.0.10", STRANGER))
-    dns = enter(ScriptedDNS(host="10.96.0.10", port=53, place=world))
+    netns = enter(NetworkNamespace("10.96.0.10", STRANGER))
+    dns = enter(ScriptedDNS(host="10.96.0.10", port=53, place=netns))
     for namespace in ("shop", "dev"):
         dns.add(f"{namespace}.svc.cluster.local", "TXT", '"a namespace"')
     for name in ("mysql", "mysql.dev", "mysql-0.mysql.dev", "example.com"):
         dns.add(name, "A", STRANGER)
-    stranger = enter(Server(say(b"hello"), host=STRANGER, port=3306, place=world))
+    stranger = enter(Server(say(b"hello"), host=STRANGER, port=3306, place=netns))
     etc = enter(Etc(resolv_conf("10.96.0.10", search=POD, options="ndots:5")))
-    waiting = run(target, "--timeout", "2s", inside=[world, etc])
+    waiting = run(target, "--timeout", "2s", inside=[netns, etc])
     assert waiting.status == 124
     assert "exists only outside the cluster (203.0.113.66)" in waiting.stderr
     assert ".svc for the one in the cluster, or " in waiting.stderr

@@ -23,8 +23,8 @@ from service_precheck.net.dns.resolver import Found, Resolver
 from service_precheck.system import clock
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import Reply, ScriptedDNS
+from tests.helpers.netns import NetworkNamespace
 from tests.helpers.ports import free_port
-from tests.helpers.world import World
 from tests.net.dns import simulated
 from tests.net.dns.simulated import Set
 
@@ -243,15 +243,15 @@ def test_a_name_with_only_ipv6_addresses(names: ScriptedDNS) -> None:
 
 
 @pytest.mark.system
-def test_ipv6_and_ipv4_addresses_take_turns(names: ScriptedDNS, world: World) -> None:
+def test_ipv6_and_ipv4_addresses_take_turns(names: ScriptedDNS, netns: NetworkNamespace) -> None:
     """The resolver sorts a name's addresses for connecting: IPv6 and IPv4 addresses alternate (RFC
     8305 section 4)."""
     names.add("db.example", "A", "192.0.2.1", "192.0.2.2", "192.0.2.3")
     names.add("db.example", "AAAA", "fd00::1")
-    with ScriptedDNS(host="10.53.0.2", place=world) as inside:
+    with ScriptedDNS(host="10.53.0.2", place=netns) as inside:
         inside.add("db.example", "A", "192.0.2.1", "192.0.2.2", "192.0.2.3")
         inside.add("db.example", "AAAA", "fd00::1")
-        both = world.inside(
+        both = netns.inside(
             lambda: pod(inside).addresses("db.example.", clock.monotonic() + 5, hold=3)
         )
         assert both[0] == "fd00::1"
@@ -265,31 +265,31 @@ def test_without_ipv6_on_this_machine_aaaa_is_not_needed(names: ScriptedDNS) -> 
     """If this machine has no IPv6 address except `::1` and link-local ones, the resolver sends no
     query for AAAA."""
     with (
-        World("10.53.0.2", "fe80::1") as world,
-        ScriptedDNS(host="10.53.0.2", place=world) as inside,
+        NetworkNamespace("10.53.0.2", "fe80::1") as netns,
+        ScriptedDNS(host="10.53.0.2", place=netns) as inside,
     ):
         inside.add("db.example", "A", "192.0.2.1")
-        found = world.inside(lambda: pod(inside).addresses("db.example.", clock.monotonic() + 5))
+        found = netns.inside(lambda: pod(inside).addresses("db.example.", clock.monotonic() + 5))
         assert found == ("192.0.2.1",)
         assert inside.count(rdtype="AAAA") == 0
 
 
 @pytest.mark.system
-def test_queries_for_aaaa_are_dropped(world: World) -> None:
+def test_queries_for_aaaa_are_dropped(netns: NetworkNamespace) -> None:
     """If a server ignores queries for AAAA, the IPv4 addresses arrive without delay.
 
     The server does not count as silent.
     """
     with (
-        ScriptedDNS(host="10.53.0.2", place=world) as inside,
-        ScriptedDNS(host="10.53.0.2", place=world) as other,
+        ScriptedDNS(host="10.53.0.2", place=netns) as inside,
+        ScriptedDNS(host="10.53.0.2", place=netns) as other,
     ):
         inside.add("db.example", "A", "192.0.2.1")
         inside.script("db.example", Reply(silent=True), rdtype="AAAA")
         resolver = pod(inside, other)
         begun = time.monotonic()
         for _ in range(3):
-            found = world.inside(lambda: resolver.addresses("db.example.", clock.monotonic() + 5))
+            found = netns.inside(lambda: resolver.addresses("db.example.", clock.monotonic() + 5))
             assert found == ("192.0.2.1",)
         assert time.monotonic() - begun < 3
         assert inside.count(rdtype="AAAA") == 3
@@ -538,12 +538,12 @@ def test_absolute_ignores_the_search_list(names: ScriptedDNS) -> None:
 
 
 @pytest.mark.system
-def test_a_missing_resolv_conf_is_mentioned(tmp_path: Path, world: World) -> None:
+def test_a_missing_resolv_conf_is_mentioned(tmp_path: Path, netns: NetworkNamespace) -> None:
     """Without resolv.conf, the resolver uses the default server 127.0.0.1. If this server does not
     answer, the verdict says why the resolver used it."""
     path = tmp_path / "resolv.conf"
     resolver = Resolver(Files(str(path), str(tmp_path / "hosts")))
-    seen = world.inside(lambda: verdict(resolver, "db.shop"))
+    seen = netns.inside(lambda: verdict(resolver, "db.shop"))
     assert seen.cause == "resolver-failure"
     assert f"{path} cannot be read, so the default 127.0.0.1 was used" in seen.seen
 

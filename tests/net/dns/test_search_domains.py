@@ -10,10 +10,10 @@ from service_precheck.net.dns import message
 from service_precheck.net.dns.message import Answer
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import Reply, ScriptedDNS
+from tests.helpers.netns import Etc, resolv_conf
 from tests.helpers.ports import loopback_address
 from tests.helpers.process import need, run
 from tests.helpers.sockets import Server, hang
-from tests.helpers.world import Etc, resolv_conf
 from tests.net.dns.simulated import Clock, Zone, denial, found, make_resolver
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local", "corp.example")

@@ -29,10 +29,10 @@ from tests.helpers.arriving import (
     provided,
 )
 from tests.helpers.nameservers import Bind
+from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
 from tests.helpers.pages import ScriptedHTTP, page, redirect
 from tests.helpers.process import need, need_root
 from tests.helpers.sockets import Server, hang
-from tests.helpers.world import Etc, World, resolv_conf
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
@@ -73,12 +73,12 @@ def test_names(line: Line) -> None:
     """`nslookup` and `getent` need a name that exists."""
     need_root("a network with its own DNS server")
     settings = resolv_conf("127.0.0.1", search=["shop.svc"])
-    with World() as world, Bind("shop.svc", port=53, place=world) as server:
+    with NetworkNamespace() as netns, Bind("shop.svc", port=53, place=netns) as server:
         for outcome in (NEITHER, BOTH):
             # Two programs cannot mount the same `Etc` at the same time.
             with Etc(settings) as ours, Etc(settings) as theirs:
                 expect(
-                    outcome, line, side=Side(inside=[world, ours]), old=Side(inside=[world, theirs])
+                    outcome, line, side=Side(inside=[netns, ours]), old=Side(inside=[netns, theirs])
                 )
             server.add("db.shop.svc", "A", "10.0.0.1")
 

@@ -13,11 +13,11 @@ from pymongo.errors import OperationFailure, PyMongoError
 from tests.helpers.asking import Ask
 from tests.helpers.daemon import Daemon
 from tests.helpers.fixtures import Enter
+from tests.helpers.netns import NetworkNamespace
 from tests.helpers.opening import opened
 from tests.helpers.ports import free_port
 from tests.helpers.process import Gate, need_cached
 from tests.helpers.sockets import Behaviour, Connection, Server
-from tests.helpers.world import World
 from tests.protocols.mongodb.server import MongoDB, client, initiate, reads, writes
 
 pytestmark = pytest.mark.xdist_group("mongodb")
@@ -410,10 +410,10 @@ def test_listed_names_out_of_reach(enter: Enter, ask: Ask) -> None:
 
     It is not enough that the address in the target works. Drivers have the same requirement.
     """
-    world = enter(World("10.53.0.2"))
-    server = enter(MongoDB(host="127.0.53.7", set_name="rs0", inside=[world]))
+    netns = enter(NetworkNamespace("10.53.0.2"))
+    server = enter(MongoDB(host="127.0.53.7", set_name="rs0", inside=[netns]))
     initiate(server)
-    proxy = enter(Server(forward(lambda: world.connect("127.0.53.7", server.port))))
+    proxy = enter(Server(forward(lambda: netns.connect("127.0.53.7", server.port))))
     assert ask(f"mongodb://{proxy.address}/").ready
     for written in ("?replicaSet=rs0", "#role=primary", "?replicaSet=rs0#role=primary"):
         verdict = ask(f"mongodb://{proxy.address}/{written}")

@@ -14,9 +14,9 @@ import pytest
 
 from service_precheck.core.verdict import Verdict
 from tests.helpers.asking import Ask
+from tests.helpers.netns import Etc, NetworkNamespace
 from tests.helpers.process import Gate
 from tests.helpers.tls import Authority
-from tests.helpers.world import Etc, World
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import Hosts, MySQL
 
@@ -31,14 +31,14 @@ ACCOUNTS = (
 
 
 @pytest.fixture(scope="module")
-def elsewhere() -> Iterator[tuple[World, Etc]]:
+def elsewhere() -> Iterator[tuple[NetworkNamespace, Etc]]:
     """A network in which clients have a remote address with a host name."""
-    with World(ADDRESS) as world, Etc("", HOSTS) as etc:
-        yield world, etc
+    with NetworkNamespace(ADDRESS) as netns, Etc("", HOSTS) as etc:
+        yield netns, etc
 
 
 @pytest.fixture(scope="module")
-def maria(elsewhere: tuple[World, Etc], authority: Authority) -> Iterator[MariaDB]:
+def maria(elsewhere: tuple[NetworkNamespace, Etc], authority: Authority) -> Iterator[MariaDB]:
     """A MariaDB server with an untrusted certificate.
 
     It blocks a client's address after ten errors.
@@ -55,7 +55,7 @@ def maria(elsewhere: tuple[World, Etc], authority: Authority) -> Iterator[MariaD
 
 
 @pytest.fixture(scope="module")
-def mysql(elsewhere: tuple[World, Etc]) -> Iterator[MySQL]:
+def mysql(elsewhere: tuple[NetworkNamespace, Etc]) -> Iterator[MySQL]:
     """A MySQL server that blocks a client's address after ten errors."""
     with MySQL("--max-connect-errors=10", host=ADDRESS, inside=(*elsewhere, Hosts())) as server:
         server.sql(*ACCOUNTS)
@@ -73,7 +73,7 @@ Probe = Callable[[str, int], Verdict]
 
 
 @pytest.fixture
-def probe(elsewhere: tuple[World, Etc], ask: Ask) -> Probe:
+def probe(elsewhere: tuple[NetworkNamespace, Etc], ask: Ask) -> Probe:
     """Return a function that probes a target several times.
 
     The probes come from the address that the server may block.
@@ -91,7 +91,9 @@ def aborted(server: MariaDB) -> dict[str, str]:
     return server.status("Aborted_clients", "Aborted_connects")
 
 
-def test_an_address_can_be_blocked(probe: Probe, elsewhere: tuple[World, Etc], db: MariaDB) -> None:
+def test_an_address_can_be_blocked(
+    probe: Probe, elsewhere: tuple[NetworkNamespace, Etc], db: MariaDB
+) -> None:
     """A server blocks an address after several connections without a login.
 
     The hint shows how to unblock it.
@@ -183,7 +185,7 @@ def test_an_unsupported_login(probe: Probe, maria: MariaDB) -> None:
     unblocked(probe, maria)
 
 
-def test_untrusted_key(probe: Probe, elsewhere: tuple[World, Etc]) -> None:
+def test_untrusted_key(probe: Probe, elsewhere: tuple[NetworkNamespace, Etc]) -> None:
     """Without TLS, the probe trusts the server's own key only with `tls=off`.
 
     Otherwise, the login fails, but the server does not block the probe's address.
@@ -202,7 +204,7 @@ def test_untrusted_key(probe: Probe, elsewhere: tuple[World, Etc]) -> None:
 
 
 def test_a_server_that_hangs_for_a_while(
-    elsewhere: tuple[World, Etc], probe: Probe, db: MariaDB, gate: Callable[..., Gate]
+    elsewhere: tuple[NetworkNamespace, Etc], probe: Probe, db: MariaDB, gate: Callable[..., Gate]
 ) -> None:
     """If gates wait while a server hangs, the server does not block the address of the gates.
 
@@ -226,7 +228,7 @@ def test_a_server_that_hangs_for_a_while(
 
 
 def test_attempts_without_time(
-    elsewhere: tuple[World, Etc], probe: Probe, db: MariaDB, gate: Callable[..., Gate]
+    elsewhere: tuple[NetworkNamespace, Etc], probe: Probe, db: MariaDB, gate: Callable[..., Gate]
 ) -> None:
     """If attempts are too short for a login, the server does not block the gate's address."""
     text = f"mysql://app:geheim-17@{db.place}#attempt-timeout=1ms"
@@ -234,7 +236,7 @@ def test_attempts_without_time(
     unblocked(probe, db)
 
 
-def test_an_address_without_an_account(ask: Ask, elsewhere: tuple[World, Etc]) -> None:
+def test_an_address_without_an_account(ask: Ask, elsewhere: tuple[NetworkNamespace, Etc]) -> None:
     """If the server has no account for the client's address, the hint shows how to create one."""
     with MariaDB(host=ADDRESS, inside=elsewhere) as server:
         for login in ("app:geheim-17@", ""):

@@ -18,11 +18,11 @@ from service_precheck.targets.options.security import USER_ALONE
 from tests.helpers.asking import Ask
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter
+from tests.helpers.netns import NetworkNamespace
 from tests.helpers.opening import opened
 from tests.helpers.ports import free_port
 from tests.helpers.process import Gate
 from tests.helpers.tls import Authority
-from tests.helpers.world import World
 from tests.protocols.redis.server import Redis, Valkey
 
 pytestmark = pytest.mark.xdist_group("redis")
@@ -504,16 +504,16 @@ def test_too_many_clients(make: type[Redis], enter: Enter, ask: Ask) -> None:
     server.daemon.wait_until(lambda: ask(f"redis://{server.place}").ready)
 
 
-def test_protected_mode(enter: Enter, world: World, ask: Ask) -> None:
+def test_protected_mode(enter: Enter, netns: NetworkNamespace, ask: Ask) -> None:
     """A server in protected mode refuses clients on other machines.
 
     For them, the cause is `forbidden`.
     """
-    server = enter(Redis("--bind", "10.53.0.2 127.0.0.1", inside=(world,)))
-    verdict = world.inside(lambda: ask(f"redis://10.53.0.2:{server.port}"))
+    server = enter(Redis("--bind", "10.53.0.2 127.0.0.1", inside=(netns,)))
+    verdict = netns.inside(lambda: ask(f"redis://10.53.0.2:{server.port}"))
     assert verdict.cause == "forbidden"
     assert "DENIED Redis is running in protected mode" in verdict.seen
-    assert world.inside(lambda: ask(f"redis://{server.place}")).ready
+    assert netns.inside(lambda: ask(f"redis://{server.place}")).ready
 
 
 def test_renamed_command(enter: Enter, ask: Ask) -> None:

@@ -27,10 +27,10 @@ from tests.helpers.daemon import Daemon
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
+from tests.helpers.netns import NetworkNamespace
 from tests.helpers.opening import opened
 from tests.helpers.process import Gate, need_cached, run
 from tests.helpers.tls import Authority
-from tests.helpers.world import World
 from tests.net.dns.simulated import Set
 from tests.protocols.s3.server import PASSWORD, USER, MinIO, SeaweedFS, Store
 
@@ -218,20 +218,20 @@ def test_a_cluster_without_a_quorum(enter: Enter, tmp_path: Path) -> None:
     """A MinIO cluster is ready only while enough of its servers run to accept writes."""
     # MinIO does not accept a loopback address in a container, so use another one.
     host = "10.53.0.2"
-    world = enter(World(host))
+    netns = enter(NetworkNamespace(host))
     nodes = (f"{host}:9001", f"{host}:9002")
     drives = [f"http://{node}{tmp_path}/{node[-1]}/{drive}" for node in nodes for drive in "ab"]
     # This variable allows drives that are only folders on one disk.
     env = {"MINIO_CI_CD": "1", "HOME": str(tmp_path)}
     words = [(need_cached("minio"), "server", "--address", node, *drives) for node in nodes]
-    enter(Daemon(*words[0], inside=[world], env=env))
+    enter(Daemon(*words[0], inside=[netns], env=env))
     target = f"s3://{nodes[0]}"
-    waiting = enter(Gate(target, "-v", inside=[world]))
+    waiting = enter(Gate(target, "-v", inside=[netns]))
     waiting.wait_output("503 Service Unavailable")
-    assert run(nodes[0], "--timeout=30s", inside=[world]).status == 0
+    assert run(nodes[0], "--timeout=30s", inside=[netns]).status == 0
     assert waiting.running()
-    other = enter(Daemon(*words[1], inside=[world], env=env))
+    other = enter(Daemon(*words[1], inside=[netns], env=env))
     assert waiting.wait(60).status == 0
     other.stop()
-    left = enter(Gate(target, inside=[world]))
+    left = enter(Gate(target, inside=[netns]))
     left.wait_output("too few drives work to accept writes")

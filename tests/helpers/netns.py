@@ -1,32 +1,34 @@
 """A private network for a test: a namespace with any addresses, any faults, and its own /etc files.
 
-    with World("10.53.0.2", "10.9.0.1") as world, ScriptedDNS(
-        host="10.53.0.2", port=53, place=world
+    with NetworkNamespace("10.53.0.2", "10.9.0.1") as network namespace, ScriptedDNS(
+        host="10.53.0.2", port=53, place=network namespace
     ) as dns, Etc(resolv_conf("10.53.0.2", search=["a.svc.cluster.local"])) as etc:
-        run("mysql-0.mysql", inside=[world, etc])
+        run("mysql-0.mysql", inside=[network namespace, etc])
 
-A `World(...)` has only a loopback interface, with the given addresses, 127.0.0.1 and ::1. No route
-leads to other networks. `World("fd00::1", ipv4=False)` has no IPv4 at all. Pass a world to servers
-as `place`, and to programs in `inside`. Creating a `World` needs root.
+A `NetworkNamespace(...)` has only a loopback interface, with the given addresses, 127.0.0.1 and
+::1. No route leads to other networks. `NetworkNamespace("fd00::1", ipv4=False)` has no IPv4 at all.
+Pass a network namespace to servers as `place`, and to programs in `inside`. Creating a
+`NetworkNamespace` needs root.
 
 | fault                                    | what a client in this network experiences            |
 |------------------------------------------|------------------------------------------------------|
-| `world.drop("10.9.0.1", 80)`             | no reply from this port                              |
-| `world.drop("10.9.0.1")`                 | no reply from this address                           |
-| `world.reject("10.9.0.1", 80, how)`      | an ICMP message, or a TCP reset if `how` is `RESET`  |
-| `world.loss("10.9.0.1", 30)`             | 30% of the packets are lost                          |
-| `world.unroute("10.8.0.0/16")`           | EHOSTUNREACH at once, because of a route             |
-| `world.clear()`                          | no faults any more, except for `unroute`             |
+| `netns.drop("10.9.0.1", 80)`             | no reply from this port                              |
+| `netns.drop("10.9.0.1")`                 | no reply from this address                           |
+| `netns.reject("10.9.0.1", 80, how)`      | an ICMP message, or a TCP reset if `how` is `RESET`  |
+| `netns.loss("10.9.0.1", 30)`             | 30% of the packets are lost                          |
+| `netns.unroute("10.8.0.0/16")`           | EHOSTUNREACH at once, because of a route             |
+| `netns.clear()`                          | no faults any more, except for `unroute`             |
 
 If a fault has a port, it applies to TCP, unless you set `protocol="udp"`. Over IPv6, a rejected TCP
 connection fails only after a second, because the kernel ignores the first ICMP message.
 
-`world.inside(call)` runs a function in the network and returns its result.
-`world.connect(host, port)` returns a TCP connection from inside the network.
+`netns.inside(call)` runs a function in the network and returns its result.
+`netns.connect(host, port)` returns a TCP connection from inside the network.
 
 `Etc(resolv_conf, hosts)` replaces these two files in /etc for a program. Pass None to hide a file.
 `etc.write("hosts", text)` changes a file while programs run. You can use an `Etc` without a
-`World`. The DNS server in its resolv.conf can then have an address from `ports.loopback_address()`.
+`NetworkNamespace`. The DNS server in its resolv.conf can then have an address from
+`ports.loopback_address()`.
 
 With a `Pod()` in `inside`, a program has its own /dev/shm, and the variable by which programs
 notice that they run in Kubernetes. Programs in the same `Pod` share the folder, like the containers
@@ -63,7 +65,7 @@ if TYPE_CHECKING:
     from types import TracebackType
 
 T = TypeVar("T")
-Channel = socket.socket  # another name, because `World` has a method named `socket`
+Channel = socket.socket  # another name, because `NetworkNamespace` has a method named `socket`
 CLONE_NEWNET = 0x40000000
 HOST, NET, PORT, PROHIBITED, RESET = "host", "net", "port", "prohibited", "reset"
 REJECTIONS = {
@@ -118,7 +120,7 @@ def inside(network: str, call: Callable[[], T]) -> T:
     return results[0]
 
 
-class World:
+class NetworkNamespace:
     """A network namespace. See the module's docstring."""
 
     rank = 10

@@ -15,10 +15,19 @@ import pytest
 
 from tests.helpers.limits import PID1, Cgroup
 from tests.helpers.names import ScriptedDNS
+from tests.helpers.netns import (
+    HOST,
+    NET,
+    PORT,
+    PROHIBITED,
+    RESET,
+    Etc,
+    NetworkNamespace,
+    resolv_conf,
+)
 from tests.helpers.ports import loopback_address
 from tests.helpers.process import Gate, Wrapper, need, run
 from tests.helpers.sockets import Server, say
-from tests.helpers.world import HOST, NET, PORT, PROHIBITED, RESET, Etc, World, resolv_conf
 
 pytestmark = pytest.mark.system
 
@@ -26,26 +35,26 @@ FOUR, SIX = "10.9.0.1", "fd00:9::1"
 
 
 @pytest.fixture
-def world() -> Iterator[World]:
+def netns() -> Iterator[NetworkNamespace]:
     """Return a network with an IPv4 and an IPv6 address."""
-    with World(FOUR, SIX) as made:
+    with NetworkNamespace(FOUR, SIX) as made:
         yield made
 
 
-def failure(world: World, host: str, port: int) -> int | None:
+def failure(netns: NetworkNamespace, host: str, port: int) -> int | None:
     """Try to connect from inside the network, and return the errno of the failure."""
     try:
-        world.connect(host, port).close()
+        netns.connect(host, port).close()
     except OSError as error:
         return error.errno
     return None
 
 
 @pytest.mark.parametrize("host", [FOUR, SIX])
-def test_a_server_in_a_world(world: World, host: str) -> None:
+def test_a_server_in_a_netns(netns: NetworkNamespace, host: str) -> None:
     """Only clients in the same network can reach the server."""
-    with Server(say(b"in"), host=host, place=world) as server:
-        with world.connect(host, server.port) as client:
+    with Server(say(b"in"), host=host, place=netns) as server:
+        with netns.connect(host, server.port) as client:
             assert client.recv(2) == b"in"
         with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET) as outsider:
             outsider.settimeout(0.2)
@@ -53,18 +62,18 @@ def test_a_server_in_a_world(world: World, host: str) -> None:
 
 
 @pytest.mark.parametrize("host", [FOUR, SIX])
-def test_drop(world: World, host: str) -> None:
+def test_drop(netns: NetworkNamespace, host: str) -> None:
     """After `drop`, a connection to the port times out. Other ports still work."""
     with (
-        Server(host=host, place=world) as server,
-        Server(host=host, place=world) as neighbour,
+        Server(host=host, place=netns) as server,
+        Server(host=host, place=netns) as neighbour,
     ):
-        world.drop(host, server.port)
+        netns.drop(host, server.port)
         with pytest.raises(TimeoutError):
-            world.connect(host, server.port, 0.3)
-        world.connect(host, neighbour.port).close()
-        world.clear()
-        world.connect(host, server.port).close()
+            netns.connect(host, server.port, 0.3)
+        netns.connect(host, neighbour.port).close()
+        netns.clear()
+        netns.connect(host, server.port).close()
 
 
 @pytest.mark.parametrize(
@@ -82,17 +91,17 @@ def test_drop(world: World, host: str) -> None:
         (SIX, RESET, errno.ECONNREFUSED),
     ],
 )
-def test_reject(world: World, host: str, how: str, expected: int) -> None:
+def test_reject(netns: NetworkNamespace, host: str, how: str, expected: int) -> None:
     """After `reject`, a connection fails with the error that belongs to the chosen ICMP message."""
-    with Server(host=host, place=world) as server:
-        world.reject(host, server.port, how)
-        assert failure(world, host, server.port) == expected
+    with Server(host=host, place=netns) as server:
+        netns.reject(host, server.port, how)
+        assert failure(netns, host, server.port) == expected
 
 
-def test_reject_udp(world: World) -> None:
+def test_reject_udp(netns: NetworkNamespace) -> None:
     """After `reject`, a UDP client gets an error instead of a reply."""
-    world.reject(FOUR, 53, PORT, protocol="udp")
-    with world.socket(socket.AF_INET, socket.SOCK_DGRAM) as client:
+    netns.reject(FOUR, 53, PORT, protocol="udp")
+    with netns.socket(socket.AF_INET, socket.SOCK_DGRAM) as client:
         client.settimeout(30)
         client.connect((FOUR, 53))
         client.send(b"x")
@@ -100,12 +109,12 @@ def test_reject_udp(world: World) -> None:
             client.recv(1)
 
 
-def test_loss(world: World) -> None:
+def test_loss(netns: NetworkNamespace) -> None:
     """With `loss` at 30%, some of a thousand packets are lost, but most arrive."""
-    world.loss(FOUR, 30, protocol="udp")
+    netns.loss(FOUR, 30, protocol="udp")
     with (
-        world.socket(socket.AF_INET, socket.SOCK_DGRAM) as server,
-        world.socket(socket.AF_INET, socket.SOCK_DGRAM) as client,
+        netns.socket(socket.AF_INET, socket.SOCK_DGRAM) as server,
+        netns.socket(socket.AF_INET, socket.SOCK_DGRAM) as client,
     ):
         server.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 22)
         server.bind((FOUR, 0))
@@ -120,36 +129,36 @@ def test_loss(world: World) -> None:
     assert 500 < arrived < 900
 
 
-def test_routes(world: World) -> None:
-    """A client in a `World` gets ENETUNREACH for every other network. After `unroute`, it gets
+def test_routes(netns: NetworkNamespace) -> None:
+    """A client in a `NetworkNamespace` gets ENETUNREACH for every other network. After `unroute`, it gets
     EHOSTUNREACH for the given network."""
-    world.unroute("10.8.0.0/16")
-    assert failure(world, "10.8.0.1", 80) == errno.EHOSTUNREACH
-    assert failure(world, "192.0.2.1", 80) == errno.ENETUNREACH
+    netns.unroute("10.8.0.0/16")
+    assert failure(netns, "10.8.0.1", 80) == errno.EHOSTUNREACH
+    assert failure(netns, "192.0.2.1", 80) == errno.ENETUNREACH
 
 
-def test_a_world_without_ipv4() -> None:
+def test_a_netns_without_ipv4() -> None:
     """With `ipv4=False`, even 127.0.0.1 is unreachable."""
-    with World(SIX, ipv4=False) as world, Server(host=SIX, place=world) as server:
-        world.connect(SIX, server.port).close()
-        assert failure(world, "127.0.0.1", server.port) == errno.ENETUNREACH
+    with NetworkNamespace(SIX, ipv4=False) as netns, Server(host=SIX, place=netns) as server:
+        netns.connect(SIX, server.port).close()
+        assert failure(netns, "127.0.0.1", server.port) == errno.ENETUNREACH
 
 
-def test_files_in_etc(world: World) -> None:
+def test_files_in_etc(netns: NetworkNamespace) -> None:
     """A program uses the name server in its own resolv.conf, even through the C library."""
     getent = need("getent", "libc-bin")
     with (
-        ScriptedDNS(host=FOUR, port=53, place=world) as dns,
+        ScriptedDNS(host=FOUR, port=53, place=netns) as dns,
         Etc(resolv_conf(FOUR, search=["ns.example"]), "10.7.7.7 known\n") as etc,
     ):
         dns.add("db.ns.example", "A", "192.0.2.7")
-        found = run("ahostsv4", "db", command=[getent], inside=[world, etc])
+        found = run("ahostsv4", "db", command=[getent], inside=[netns, etc])
         assert found.stdout.split()[0] == "192.0.2.7"
         assert dns.count("db.ns.example", "A") == 1
-        found = run("hosts", "known", command=[getent], inside=[world, etc])
+        found = run("hosts", "known", command=[getent], inside=[netns, etc])
         assert found.stdout.split()[0] == "10.7.7.7"
         script = 'until grep -q "" /etc/hosts && grep late /etc/hosts; do sleep 0.01; done'
-        with Gate(command=["/bin/sh", "-c", script], inside=[world, etc]) as waiter:
+        with Gate(command=["/bin/sh", "-c", script], inside=[netns, etc]) as waiter:
             etc.write("hosts", "10.7.7.8 late\n")
             assert waiter.wait().stdout == "10.7.7.8 late\n"
 
@@ -167,8 +176,8 @@ def test_missing_files() -> None:
     assert Path("/etc/resolv.conf").exists() == mine
 
 
-def test_a_name_server_without_a_world() -> None:
-    """A DNS server does not need a `World`: it can listen on port 53 of an address 127.0.53.N. A
+def test_a_name_server_without_a_netns() -> None:
+    """A DNS server does not need a `NetworkNamespace`: it can listen on port 53 of an address 127.0.53.N. A
     program with its own resolv.conf then uses it."""
     host = loopback_address()
     with ScriptedDNS(host=host, port=53) as dns, Etc(resolv_conf(host)) as etc:
@@ -177,14 +186,14 @@ def test_a_name_server_without_a_world() -> None:
         assert "192.0.2.5" in run("ahostsv4", "x.example", command=command, inside=[etc]).stdout
 
 
-def test_everything_together(world: World) -> None:
+def test_everything_together(netns: NetworkNamespace) -> None:
     """A program can run as process 1 in a private network, with its own files and limits.
 
     It still sees the machine's cgroups.
     """
     with Cgroup(memory=64 << 20) as group, Etc(hosts="here\n") as etc:
         script = f"cat /etc/hosts; echo $$; cat {group.folders[0]}/cgroup.procs"
-        inside: list[Wrapper] = [PID1, group, etc, world]
+        inside: list[Wrapper] = [PID1, group, etc, netns]
         done = run(script, command=["/bin/sh", "-c"], inside=inside)
         with Gate(command=["sleep", "1000"], inside=inside) as gate:
             assert gate.status_line("NSpid").split()[-1] == "1"
@@ -195,17 +204,17 @@ def test_everything_together(world: World) -> None:
 
 
 def test_cleanup() -> None:
-    """When a `World` ends, the programs in it end too. The next `World` removes the networks that
+    """When a `NetworkNamespace` ends, the programs in it end too. The next `NetworkNamespace` removes the networks that
     killed tests have left behind."""
-    with World() as world, Gate(command=["sleep", "1000"], inside=[world]) as gate:
+    with NetworkNamespace() as netns, Gate(command=["sleep", "1000"], inside=[netns]) as gate:
         orphan = f"bed-{os.getpid() + (1 << 22)}-0"
         assert run("netns", "add", orphan, command=[need("ip", "iproute2")]).status == 0
         while gate.status_line("Name") != "sleep":
             time.sleep(0.001)
-        world.__exit__(None, None, None)
+        netns.__exit__(None, None, None)
         assert gate.wait().status == 137
-        with World() as again:
+        with NetworkNamespace() as again:
             assert not Path("/run/netns", orphan).exists()
             assert Path("/run/netns", again.name).exists()
-        run("netns", "add", world.name, command=[need("ip", "iproute2")])
-    assert not Path("/run/netns", world.name).exists()
+        run("netns", "add", netns.name, command=[need("ip", "iproute2")])
+    assert not Path("/run/netns", netns.name).exists()
