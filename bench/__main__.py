@@ -32,9 +32,9 @@ from . import (
     slow_start,
     verdicts,
 )
+from .competitors import ALL, WAIT4X, Field, checkers
 from .launch import Failed
 from .results import Row
-from .rivals import ALL, WAIT4X, Field, checkers
 from .session import Session, parser
 
 Measure = Callable[..., Iterator[Row]]
@@ -91,9 +91,9 @@ def main() -> int:
     if os.geteuid() != 0:
         print("bench: needs root, for network namespaces and cgroups", file=sys.stderr)
         return 2
-    session = Session("local", options, is_trial=bool(options.rival))
+    session = Session("local", options, is_trial=bool(options.competitor))
     chosen = session.chosen(measures)
-    with Field(options.rival or ALL, options.wait4x) as field:
+    with Field(options.competitor or ALL, options.wait4x) as field:
         if field.missing:
             session.failures |= field.missing
             return session.finish()
@@ -128,7 +128,7 @@ def parsed(measures: dict[str, Measure]) -> argparse.Namespace:
     """Return the options. Exit if the run needs the full build of wait4x, and it is missing."""
     arguments = parser("bench", __doc__, measures)
     arguments.add_argument(
-        "--rival",
+        "--competitor",
         action="append",
         choices=ALL,
         help="run only this program, and store the samples only with --output; may be repeated",
@@ -141,7 +141,7 @@ def parsed(measures: dict[str, Measure]) -> argparse.Namespace:
         help=f"the full build of wait4x (default: {FULL_WAIT4X})",
     )
     options = arguments.parse_args()
-    if not options.wait4x and WAIT4X in (options.rival or ALL):
+    if not options.wait4x and WAIT4X in (options.competitor or ALL):
         arguments.error(
             "the full build of wait4x is missing: get it from "
             f"https://github.com/wait4x/wait4x/releases, and save the program as {FULL_WAIT4X}"

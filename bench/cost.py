@@ -12,9 +12,9 @@ from tests.helpers.limits import Cgroup
 from tests.helpers.tls import Authority
 from tests.helpers.webservers import Nginx
 
+from .competitors import DEBIAN, GATE, NAME, NSLOOKUP, PAGE, PORT, WAIT4X, WAIT_FOR_IT, Field
 from .launch import FLOOR, Launcher
 from .results import MEBI, MILLI, Goal, Row
-from .rivals import DEBIAN, GATE, NAME, NSLOOKUP, PAGE, PORT, WAIT4X, WAIT_FOR_IT, Field
 from .scene import HOST, Pod, Ports, pod
 
 SYSTEM_ROOTS = Path("/etc/ssl/certs")
@@ -39,8 +39,8 @@ def cost(field: Field, *, quick: bool) -> Iterator[Row]:
             f"The measuring process itself uses {floor:.1f} MiB. A value near that is only an "
             "upper limit."
         )
-        for key, (title, (rivals, env)) in found.items():
-            cpu, peak = measured(scene.launcher, rivals, env, rounds)
+        for key, (title, (competitors, env)) in found.items():
+            cpu, peak = measured(scene.launcher, competitors, env, rounds)
             yield Row(
                 f"cpu/{key}", f"CPU time to check {title}", "ms", cpu, *CPU_GOALS.get(key, ())
             )
@@ -56,21 +56,21 @@ def cost(field: Field, *, quick: bool) -> Iterator[Row]:
 
 def measured(
     launcher: Launcher,
-    rivals: Mapping[str, Words],
+    competitors: Mapping[str, Words],
     env: Mapping[str, Mapping[str, str]],
     rounds: int,
 ) -> tuple[dict[str, list[float]], dict[str, list[float]]]:
     """Return each program's CPU time (ms) and peak memory (MiB). The programs take turns to run
     first."""
-    cpu: dict[str, list[float]] = {name: [] for name in rivals}
-    peak: dict[str, list[float]] = {name: [] for name in rivals}
-    names = list(rivals)
-    for name, words in rivals.items():
+    cpu: dict[str, list[float]] = {name: [] for name in competitors}
+    peak: dict[str, list[float]] = {name: [] for name in competitors}
+    names = list(competitors)
+    for name, words in competitors.items():
         launcher.run(words, env=env.get(name))
     for turn in range(rounds):
         for place in range(len(names)):
             name = names[(turn + place) % len(names)]
-            run = launcher.run(rivals[name], env=env.get(name))
+            run = launcher.run(competitors[name], env=env.get(name))
             cpu[name].append(run.cpu * MILLI)
             peak[name].append(run.peak * MEBI)
     return cpu, peak
@@ -140,11 +140,11 @@ def public_roots(folder: Path, authority: Authority) -> dict[str, dict[str, str]
 
 def limits(field: Field, *, quick: bool) -> Iterator[Row]:
     """Measure how long programs take to find an open port and exit, with a CPU limit of 100m."""
-    rivals = field.of(PORT, GATE, WAIT4X, WAIT_FOR_IT)
-    times: dict[str, list[float]] = {name: [] for name in rivals}
+    competitors = field.of(PORT, GATE, WAIT4X, WAIT_FOR_IT)
+    times: dict[str, list[float]] = {name: [] for name in competitors}
     with pod() as scene, Ports(scene.netns, 1) as ports:
         ports.open(0)
-        for name, command in list(rivals.items()) * (3 if quick else 9):
+        for name, command in list(competitors.items()) * (3 if quick else 9):
             # Start each program in a new control group. In a shared group, the CPU time of one
             # program would count towards the limit of the next.
             with Cgroup(cpu=0.1) as group:

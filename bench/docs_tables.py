@@ -18,9 +18,9 @@ from tools import docs_tables
 from tools.docs_tables import table
 
 from . import store
+from .competitors import DEBIAN, GATE, HEALTH_CHECK, NSLOOKUP, WAIT4X
 from .repositories.score import Count
 from .results import Row, number
-from .rivals import DEBIAN, GATE, HEALTH_CHECK, NSLOOKUP, WAIT4X
 
 # Each table maps the keys of its rows to their labels.
 STACKS = {
@@ -143,23 +143,23 @@ def best_in_bold(figures: Iterable[str]) -> list[str]:
 
 
 def compared(
-    labels: dict[str, str], rivals: Sequence[str], samples: Samples, figure: str = "median"
+    labels: dict[str, str], competitors: Sequence[str], samples: Samples, figure: str = "median"
 ) -> str:
-    """Return a table with a column for the gate, and one for each of `rivals`.
+    """Return a table with a column for the gate, and one for each of `competitors`.
 
-    The rival "" stands for the first program of a row that has no column of its own.
+    The competitor "" stands for the first program of a row that has no column of its own.
     """
     lines = []
     for label, row in samples.labelled(labels):
-        other = next((name for name in row.samples if name not in (GATE, DEBIAN, *rivals)), "")
-        shown = [name or other for name in (GATE, *rivals)]
+        other = next((name for name in row.samples if name not in (GATE, DEBIAN, *competitors)), "")
+        shown = [name or other for name in (GATE, *competitors)]
         figures = {name: row.figure(name, figure) for name in shown if name in row.samples}
         cells = dict(zip(figures, best_in_bold(map(number, figures.values())), strict=True))
         if other in cells:
             cells[other] += f" ({other})"
         unit = "" if row.unit in label.split() else f" ({row.unit})"
         lines.append((label + unit, *(cells.get(name, "") for name in shown)))
-    return table(("", GATE, *(name or "another way" for name in rivals)), lines)
+    return table(("", GATE, *(name or "another way" for name in competitors)), lines)
 
 
 def verdicts(samples: Samples) -> str:
@@ -219,13 +219,13 @@ def outages(samples: Samples) -> str:
     """Return the seconds until each watcher's report. A cell is empty if it did not run."""
     lines = []
     for row in samples.below("outage/"):
-        ours, alert, rival = delay(row, "monitor"), "", ""
+        ours, alert, competitor = delay(row, "monitor"), "", ""
         if "alerts" in row.samples:
             alert = delay(row, "first alert")
-        if "rival's checks" in row.samples:
-            rival = delay(row, HEALTH_CHECK)
-        ours, rival = best_in_bold((ours, rival))
-        lines.append((row.title, f"{row.figure('failed (%)'):.0f}%", ours, rival, alert))
+        if "competitor's checks" in row.samples:
+            competitor = delay(row, HEALTH_CHECK)
+        ours, competitor = best_in_bold((ours, competitor))
+        lines.append((row.title, f"{row.figure('failed (%)'):.0f}%", ours, competitor, alert))
     return table(("outage", "failed or stalled", "monitor", HEALTH_CHECK, "alert"), lines)
 
 

@@ -10,9 +10,7 @@ import random
 import time
 from collections.abc import Callable, Iterator
 
-from .launch import Failed, Launcher, Run
-from .results import MILLI, Goal, Row
-from .rivals import (
+from .competitors import (
     GATE,
     GETADDRINFO,
     NAME,
@@ -22,6 +20,8 @@ from .rivals import (
     WAIT_FOR_IT,
     Field,
 )
+from .launch import Failed, Launcher, Run
+from .results import MILLI, Goal, Row
 from .scene import Ports, pod
 
 NAMED = (GATE, WAIT4X, NSLOOKUP, GETADDRINFO)
@@ -113,8 +113,8 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
                     f"time to exit after a {kind} becomes ready, following a wait of {text}",
                     "ms",
                     {
-                        rival: [(m.runs[rival].ended - m.at) * MILLI for m in chosen]
-                        for rival in kinds[kind]
+                        competitor: [(m.runs[competitor].ended - m.at) * MILLI for m in chosen]
+                        for competitor in kinds[kind]
                     },
                     *goals,
                     paired=False,
@@ -124,7 +124,7 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
 
 def _moment(
     launcher: Launcher,
-    rivals: dict[str, Callable[[str], list[str]]],
+    competitors: dict[str, Callable[[str], list[str]]],
     target: str,
     moment: Moment,
     begins: float,
@@ -132,10 +132,10 @@ def _moment(
     draw: random.Random,
 ) -> Steps:
     def begin() -> None:
-        names = list(rivals)
+        names = list(competitors)
         draw.shuffle(names)
         for name in names:
-            moment.runs[name] = launcher.start(rivals[name](target))
+            moment.runs[name] = launcher.start(competitors[name](target))
 
     def rise() -> None:
         moment.at = up()
@@ -153,36 +153,36 @@ def queries(field: Field, *, quick: bool) -> Iterator[Row]:
     spent: dict[str, list[float]] = {}
     with contextlib.ExitStack() as stack:
         scenes = {
-            rival: stack.enter_context(pod())
-            for rival in dict.fromkeys((*NAMED, *PORTED))
-            if field.of(NAME, rival) or field.of(PORT, rival)
+            competitor: stack.enter_context(pod())
+            for competitor in dict.fromkeys((*NAMED, *PORTED))
+            if field.of(NAME, competitor) or field.of(PORT, competitor)
         }
         field.set_up()
         waiting = []
-        for rival, scene in scenes.items():
+        for competitor, scene in scenes.items():
             ports = stack.enter_context(Ports(scene.netns, COPIES))
             on_names = [
                 scene.launcher.start(command(name))
-                for command in field.of(NAME, rival).values()
+                for command in field.of(NAME, competitor).values()
                 for name in names.values()
             ]
             on_ports = [
                 scene.launcher.start(command(ports.address(index)))
-                for command in field.of(PORT, rival).values()
+                for command in field.of(PORT, competitor).values()
                 for index in range(COPIES)
             ]
-            waiting.append((rival, scene, on_names, on_ports))
+            waiting.append((competitor, scene, on_names, on_ports))
         time.sleep(seconds)
-        for rival, scene, on_names, on_ports in waiting:
+        for competitor, scene, on_names, on_ports in waiting:
             for run in on_names + on_ports:
                 if run.status is not None:
                     raise Failed(f"{' '.join(run.argv)} ended: {scene.launcher.tail()}")
             if on_names:
                 for text, name in names.items():
-                    asked[text][rival] = [float(scene.queries(name))]
+                    asked[text][competitor] = [float(scene.queries(name))]
             if on_ports:
-                connected[rival] = [connections(on_ports[0].pid) / COPIES]
-                spent[rival] = [scene.launcher.stop(run).cpu * MILLI for run in on_ports]
+                connected[competitor] = [connections(on_ports[0].pid) / COPIES]
+                spent[competitor] = [scene.launcher.stop(run).cpu * MILLI for run in on_ports]
     period = f"{seconds / 60:g} min" if seconds >= 60 else f"{seconds} s"
     for text, counts in asked.items():
         yield Row(

@@ -13,9 +13,9 @@ import yaml
 
 from tests.stack.builders import large_stack
 
+from .competitors import Field
 from .launch import Failed
 from .results import Goal, Row
-from .rivals import Field
 
 LINT, LIBYAML = "precheck lint", "libyaml"
 LOAD = "import sys, yaml; list(yaml.load_all(open(sys.argv[1]).read(), yaml.CSafeLoader))"

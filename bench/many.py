@@ -7,10 +7,10 @@ import random
 import time
 from collections.abc import Iterator
 
+from .competitors import GATE, PORT, WAIT4X, Field
 from .lateness import Steps, play
 from .launch import Run
 from .results import MEBI, MILLI, Goal, Row
-from .rivals import GATE, PORT, WAIT4X, Field
 from .scene import Pod, Ports, pod
 
 FIRST_OPENING_SECONDS, LAST_OPENING_SECONDS = 1.0, 4.0
@@ -19,23 +19,23 @@ FIRST_OPENING_SECONDS, LAST_OPENING_SECONDS = 1.0, 4.0
 def many(field: Field, *, quick: bool) -> Iterator[Row]:
     """Measure programs that wait for many ports, which open one after another."""
     rounds = 1 if quick else 5
-    rivals = field.of(PORT, GATE, WAIT4X)
+    competitors = field.of(PORT, GATE, WAIT4X)
     yield closed(field, quick=quick)
     for count in (100, 1000):
-        late: dict[str, list[float]] = {rival: [] for rival in rivals}
-        after: dict[str, list[float]] = {rival: [] for rival in rivals}
-        cpu: dict[str, list[float]] = {rival: [] for rival in rivals}
-        peak: dict[str, list[float]] = {rival: [] for rival in rivals}
+        late: dict[str, list[float]] = {competitor: [] for competitor in competitors}
+        after: dict[str, list[float]] = {competitor: [] for competitor in competitors}
+        cpu: dict[str, list[float]] = {competitor: [] for competitor in competitors}
+        peak: dict[str, list[float]] = {competitor: [] for competitor in competitors}
         for turn in range(rounds):
             times = opening_times(count, turn, rounds)
-            for rival, command in rivals.items():
+            for competitor, command in competitors.items():
                 with pod() as scene, Ports(scene.netns, count) as ports:
                     targets = [ports.address(index) for index in range(count)]
                     up, seen, run = _run_round(scene, ports, command(*targets), times)
-                    late[rival].append((run.ended - up) * MILLI)
-                    after[rival].append((run.ended - seen) * MILLI)
-                    cpu[rival].append(run.cpu * MILLI)
-                    peak[rival].append(run.peak * MEBI)
+                    late[competitor].append((run.ended - up) * MILLI)
+                    after[competitor].append((run.ended - seen) * MILLI)
+                    cpu[competitor].append(run.cpu * MILLI)
+                    peak[competitor].append(run.peak * MEBI)
         key, text = f"many/{count}", f"{count} ports"
         yield Row(f"{key}/late", f"time to exit after the last port opens, with {text}", "ms", late)
         # The gate watches the last connection for 100 ms, and then checks the other ports again.
@@ -62,17 +62,18 @@ def closed(field: Field, *, quick: bool) -> Row:
     All programs wait at the same time.
     """
     rounds, seconds, count = 1 if quick else 5, 10, 100
-    rivals = field.of(PORT, GATE, WAIT4X)
-    spent: dict[str, list[float]] = {rival: [] for rival in rivals}
+    competitors = field.of(PORT, GATE, WAIT4X)
+    spent: dict[str, list[float]] = {competitor: [] for competitor in competitors}
     with pod() as scene, Ports(scene.netns, count) as ports:
         targets = [ports.address(index) for index in range(count)]
         for _ in range(rounds):
             runs = {
-                rival: scene.launcher.start(command(*targets)) for rival, command in rivals.items()
+                competitor: scene.launcher.start(command(*targets))
+                for competitor, command in competitors.items()
             }
             time.sleep(seconds)
-            for rival, run in runs.items():
-                spent[rival].append(scene.launcher.stop(run).cpu * MILLI)
+            for competitor, run in runs.items():
+                spent[competitor].append(scene.launcher.stop(run).cpu * MILLI)
     title = f"CPU time to wait for {count} closed ports for {seconds} s"
     return Row("many/closed", title, "ms", spent)
 

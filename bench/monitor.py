@@ -20,9 +20,9 @@ from compileall import compile_dir
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from bench.competitors import BLACKBOX, GATE, HEALTH_CHECK, PACKAGE, WATCH, Field
 from bench.launch import Failed, Launcher, Run
 from bench.results import MILLI, Goal, Row
-from bench.rivals import BLACKBOX, GATE, HEALTH_CHECK, PACKAGE, WATCH, Field
 from bench.scene import HOST, SILENT, Ports
 from bench.services import PASSWORD, SCRAM
 from tests.helpers.netns import NetworkNamespace, Pod

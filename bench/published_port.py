@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from tests.docker.engine import running_engine
 from tools.servers import chroot
 
+from .competitors import GATE, PORT, WAIT4X, WAIT_FOR_IT, Field
 from .launch import Failed, Launcher
 from .results import Goal, Row
-from .rivals import GATE, PORT, WAIT4X, WAIT_FOR_IT, Field
 
 ADDRESS = "127.0.0.1:6379"
 # All three programs exit with this status at their time limit.

@@ -10,8 +10,8 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+from bench.competitors import Field
 from bench.results import Goal, Row
-from bench.rivals import Field
 from tests.monitor.servers import SERVERS, Server
 
 STARTS, QUICK_STARTS = 20, 2

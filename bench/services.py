@@ -28,10 +28,10 @@ from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 from tests.protocols.stack import Stack
 
+from .competitors import GATE, WAIT4X, Field
 from .cost import measured
 from .launch import Failed, Launcher
 from .results import MEBI, MILLI, Goal, Row
-from .rivals import GATE, WAIT4X, Field
 
 DRIVER = "Python driver"
 TLS_GOAL = Goal(6.0, WAIT4X)
@@ -253,7 +253,9 @@ def _unrivalled_costs(field: Field, authority: Authority, rounds: int) -> Iterat
         commands = mysql.words(field, server.port)
         del commands[DRIVER]
         for name, target in targets.items():
-            commands[GATE] = field.rivals[GATE].command("", f"{target}#ca={authority.file}") or []
+            commands[GATE] = (
+                field.competitors[GATE].command("", f"{target}#ca={authority.file}") or []
+            )
             yield from _rows(name, *measured(launcher, commands, {}, rounds), TLS_GOAL, note=note)
 
 
@@ -341,17 +343,17 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
             for _ in range(rounds):
                 service.stop(server)
                 runs = {
-                    rival: launcher.started(launcher.start(words))
-                    for rival, words in service.words(field, server.port).items()
+                    competitor: launcher.started(launcher.start(words))
+                    for competitor, words in service.words(field, server.port).items()
                 }
                 time.sleep(draw.uniform(2, 6))
                 watch = Watch(service.watching(server.port))
                 service.launch(server)
                 seen = watch.seen()
-                for rival, run in runs.items():
+                for competitor, run in runs.items():
                     launcher.good(run)
                     # If a program exits before the driver succeeds, its delay counts as zero.
-                    late.setdefault(rival, []).append(max(0.0, run.ended - seen) * MILLI)
+                    late.setdefault(competitor, []).append(max(0.0, run.ended - seen) * MILLI)
         yield Row(
             f"services-lateness/{name}",
             f"time to exit after {TITLES[name]} becomes ready",
@@ -373,7 +375,9 @@ def stack(field: Field, *, quick: bool) -> Iterator[Row]:
     late: list[float] = []
     peaks: list[float] = []
     with Stack() as servers, Launcher() as launcher, tempfile.TemporaryDirectory() as scratch:
-        words = field.rivals[GATE].command("", f"--from={servers.targets(Path(scratch))}") or []
+        words = (
+            field.competitors[GATE].command("", f"--from={servers.targets(Path(scratch))}") or []
+        )
         for _ in range(rounds):
             run = launcher.started(launcher.start(words))
             servers.begin(random.Random())

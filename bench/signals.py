@@ -14,9 +14,9 @@ from tests.helpers.sockets import Behaviour, Connection, Server, hang
 from tests.helpers.suspending import count_hanging_gates, suspend_a_monitor
 from tests.helpers.tls import TLS, Authority
 
+from .competitors import GATE, NAME, PAGE, PORT, Field
 from .launch import Failed
 from .results import MILLI, Goal, Row
-from .rivals import GATE, NAME, PAGE, PORT, Field
 from .scene import HOST, RESOLVER, SILENT, Pod, Ports, pod
 
 MAX_EXIT_MS = 200.0
@@ -52,8 +52,10 @@ def sigterm(field: Field, *, quick: bool) -> Iterator[Row]:
             ("while the program runs a command", words(PORT, command)),
             ("while the program connects to a thousand silent ports", words(PORT, *many)),
         ]
-        for text, rivals in phases:
-            yield _phase(scene, text, rivals, rounds if "thousand" not in text else rounds // 4)
+        for text, competitors in phases:
+            yield _phase(
+                scene, text, competitors, rounds if "thousand" not in text else rounds // 4
+            )
         scene.netns.drop(RESOLVER)
         named = words(NAME, "db-0.db.shop")
         yield _phase(scene, "while the program waits for a silent DNS server", named, rounds)
@@ -62,8 +64,8 @@ def sigterm(field: Field, *, quick: bool) -> Iterator[Row]:
         for recording in all_recordings():
             behaviour = _drawled(recording, shown(authority))
             with Server(behaviour, host=HOST, place=scene.netns) as service:
-                rivals = {GATE: ask(at(recording.target, service.address, authority))}
-                spoken += _taken(scene, recording.name, rivals, rounds // 4)[GATE]
+                competitors = {GATE: ask(at(recording.target, service.address, authority))}
+                spoken += _taken(scene, recording.name, competitors, rounds // 4)[GATE]
         yield _row("while a service replies one byte at a time", {GATE: spoken})
 
 
@@ -88,8 +90,8 @@ def _drawled(recording: Recording, tls: TLS) -> Behaviour:
     return behave
 
 
-def _phase(scene: Pod, text: str, rivals: dict[str, list[str]], rounds: int) -> Row:
-    return _row(text, _taken(scene, text, rivals, rounds))
+def _phase(scene: Pod, text: str, competitors: dict[str, list[str]], rounds: int) -> Row:
+    return _row(text, _taken(scene, text, competitors, rounds))
 
 
 def _row(text: str, took: dict[str, list[float]]) -> Row:
@@ -105,24 +107,24 @@ def _row(text: str, took: dict[str, list[float]]) -> Row:
 
 
 def _taken(
-    scene: Pod, text: str, rivals: dict[str, list[str]], rounds: int
+    scene: Pod, text: str, competitors: dict[str, list[str]], rounds: int
 ) -> dict[str, list[float]]:
     """Return how many milliseconds each program took to end after SIGTERM."""
-    took: dict[str, list[float]] = {rival: [] for rival in rivals}
+    took: dict[str, list[float]] = {competitor: [] for competitor in competitors}
     # Start only a few at a time, so that they do not compete for the two cores.
     for _ in range(max(1, rounds // 4)):
         runs = [
-            (rival, scene.launcher.start(words))
-            for rival, words in rivals.items()
+            (competitor, scene.launcher.start(words))
+            for competitor, words in competitors.items()
             for _ in range(min(4, rounds))
         ]
         random.shuffle(runs)
         time.sleep(0.5)
-        for rival, run in runs:
+        for competitor, run in runs:
             time.sleep(random.uniform(0, 0.25))
             if run.status is not None:
-                raise Failed(f"{text}: {rival} ended before SIGTERM: {scene.launcher.tail()}")
+                raise Failed(f"{text}: {competitor} ended before SIGTERM: {scene.launcher.tail()}")
             at = scene.launcher.kill(scene.launcher.started(run), signal.SIGTERM)
             scene.launcher.ended(run)
-            took[rival].append((run.ended - at) * MILLI)
+            took[competitor].append((run.ended - at) * MILLI)
     return took

@@ -1,7 +1,7 @@
 """The compressed size of our images, and of the programs that people use instead.
 
-The benchmark pulls no images. So a rival counts without the base image on which it is published,
-which favours the rival.
+The benchmark pulls no images. So a competitor counts without the base image on which it is
+published, which favours the competitor.
 """
 
 from __future__ import annotations
@@ -12,9 +12,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from .competitors import GATE, PORT, ROOT, WAIT4X, Field, debian_package
 from .launch import Failed
 from .results import Goal, Row
-from .rivals import GATE, PORT, ROOT, WAIT4X, Field, debian_package
 
 BUSYBOX = "busybox"
 MEGA = 1e6

@@ -12,10 +12,10 @@ from statistics import mean, stdev
 
 from tests.helpers.pages import ScriptedHTTP, page
 
+from .competitors import GATE, PAGE, PORT, WAIT4X, Field
 from .lateness import Steps, play
 from .launch import Failed, Launcher, Run
 from .results import MILLI, Goal, Row
-from .rivals import GATE, PAGE, PORT, WAIT4X, Field
 from .services import Watch, services
 
 MIN_WAIT_SECONDS, MAX_WAIT_SECONDS = 10.0, 110.0

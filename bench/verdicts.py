@@ -19,9 +19,9 @@ from tests.protocols.postgresql.pgbouncer import PgBouncer
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 
+from .competitors import GATE, PAGE, WAIT4X, Field
 from .launch import Failed, Launcher
 from .results import Row
-from .rivals import GATE, PAGE, WAIT4X, Field
 from .services import PASSWORD
 
 PLAIN, USUAL, PORT_CHECK = "without options", "usual command", "nc -z"

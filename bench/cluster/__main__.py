@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
+from bench.competitors import DEBIAN, GATE, Field
 from bench.results import Row
-from bench.rivals import DEBIAN, GATE, Field
 from bench.session import Session, parser
 from tools.cluster import __main__ as run
 from tools.cluster.settings import BIN

@@ -20,9 +20,9 @@ from collections.abc import Callable, Iterator
 from datetime import datetime
 
 import tools.cluster.airflow
+from bench.competitors import GATE, Field
 from bench.launch import Failed
 from bench.results import MEBI, Goal, Row
-from bench.rivals import GATE, Field
 from tests.cluster.helpers import EXAMPLES, Cluster, Namespace
 from tools.cluster.settings import STATE
 

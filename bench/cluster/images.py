@@ -5,8 +5,8 @@ from __future__ import annotations
 import hashlib
 from pathlib import Path
 
+from bench.competitors import DEBIAN, PORT, Field
 from bench.launch import Failed
-from bench.rivals import DEBIAN, PORT, Field
 from tools.cluster import images
 
 LOOP, WAIT4X, APPLICATION = "nslookup-loop:1", "wait4x:1", "application:1"
@@ -47,7 +47,7 @@ def application(field: Field) -> Path:
 
 
 def _wait4x_files(field: Field) -> dict[str, tuple[bytes, int]]:
-    if DEBIAN not in field.rivals:
+    if DEBIAN not in field.competitors:
         raise Failed(f"wait4x is missing: {field.missing.get(DEBIAN)}")
     return wait4x_files(Path(field.of(PORT)[DEBIAN]("x:1")[0]))
 

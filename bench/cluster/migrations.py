@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterator
 
 import yaml
 
+from bench.competitors import GATE, WAIT4X, Field
 from bench.results import Goal, Row
-from bench.rivals import GATE, WAIT4X, Field
 from tests.cluster.helpers import IMAGES, Cluster, Namespace, Object
 from tests.cluster.migrations.deployers import FluxDeployer, repository
 from tests.cluster.migrations.story import Releases, Step

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
+from bench.competitors import GATE, Field
 from bench.launch import Failed
 from bench.results import Goal, Row
-from bench.rivals import GATE, Field
 from tests.cluster.helpers import Namespace
 from tests.cluster.orders import apply_one_by_one, shuffled
 from tools.cluster import services

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from bench.competitors import GATE
 from bench.results import Goal, Row
-from bench.rivals import GATE
 
 from .ways import WAYS
 

@@ -13,10 +13,10 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
+from bench.competitors import DEBIAN, GATE, PORT, WAIT4X, Field
 from bench.lateness import Steps, play
 from bench.launch import Failed, Launcher
 from bench.results import Row
-from bench.rivals import DEBIAN, GATE, PORT, WAIT4X, Field
 from bench.slow_start import MAX_WAIT_SECONDS, Start, draw_waits, rows
 from tests.cluster.helpers import IMAGES, Namespace, Object, new, until
 from tests.helpers.netns import Etc, inside, resolv_conf

@@ -14,13 +14,13 @@ from datetime import datetime
 from pathlib import Path
 from statistics import stdev
 
+from bench.competitors import GATE, WAIT4X, Field
 from bench.results import Goal, Row
-from bench.rivals import GATE, WAIT4X, Field
 from tests.cluster.helpers import IMAGES, Namespace, Object, new, until
 from tools.cluster import images
 from tools.cluster.daemons import nodes
 
-from . import images as rival_images
+from . import images as competitor_images
 from .place import running_cluster
 from .ways import NOTHING
 
@@ -39,14 +39,14 @@ def measure(field: Field, *, quick: bool, baseline: Path | None = None) -> Itera
     rounds = range(3 if quick else 41)
     ways = {
         GATE: _after(IMAGES["service-precheck"], NAME),
-        WAIT4X: _after(f"{images.REGISTRY}/{rival_images.WAIT4X}", "dns", "A", NAME),
+        WAIT4X: _after(f"{images.REGISTRY}/{competitor_images.WAIT4X}", "dns", "A", NAME),
         GATE_INSIDE: _application("/precheck/bin/service-precheck", NAME, "--"),
         WAIT4X_INSIDE: _application("/wait4x", "dns", "A", NAME, "--"),
         NOTHING: _application(),
     }
     with running_cluster() as cluster:
-        cluster.load(rival_images.wait4x(field))
-        cluster.load(rival_images.application(field))
+        cluster.load(competitor_images.wait4x(field))
+        cluster.load(competitor_images.application(field))
         if baseline:
             cluster.load(images.ours(baseline, name=BASELINE))
             ways[BASELINE] = _after(f"{images.REGISTRY}/{BASELINE}:1", NAME)
@@ -106,7 +106,7 @@ def _name(way: str, turn: int) -> str:
 
 
 def _application(*gate: str) -> Object:
-    image = f"{images.REGISTRY}/{rival_images.APPLICATION}"
+    image = f"{images.REGISTRY}/{competitor_images.APPLICATION}"
     return {"containers": [{"name": "app", "image": image, "command": [*gate, *APPLICATION]}]}
 
 

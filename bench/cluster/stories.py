@@ -23,9 +23,9 @@ from pathlib import Path
 
 import tools.cluster.hadoop
 import tools.cluster.services
+from bench.competitors import GATE, Field
 from bench.launch import Failed
 from bench.results import MEBI, MILLI, Row
-from bench.rivals import GATE, Field
 from tests.cluster.helpers import EXAMPLES, Cluster, Namespace, until
 from tools import cgroups
 from tools.cluster.settings import NODES, control_group

@@ -21,8 +21,8 @@ import copy
 from collections.abc import Iterator
 from typing import Any
 
+from bench.competitors import GATE, NSLOOKUP, WAIT4X
 from bench.launch import Failed
-from bench.rivals import GATE, NSLOOKUP, WAIT4X
 from service_precheck.cli.gate import understand
 from service_precheck.targets.groups import Group, Node, leaves
 from service_precheck.targets.target import Target

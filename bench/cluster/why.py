@@ -13,9 +13,9 @@ import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from bench.competitors import Field
 from bench.launch import Failed
 from bench.results import Goal, Row
-from bench.rivals import Field
 from service_precheck.stack.why.reading.requests import KINDS
 from tests.cluster.helpers import IMAGES, Namespace, Object, until
 from tools.cluster.settings import BIN, STATE, kubeconfig

@@ -16,9 +16,9 @@ from importlib.metadata import distributions
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from bench.competitors import HEALTH_CHECK
 from bench.launch import Failed
 from bench.results import Row
-from bench.rivals import HEALTH_CHECK
 from bench.session import FAILURES, Session, parser
 
 from .cases import CASES, Case

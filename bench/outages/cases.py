@@ -59,7 +59,7 @@ class Case:
         return f"{self.application.name}: {self.title}"
 
     @property
-    def has_rival(self) -> bool:
+    def has_competitor(self) -> bool:
         """True if we poll django-health-check.
 
         Under gevent, it returns errors even without an outage. In a healthy case, its successful

@@ -6,8 +6,8 @@ import json
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
+from bench.competitors import HEALTH_CHECK
 from bench.results import Goal, Row
-from bench.rivals import HEALTH_CHECK
 
 from .cases import Case
 from .deployments import Reply
@@ -47,14 +47,14 @@ class Report:
 
 @dataclass
 class Record:
-    """All replies during a case. `rival` and `alerts` are None if that watcher did not run."""
+    """All replies during a case. `competitor` and `alerts` are None if that watcher did not run."""
 
     case: Case
     began: float
     ended: float
     requests: list[Reply]
     reports: dict[str, list[Report]] = field(default_factory=dict)
-    rival: list[Reply] | None = None
+    competitor: list[Reply] | None = None
     alerts: list[Alert] | None = None
 
     def failures(self) -> list[float]:
@@ -86,9 +86,9 @@ class Record:
         alerts = self.alerts or []
         return self._delay([alert.time for alert in alerts if alert.pod == self.case.subject])
 
-    def rival_delay(self) -> float | None:
+    def competitor_delay(self) -> float | None:
         """Return the seconds until django-health-check returned an error, or timed out."""
-        return self._delay([reply.ended for reply in self.rival or [] if reply.has_failed])
+        return self._delay([reply.ended for reply in self.competitor or [] if reply.has_failed])
 
     def blamed(self) -> set[str]:
         """Return the dependencies that any pod called degraded or down, even for a moment."""
@@ -105,7 +105,7 @@ class Record:
 
     def is_calm(self) -> bool:
         """Return True if no request failed, and no watcher raised an alarm."""
-        if self.failures() or self.rival_delay() is not None:
+        if self.failures() or self.competitor_delay() is not None:
             return False
         return not any(self.alarm_share(pod) for pod in self.reports)
 
@@ -124,9 +124,9 @@ def case_row(record: Record) -> Row:
         figures["failed (%)"] = 100 * len(record.failures()) / len(record.requests)
         figures[MONITOR] = record.report_delay()
         figures["first alert"] = record.alert_delay()
-    if record.rival is not None:
-        figures["rival's checks"] = len(record.rival)
-        figures[HEALTH_CHECK] = record.rival_delay()
+    if record.competitor is not None:
+        figures["competitor's checks"] = len(record.competitor)
+        figures[HEALTH_CHECK] = record.competitor_delay()
     reports = record.reports[case.subject]
     first = next((report.headline for report in reports if report.is_alarm), "none")
     note = (
@@ -151,8 +151,8 @@ def goal_rows(records: Sequence[Record]) -> Iterator[Row]:
     title = f"missed outages, of {len(outages)}"
     yield total("missed", title, "outages", [len(missed)], len(outages) // 10)
     yield total("delay", "median time until the report", "s", delays, 8)
-    lost = [record for record in missed if record.rival_delay() is not None]
-    yield total("rival", f"outages that only {HEALTH_CHECK} found", "outages", [len(lost)], 0)
+    lost = [record for record in missed if record.competitor_delay() is not None]
+    yield total("competitor", f"outages that only {HEALTH_CHECK} found", "outages", [len(lost)], 0)
     long = [record for record in outages if record.alerts is not None]
     silent = [record for record in long if record.alert_delay() is None]
     yield total("silent", "long outages without an alert", "outages", [len(silent)], 0)

@@ -48,14 +48,14 @@ class Trial:
             pod.wait_for("/readyz", "pass", START_SECONDS)
         ports = {name: pod.port for name, pod in self.pods.items()}
 
-        self._alerts = self._rival = None
+        self._alerts = self._competitor = None
         if case.seconds == ALERT_SECONDS:
             self._alerts = Series(stack, Prometheus(stack, ports).firing, 2)
-        if case.has_rival:
+        if case.has_competitor:
             ask = partial(
                 get, self._site.port, "/health/?format=json", 10, {"User-Agent": "kube-probe/1.33"}
             )
-            self._rival = Series(stack, ask, INTERVAL_SECONDS, THREADS)
+            self._competitor = Series(stack, ask, INTERVAL_SECONDS, THREADS)
         self._pages = {
             name: Series(stack, partial(get, port, "/healthz", 10), POLL_SECONDS, THREADS)
             for name, port in ports.items()
@@ -88,9 +88,9 @@ class Trial:
         for pod, pages in self._pages.items():
             replies = pages.between(began, ended)
             record.reports[pod] = [Report.of(reply) for reply in replies if reply.ended < ended]
-        if self._rival:
-            record.rival = [
-                reply for reply in self._rival.between(began, ended) if reply.ended < ended
+        if self._competitor:
+            record.competitor = [
+                reply for reply in self._competitor.between(began, ended) if reply.ended < ended
             ]
         if self._alerts:
             record.alerts = list(itertools.chain(*self._alerts.between(began, ended)))

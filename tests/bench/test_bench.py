@@ -14,11 +14,11 @@ from pathlib import Path
 
 import pytest
 
+from bench.competitors import PORT, WAIT4X, Field
 from bench.launch import FLOOR, PYTHON, Failed, Launcher
 from bench.many import opening_times
 from bench.monitor import Program
 from bench.results import Goal, Row, as_json, from_json, table
-from bench.rivals import PORT, WAIT4X, Field
 from bench.verdicts import PORT_CHECK, USUAL, judged, page_states
 from tests.helpers.netns import Etc
 from tests.helpers.process import need, need_root
@@ -223,7 +223,7 @@ def test_wait4x_reports_its_own_checkers(tmp_path: Path) -> None:
     program.write_text("#!/bin/sh\n" + "".join(f"echo '{line}'\n" for line in lines))
     program.chmod(0o755)
     with Field([WAIT4X], str(program)) as field:
-        assert field.rivals[WAIT4X].version == "v9 with the checkers tcp"
+        assert field.competitors[WAIT4X].version == "v9 with the checkers tcp"
         assert set(field.of(PORT)) == {WAIT4X}
         assert not field.of("redis")
 
@@ -259,7 +259,7 @@ def test_quick_run_writes_results(tmp_path: Path) -> None:
     if not Path("/usr/lib/python3.11").exists():
         pytest.skip("needs CPython 3.11 as the system's own (Debian 12)")
     words = [sys.executable, "-m", "bench", "--quick", "--only", "cost"]
-    words += ["--rival", "service-precheck", "--output", str(tmp_path)]
+    words += ["--competitor", "service-precheck", "--output", str(tmp_path)]
     done = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, env=dict(os.environ))
     assert done.returncode == 0, done.stdout + done.stderr
     data = json.loads((tmp_path / "local.json").read_text())

@@ -16,8 +16,8 @@ from bench.cluster.gates import Sampler, Used
 from bench.cluster.meters import Audit, Written
 from bench.cluster.watch import Pods
 from bench.cluster.ways import WAYS, is_gate, pod_spec, rewritten, ungated
+from bench.competitors import GATE, NSLOOKUP, WAIT4X
 from bench.launch import Failed
-from bench.rivals import GATE, NSLOOKUP, WAIT4X
 from tests.cluster.helpers import EXAMPLES, IMAGES
 from tools import cgroups
 from tools.cluster.airflow import NAME, REQUIREMENTS

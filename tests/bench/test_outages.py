@@ -49,7 +49,7 @@ def test_each_mistake_misses_its_goal() -> None:
         return {text.endswith("; met") for row in goal_rows(records) for text in row.verdicts()}
 
     assert results(replace(OUTAGE, reports={"web": [Report(8, "major", ("db",))]})) == {True}
-    missed = replace(OUTAGE, reports={"web": []}, rival=[Reply(1, 2, 500)], alerts=[])
+    missed = replace(OUTAGE, reports={"web": []}, competitor=[Reply(1, 2, 500)], alerts=[])
     wrong = replace(OUTAGE, reports={"web": [Report(9, "major", ("db", "cache"))]})
     healthy = Case(WAGTAIL, "slow", is_healthy=True)
     noisy = replace(OUTAGE, case=healthy, alerts=[Alert(1, "Any", None)])

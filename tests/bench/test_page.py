@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from bench import docs_tables, store
+from bench.competitors import GATE, WAIT4X
 from bench.docs_tables import TABLES, Samples
 from bench.launch import Failed
 from bench.results import Row
-from bench.rivals import GATE, WAIT4X
 from bench.session import Session, parser
 from bench.size import image_bytes
 from image.layout import File, Layout
@@ -80,7 +80,7 @@ def test_lateness_shows_means(tmp_path: Path) -> None:
 
 def test_the_table_shows_missed_outages(tmp_path: Path) -> None:
     """A watcher that missed an outage differs from one that did not run."""
-    figures = {"failed (%)": [50.0], "rival's checks": [6.0], "django-health-check": [4.0]}
+    figures = {"failed (%)": [50.0], "competitor's checks": [6.0], "django-health-check": [4.0]}
     samples = stored(
         tmp_path,
         Row("outage/killed", "killed", "s", figures),

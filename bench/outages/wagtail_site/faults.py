@@ -12,7 +12,7 @@ from mysite import urls
 from wagtail.models import Page
 
 from .celery import app
-from .rival import health_check
+from .competitor import health_check
 
 leaked: list[object] = []
 

@@ -1,7 +1,7 @@
-"""The measured programs: the gate in its image, and its rivals.
+"""The measured programs: the gate in its image, and its competitors.
 
-Some rivals are short loops, like those that people paste into manifests. All programs wait without
-a time limit.
+Some competitors are short loops, like those that people paste into manifests. All programs wait
+without a time limit.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ while True:
 
 
 @dataclass(frozen=True)
-class Rival:
+class Competitor:
     """A program that waits for a target.
 
     `command(kind, target)` returns its command line, or None if it cannot wait for this kind of
@@ -71,13 +71,13 @@ class Field:
     """
 
     def __init__(self, wanted: Sequence[str] = ALL, wait4x: str = "") -> None:
-        self.rivals: dict[str, Rival] = {}
+        self.competitors: dict[str, Competitor] = {}
         self.missing: dict[str, str] = {}
         # Measures that run together call this function when they are ready to start. It returns
         # when all of them are ready.
         self.set_up: Callable[[], object] = int
-        self._folder = tempfile.TemporaryDirectory(prefix="bench-rivals-")
-        makers: dict[str, Callable[[], Rival]] = {
+        self._folder = tempfile.TemporaryDirectory(prefix="bench-competitors-")
+        makers: dict[str, Callable[[], Competitor]] = {
             GATE: self._gate,
             WAIT4X: lambda: _wait4x(WAIT4X, wait4x),
             DEBIAN: lambda: _wait4x(DEBIAN, _output(sys.executable, "-m", "tools.fetch_wait4x")),
@@ -93,7 +93,7 @@ class Field:
             if name not in wanted:
                 continue
             try:
-                self.rivals[name] = make()
+                self.competitors[name] = make()
             except (Failed, OSError, subprocess.SubprocessError) as error:
                 output = getattr(error, "stderr", b"") or b""
                 self.missing[name] = f"{error} {output.decode(errors='replace')[-300:]}".strip()
@@ -110,15 +110,17 @@ class Field:
         Each program is a function that takes targets and returns the command line.
         """
         chosen: dict[str, Callable[..., list[str]]] = {}
-        for name in names or tuple(self.rivals):
-            rival = self.rivals.get(name)
-            if rival is not None and rival.command(kind, "x:1") is not None:
-                chosen[name] = lambda *targets, rival=rival: rival.command(kind, *targets) or []
+        for name in names or tuple(self.competitors):
+            competitor = self.competitors.get(name)
+            if competitor is not None and competitor.command(kind, "x:1") is not None:
+                chosen[name] = lambda *targets, competitor=competitor: (
+                    competitor.command(kind, *targets) or []
+                )
         return chosen
 
     def versions(self) -> dict[str, str]:
         """Return the version of each program, by name."""
-        return {name: rival.version for name, rival in self.rivals.items()}
+        return {name: competitor.version for name, competitor in self.competitors.items()}
 
     def image(self) -> str:
         """Return the folder with the files of the default image."""
@@ -128,32 +130,32 @@ class Field:
             subprocess.run(build, check=True, cwd=ROOT, capture_output=True, timeout=600)
         return str(folder)
 
-    def _gate(self) -> Rival:
+    def _gate(self) -> Competitor:
         program = "/precheck/bin/service-precheck"
         version = _output("chroot", self.image(), program, "--version")
         return _ours(GATE, version, f"{self.image()}/.{program}")
 
-    def _nslookup(self) -> Rival:
+    def _nslookup(self) -> Competitor:
         version = _output("nslookup", "-version")
-        return Rival(NSLOOKUP, version, _nslookup_loop)
+        return Competitor(NSLOOKUP, version, _nslookup_loop)
 
-    def _getaddrinfo(self) -> Rival:
+    def _getaddrinfo(self) -> Competitor:
         def command(kind: str, target: str) -> list[str] | None:
             return [PYTHON, "-IS", "-c", GETADDRINFO_LOOP, target] if kind == NAME else None
 
-        return Rival(GETADDRINFO, _output("getent", "--version").splitlines()[0], command)
+        return Competitor(GETADDRINFO, _output("getent", "--version").splitlines()[0], command)
 
 
-def _wait_for_it() -> Rival:
+def _wait_for_it() -> Competitor:
     folder, version = debian_package("wait-for-it")
 
     def command(kind: str, target: str) -> list[str] | None:
         return [f"{folder}/usr/bin/wait-for-it", target, "--timeout=0"] if kind == PORT else None
 
-    return Rival(WAIT_FOR_IT, version, command)
+    return Competitor(WAIT_FOR_IT, version, command)
 
 
-def _blackbox() -> Rival:
+def _blackbox() -> Competitor:
     folder, version = debian_package("prometheus-blackbox-exporter")
     program = f"{folder}/usr/bin/prometheus-blackbox-exporter"
     config = f"--config.file={folder}/etc/prometheus/blackbox.yml"
@@ -162,10 +164,10 @@ def _blackbox() -> Rival:
         # It gets the targets later, with each request.
         return [program, config, f"--web.listen-address=:{port}"] if kind == WATCH else None
 
-    return Rival(BLACKBOX, version, command)
+    return Competitor(BLACKBOX, version, command)
 
 
-def _health_check() -> Rival:
+def _health_check() -> Competitor:
     folder = cache() / "django-health-check"
     if not folder.exists():
         pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target"]
@@ -174,7 +176,9 @@ def _health_check() -> Rival:
         )
     (about,) = folder.glob("*.dist-info")
     version = about.stem.partition("-")[2]
-    return Rival(HEALTH_CHECK, version, lambda kind, *_: [str(folder)] if kind == PACKAGE else None)
+    return Competitor(
+        HEALTH_CHECK, version, lambda kind, *_: [str(folder)] if kind == PACKAGE else None
+    )
 
 
 def debian_package(name: str) -> tuple[Path, str]:
@@ -191,7 +195,7 @@ def debian_package(name: str) -> tuple[Path, str]:
     return folder, f"{(folder / 'version').read_text()} (Debian)"
 
 
-def _ours(name: str, version: str, program: str) -> Rival:
+def _ours(name: str, version: str, program: str) -> Competitor:
     def command(kind: str, *targets: str) -> list[str] | None:
         if kind == PACKAGE:
             return None
@@ -201,10 +205,10 @@ def _ours(name: str, version: str, program: str) -> Rival:
         precheck = f"{program.removesuffix(GATE)}precheck"
         return [precheck, "monitor", f"--port={targets[0]}", *targets[1:]]
 
-    return Rival(name, version.rsplit(maxsplit=1)[-1], command)
+    return Competitor(name, version.rsplit(maxsplit=1)[-1], command)
 
 
-def _wait4x(name: str, program: str) -> Rival:
+def _wait4x(name: str, program: str) -> Competitor:
     available = checkers(program)
     words = {NAME: ["dns", "A"], PORT: ["tcp"], PAGE: ["http"]}
 
@@ -217,7 +221,7 @@ def _wait4x(name: str, program: str) -> Rival:
         return [program, *checker, url, *others, *options]
 
     version = _output(program, "version").split()[1]
-    return Rival(name, f"{version} with the checkers {', '.join(available)}", command)
+    return Competitor(name, f"{version} with the checkers {', '.join(available)}", command)
 
 
 def checkers(program: str) -> list[str]:
