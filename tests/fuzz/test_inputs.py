@@ -18,7 +18,7 @@ from service_precheck.stack.inputs.helm.ignore import IgnoreRules
 from service_precheck.stack.shell.suggestions import suggest
 from tests.fuzz import readers
 from tests.fuzz.harnesses import HARNESSES, PARSERS
-from tests.helpers.facts import Lie
+from tests.helpers.facts import MutatedReply
 from tests.helpers.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
 from tests.helpers.recording import Recording, all_recordings
 
@@ -29,7 +29,7 @@ Run = Callable[[Callable[[], object]], None]
 
 FOUND = Path(__file__).with_name("found")
 # The number of changes to each reply that reports the opposite of what the target requires.
-LIES = 100
+MUTATIONS = 100
 RECORDED = [recording for recording in all_recordings() if not recording.name.endswith("-tls")]
 
 
@@ -110,15 +110,15 @@ def test_long_patterns() -> None:
         assert ("db:1234" in str(suggest(["sh", "-c", script]))) == is_evaluated
 
 
-def is_skipped(lie: Lie, script: bytes) -> bool:
-    """Return True if a reply before the lie starts with `lie.unless`.
+def is_skipped(mutation: MutatedReply, script: bytes) -> bool:
+    """Return True if a reply before the mutated reply starts with `mutation.unless`.
 
-    A lie that the probe did not read still counts otherwise: a probe that stops too soon is ready
-    early.
+    A mutated reply that the probe did not read still counts otherwise: a probe that stops too soon
+    is ready early.
     """
-    before = script.rpartition(lie.changed)[0].replace(NEXT_CONNECTION, NEXT_REPLY)
+    before = script.rpartition(mutation.changed)[0].replace(NEXT_CONNECTION, NEXT_REPLY)
     earlier = before.split(NEXT_REPLY)[1:-1]
-    return bool(lie.unless) and any(reply.startswith(lie.unless) for reply in earlier)
+    return bool(mutation.unless) and any(reply.startswith(mutation.unless) for reply in earlier)
 
 
 @pytest.mark.parametrize(
@@ -131,10 +131,10 @@ def is_skipped(lie: Lie, script: bytes) -> bool:
         (b"open", (b"refused", b"open"), False),
     ],
 )
-def test_skipped_lies(unless: bytes, replies: tuple[bytes, ...], skipped: bool) -> None:
-    """Only the earlier reply that a lie names can cancel it."""
-    lie = Lie(b"accepted", b"refused", "auth-refused", unless)
-    assert is_skipped(lie, CLOSE + NEXT_CONNECTION + NEXT_REPLY.join(replies)) == skipped
+def test_skipped_mutated_replies(unless: bytes, replies: tuple[bytes, ...], skipped: bool) -> None:
+    """Only the earlier reply that a mutated reply names can cancel it."""
+    mutation = MutatedReply(b"accepted", b"refused", "auth-refused", unless)
+    assert is_skipped(mutation, CLOSE + NEXT_CONNECTION + NEXT_REPLY.join(replies)) == skipped
 
 
 @pytest.mark.parametrize("recording", RECORDED, ids=lambda recording: recording.name)
@@ -143,18 +143,18 @@ def test_never_ready_early(recording: Recording) -> None:
     """If a server reports the opposite of what the target requires, no other change to its replies
     makes the target ready."""
     harness, random = HARNESSES[recording.name], Random(recording.name)
-    for lie in recording.lies():
-        script = harness.seeds[0].replace(lie.original, lie.changed)
-        for _ in range(LIES if script != harness.seeds[0] else 0):
+    for mutation in recording.mutated_replies():
+        script = harness.seeds[0].replace(mutation.original, mutation.changed)
+        for _ in range(MUTATIONS if script != harness.seeds[0] else 0):
             changed = harness.change(script, random)
             # Another change may restore the original, or remove the whole report.
-            present = changed.count(lie.changed) >= script.count(lie.changed)
-            if present and not is_skipped(lie, changed):
+            present = changed.count(mutation.changed) >= script.count(mutation.changed)
+            if present and not is_skipped(mutation, changed):
                 verdict = harness.run(changed)
                 assert isinstance(verdict, Verdict)
                 assert not verdict.ready, (
                     f"after random changes, the probe is ready ({verdict.seen}) although the "
-                    f"replies contain {lie}; make its check stricter. If an earlier reply rightly "
-                    "skips this step, set the lie's `unless` to the start of that reply. "
+                    f"replies contain {mutation}; make its check stricter. If an earlier reply rightly "
+                    "skips this step, set the mutated reply's `unless` to the start of that reply. "
                     f"The replies: {changed!r}"
                 )

@@ -19,7 +19,7 @@ FOLDER = Path(__file__).parents[1] / "protocols"
 
 
 @dataclass(frozen=True)
-class Lie:
+class MutatedReply:
     """A change to a server's recorded reply, after which the server no longer meets the target's
     requirements.
 
@@ -38,15 +38,15 @@ class Lie:
 class Facts:
     """The facts about one protocol.
 
-    The keys of `lies` are the names of recordings. Each recording needs an entry. Only a recording
-    named `NAME-tls` may have none: it then uses the entries of the recording without TLS.
+    The keys of `mutated_replies` are the names of recordings. Each recording needs an entry. Only a
+    recording named `NAME-tls` may have none: it then uses the entries of the recording without TLS.
     """
 
     # The names and versions of the servers that the tests run, like "MariaDB 10.11".
     tested: tuple[str, ...] = ()
     # "http" or "grpc", if a service with a source folder of its own speaks that protocol.
     speaks: str = ""
-    lies: Mapping[str, tuple[Lie, ...]] = field(default_factory=dict)
+    mutated_replies: Mapping[str, tuple[MutatedReply, ...]] = field(default_factory=dict)
     # The parts of a target, like "#queue=x", that the gate can check only after it has logged in.
     needs_login: tuple[str, ...] = ()
     # The words for the URL's path in error messages, like "a database". Empty if the gate can check

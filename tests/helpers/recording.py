@@ -52,7 +52,7 @@ from service_precheck.targets import schemes
 from service_precheck.targets.options.security import TLS as TLS_FIRST
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Scheme, Target
-from tests.helpers.facts import Lie, facts_of, folder_of
+from tests.helpers.facts import MutatedReply, facts_of, folder_of
 from tests.helpers.sockets import Behaviour, Connection, Server
 from tests.helpers.tls import TLS, Authority, Certificate
 
@@ -115,14 +115,14 @@ class Recording:
         """True if any part of the exchange uses TLS."""
         return any(BEGIN_TLS in steps for steps in self.connections)
 
-    def lies(self) -> tuple[Lie, ...]:
-        """Return this recording's entry in `Facts.lies`."""
-        entries = facts_of(self.scheme.name).lies
+    def mutated_replies(self) -> tuple[MutatedReply, ...]:
+        """Return this recording's entry in `Facts.mutated_replies`."""
+        entries = facts_of(self.scheme.name).mutated_replies
         name = self.name
         if name not in entries and name.endswith("-tls"):
             name = self.scheme.plain or name.removesuffix("-tls")
         assert name in entries, (
-            f"add {name} to `lies` in the protocol's facts.py; see tests/helpers/facts.py"
+            f"add {name} to `mutated_replies` in the protocol's facts.py; see tests/helpers/facts.py"
         )
         return entries[name]
 

@@ -59,5 +59,5 @@ def test_starttls_does_not_replace_the_tls_variant(
 
 def test_a_missing_entry_in_the_facts_is_explained() -> None:
     """The message names the recording and the field."""
-    with pytest.raises(AssertionError, match="add redis-new to `lies`"):
-        Recording("redis-new", "redis://{place}", []).lies()
+    with pytest.raises(AssertionError, match="add redis-new to `mutated_replies`"):
+        Recording("redis-new", "redis://{place}", []).mutated_replies()

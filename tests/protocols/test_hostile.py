@@ -25,7 +25,7 @@ from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Scheme, Target
 from service_precheck.targets.values import LINE, Wrong
 from tests.helpers.asking import Ask
-from tests.helpers.facts import Lie, folder_of, protocol_of
+from tests.helpers.facts import MutatedReply, folder_of, protocol_of
 from tests.helpers.mutation import mutate
 from tests.helpers.recording import all_recordings, at, play, replay, shown, steady_random
 from tests.helpers.sockets import Behaviour, Connection, Server, close, flood, hang, reset, say
@@ -547,15 +547,15 @@ def test_the_server_sends_a_huge_length(name: str, ask: Ask, authority: Authorit
 def test_the_server_reports_the_opposite(name: str, ask: Ask, authority: Authority) -> None:
     """If the server reports the opposite of what the target requires, the target is not ready."""
     recording = RECORDINGS[name]
-    for lie in recording.lies():
-        assert lie.original in recording.server_bytes()
+    for mutation in recording.mutated_replies():
+        assert mutation.original in recording.server_bytes()
 
-        def change(data: bytes, lie: Lie = lie) -> bytes:
-            return data.replace(lie.original, lie.changed)
+        def change(data: bytes, mutation: MutatedReply = mutation) -> bytes:
+            return data.replace(mutation.original, mutation.changed)
 
         with play(recording, authority, change, patience=1.0) as target, steady_random():
             verdict = ask(target, 2)
-        assert (verdict.cause, lie) == (lie.cause, lie), verdict
+        assert (verdict.cause, mutation) == (mutation.cause, mutation), verdict
 
 
 @recorded

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("RabbitMQ 3.10",),
-    lies={"amqp": (Lie(b"\x00\x32\x00\x0b", b"\x00\x32\x00\x0c", "protocol"),)},
+    mutated_replies={"amqp": (MutatedReply(b"\x00\x32\x00\x0b", b"\x00\x32\x00\x0c", "protocol"),)},
     needs_login=("#queue=new", "#exchange=events", "#alarms", "/shop"),
     path="a vhost",
     uses_path=True,

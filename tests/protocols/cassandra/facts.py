@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("Cassandra 5.0",),
-    lies={"cassandra": (Lie(b"partition_key", b"regular-value", "missing-object"),)},
+    mutated_replies={
+        "cassandra": (MutatedReply(b"partition_key", b"regular-value", "missing-object"),)
+    },
     uses_path=True,
 )

@@ -1,13 +1,13 @@
 """Facts about ClickHouse, for the shared tests."""
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("ClickHouse 18.16",),
-    lies={
+    mutated_replies={
         "clickhouse": (
-            Lie(b"200 OK", b"503 OK", "not-ready"),
-            Lie(b'"data":\n\t[\n\t\t[1]', b"Code: 81. No db.", "no-such-database"),
+            MutatedReply(b"200 OK", b"503 OK", "not-ready"),
+            MutatedReply(b'"data":\n\t[\n\t\t[1]', b"Code: 81. No db.", "no-such-database"),
         )
     },
     user_alone=True,

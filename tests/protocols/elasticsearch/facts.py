@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("OpenSearch 2.19", "Elasticsearch 5.6", "Elasticsearch 7.17", "Elasticsearch 8.19"),
     speaks="http",
-    lies={
+    mutated_replies={
         "elasticsearch": (
-            Lie(b'"status":"green"', b'"status":"red"  ', "not-ready"),
-            Lie(b'"number_of_nodes":1', b'"number_of_nodes":0', "too-few"),
-            Lie(b'"state":"open"', b'"state":"close"', "protocol"),
+            MutatedReply(b'"status":"green"', b'"status":"red"  ', "not-ready"),
+            MutatedReply(b'"number_of_nodes":1', b'"number_of_nodes":0', "too-few"),
+            MutatedReply(b'"state":"open"', b'"state":"close"', "protocol"),
         )
     },
     uses_path=True,

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("etcd 3.4", "etcd 3.6"),
     speaks="grpc",
-    lies={"etcd": (Lie(b"\x18\x02 \x02 \x01", b"\x18\x02 \x02 \x00", "missing-object"),)},
+    mutated_replies={
+        "etcd": (MutatedReply(b"\x18\x02 \x02 \x01", b"\x18\x02 \x02 \x00", "missing-object"),)
+    },
 )

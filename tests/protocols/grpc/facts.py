@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("grpcio 1.85",),
-    lies={"grpc": (Lie(b"\x00\x02\x08\x01", b"\x00\x02\x08\x02", "not-ready"),)},
+    mutated_replies={
+        "grpc": (MutatedReply(b"\x00\x02\x08\x01", b"\x00\x02\x08\x02", "not-ready"),)
+    },
 )

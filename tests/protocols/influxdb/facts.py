@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("InfluxDB 1.6",),
-    lies={
+    mutated_replies={
         "influxdb": (
-            Lie(b"204 No Content", b"503 No Content", "not-ready"),
-            Lie(b"404 Not Found", b"503 Not Found", "not-ready"),
+            MutatedReply(b"204 No Content", b"503 No Content", "not-ready"),
+            MutatedReply(b"404 Not Found", b"503 Not Found", "not-ready"),
         )
     },
     user_alone=True,

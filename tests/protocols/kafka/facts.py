@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("Kafka 4.4",),
-    lies={"kafka": (Lie(b"v=", b"v=A", "protocol"),)},
+    mutated_replies={"kafka": (MutatedReply(b"v=", b"v=A", "protocol"),)},
 )

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("Kubernetes 1.34",),
-    lies={"kube": (Lie(b'"type":"Complete"', b'"type":"Complexe"', "not-ready"),)},
+    mutated_replies={
+        "kube": (MutatedReply(b'"type":"Complete"', b'"type":"Complexe"', "not-ready"),)
+    },
 )

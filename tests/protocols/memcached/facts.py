@@ -1,8 +1,10 @@
 """Facts about memcached, for the shared tests."""
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("memcached 1.6",),
-    lies={"memcached": (Lie(b"END", b"SERVER_ERROR backend failure", "not-ready"),)},
+    mutated_replies={
+        "memcached": (MutatedReply(b"END", b"SERVER_ERROR backend failure", "not-ready"),)
+    },
 )

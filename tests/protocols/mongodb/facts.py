@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("MongoDB 8.0",),
     # A login hashes the password 10,000 to 15,000 times. The gate loads OpenSSL (`_hashlib`) for
     # this.
-    lies={
+    mutated_replies={
         "mongodb": (
-            Lie(b"isWritablePrimary\x00\x01", b"isWritablePrimary\x00\x00", "starting"),
-            Lie(b"rs0", b"rs1", "missing-object"),
-            Lie(b"v=f", b"v=g", "protocol"),
+            MutatedReply(b"isWritablePrimary\x00\x01", b"isWritablePrimary\x00\x00", "starting"),
+            MutatedReply(b"rs0", b"rs1", "missing-object"),
+            MutatedReply(b"v=f", b"v=g", "protocol"),
         )
     },
     uses_path=True,

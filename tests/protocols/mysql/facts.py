@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
-_READ_ONLY = Lie(b"\x09read_only\x03OFF", b"\x09read_only\x03YES", "read-only")
+_READ_ONLY = MutatedReply(b"\x09read_only\x03OFF", b"\x09read_only\x03YES", "read-only")
 FACTS = Facts(
     tested=("MariaDB 10.11", "MySQL 9.7"),
-    lies={
+    mutated_replies={
         "mysql": (_READ_ONLY,),
-        "mysql-migration": (Lie(b"\x0242\x011", b"\x0242\x010", "migration-pending"),),
-        "mysql-replica": (Lie(b"\x03Yes\x03Yes", b"\x03Yes\x03Not", "not-ready"),),
+        "mysql-migration": (MutatedReply(b"\x0242\x011", b"\x0242\x010", "migration-pending"),),
+        "mysql-replica": (MutatedReply(b"\x03Yes\x03Yes", b"\x03Yes\x03Not", "not-ready"),),
         "mysql-sha2": (_READ_ONLY,),
     },
     needs_login=(

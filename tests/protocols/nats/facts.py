@@ -1,13 +1,13 @@
 """Facts about NATS, for the shared tests."""
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("NATS 2.9", "NATS 2.15"),
-    lies={
+    mutated_replies={
         "nats": (
-            Lie(b'"num_replicas":1', b'"num_replicas":3', "no-leader"),
-            Lie(b"PONG\r\n", b"-ERR\r\n", "protocol"),
+            MutatedReply(b'"num_replicas":1', b'"num_replicas":3', "no-leader"),
+            MutatedReply(b"PONG\r\n", b"-ERR\r\n", "protocol"),
         )
     },
     user_alone=True,

@@ -2,25 +2,27 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("PostgreSQL 15", "PgBouncer 1.18"),
-    lies={
+    mutated_replies={
         "postgresql": (
-            Lie(b"\x01f\x00\x00\x00\x03off", b"\x01t\x00\x00\x00\x03off", "read-only"),
-            Lie(b"v=w", b"v=A", "protocol"),
+            MutatedReply(b"\x01f\x00\x00\x00\x03off", b"\x01t\x00\x00\x00\x03off", "read-only"),
+            MutatedReply(b"v=w", b"v=A", "protocol"),
         ),
         "postgresql-migration": (
-            Lie(b"\x0242\x00\x00\x00\x01t", b"\x0242\x00\x00\x00\x01f", "migration-pending"),
+            MutatedReply(
+                b"\x0242\x00\x00\x00\x01t", b"\x0242\x00\x00\x00\x01f", "migration-pending"
+            ),
         ),
         "postgresql-standby": (
-            Lie(b"\x01t\x00\x00\x00\x02on", b"\x01f\x00\x00\x00\x02on", "not-ready"),
+            MutatedReply(b"\x01t\x00\x00\x00\x02on", b"\x01f\x00\x00\x00\x02on", "not-ready"),
         ),
-        "postgresql-stranger": (Lie(b"NR", b"NQ", "protocol"),),
+        "postgresql-stranger": (MutatedReply(b"NR", b"NQ", "protocol"),),
         "postgresql-tls": (
-            Lie(b"\x01f\x00\x00\x00\x03off", b"\x01t\x00\x00\x00\x03off", "read-only"),
-            Lie(b"v=I", b"v=A", "protocol"),
+            MutatedReply(b"\x01f\x00\x00\x00\x03off", b"\x01t\x00\x00\x00\x03off", "read-only"),
+            MutatedReply(b"v=I", b"v=A", "protocol"),
         ),
     },
     needs_login=(

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("Redis 7.0", "Valkey 9.1"),
-    lies={
+    mutated_replies={
         "redis": (
-            Lie(b"role:master", b"role:slave\r", "not-ready"),
-            Lie(b"\r\n:1\r\n", b"\r\n:0\r\n", "missing-object"),
+            MutatedReply(b"role:master", b"role:slave\r", "not-ready"),
+            MutatedReply(b"\r\n:1\r\n", b"\r\n:0\r\n", "missing-object"),
         ),
         "redis-cluster": (
-            Lie(b"cluster_state:ok", b"cluster_state:no", "not-ready"),
-            Lie(b"\r\n:1\r\n", b"\r\n:0\r\n", "missing-object"),
+            MutatedReply(b"cluster_state:ok", b"cluster_state:no", "not-ready"),
+            MutatedReply(b"\r\n:1\r\n", b"\r\n:0\r\n", "missing-object"),
         ),
     },
     user_alone=True,

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("MinIO 2025", "SeaweedFS 4.09"),
     speaks="http",
-    lies={"s3": (Lie(b"<Key>", b"<Kex>", "missing-object"),)},
+    mutated_replies={"s3": (MutatedReply(b"<Key>", b"<Kex>", "missing-object"),)},
     uses_path=True,
 )

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("Temporal 1.31",),
-    lies={
+    mutated_replies={
         "temporal": (
-            Lie(b"\x00\x02\x08\x01", b"\x00\x02\x08\x02", "not-ready"),
-            Lie(b"\n\x07default", b"\n\x07another", "protocol"),
-            Lie(b"default\x10\x01", b"default\x10\x02", "not-ready"),
+            MutatedReply(b"\x00\x02\x08\x01", b"\x00\x02\x08\x02", "not-ready"),
+            MutatedReply(b"\n\x07default", b"\n\x07another", "protocol"),
+            MutatedReply(b"default\x10\x01", b"default\x10\x02", "not-ready"),
         )
     },
     uses_path=True,

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from tests.helpers.facts import Facts, Lie
+from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
     tested=("ZooKeeper 3.8", "ZooKeeper 3.9"),
-    lies={"zookeeper": (Lie(b"Mode: standalone", b"Mode: follower\n\n", "not-ready"),)},
+    mutated_replies={
+        "zookeeper": (MutatedReply(b"Mode: standalone", b"Mode: follower\n\n", "not-ready"),)
+    },
     uses_path=True,
 )
