@@ -29,7 +29,7 @@ from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.ports import free_port
-from tests.helpers.process import GATE, SOURCE, TOOLBOX, Finished, Gate, run
+from tests.helpers.process import CLI, GATE, SOURCE, Finished, Gate, run
 from tests.helpers.recording import all_recordings, play
 from tests.helpers.sockets import Server, hang
 from tests.helpers.tls import TLS, Authority
@@ -53,9 +53,9 @@ def gate(start: str) -> list[str]:
 
 
 @pytest.fixture(scope="session")
-def toolbox(start: str) -> list[str]:
+def cli(start: str) -> list[str]:
     """Return the command for `precheck` as on macOS."""
-    return [*TOOLBOX[:-1], start + TOOLBOX[-1]]
+    return [*CLI[:-1], start + CLI[-1]]
 
 
 @pytest.fixture(scope="session")
@@ -274,7 +274,7 @@ print("twice")
     assert (done.status, done.stdout, done.stderr) == (0, "twice\n", "")
 
 
-def test_two_monitors_share_their_probes(toolbox: list[str], enter: Enter) -> None:
+def test_two_monitors_share_their_probes(cli: list[str], enter: Enter) -> None:
     """Two processes with the same targets find each other without /dev/shm.
 
     When one ends, the other takes over.
@@ -283,7 +283,7 @@ def test_two_monitors_share_their_probes(toolbox: list[str], enter: Enter) -> No
     words = ("monitor", "--every=100ms", f"--port={free_port()}", f"{server.address}#name=db")
     # Outside a pod, only the members of one process group share their probes.
     in_pod = {"KUBERNETES_SERVICE_HOST": "127.0.0.1"}
-    first, second = (enter(Gate(*words, command=toolbox, env=in_pod)) for _ in range(2))
+    first, second = (enter(Gate(*words, command=cli, env=in_pod)) for _ in range(2))
     for monitor in (first, second):
         monitor.wait_output("watching 1 target")
     first.signal(signal.SIGTERM)
@@ -294,22 +294,22 @@ def test_two_monitors_share_their_probes(toolbox: list[str], enter: Enter) -> No
         assert b'"db"' in reply.read()
 
 
-def test_a_port_in_use_is_a_mistake(toolbox: list[str], enter: Enter) -> None:
+def test_a_port_in_use_is_a_mistake(cli: list[str], enter: Enter) -> None:
     """`precheck monitor` reports a port that another program uses."""
     port = enter(Server(hang, host="::")).port
-    done = run("monitor", f"--port={port}", "127.0.0.1:1", command=toolbox)
+    done = run("monitor", f"--port={port}", "127.0.0.1:1", command=cli)
     assert done.status == 2
     assert f"cannot listen on port {port}: Address already in use" in done.stderr
 
 
-def test_the_demo_opens(gate: list[str], toolbox: list[str], tmp_path: Path) -> None:
+def test_the_demo_opens(gate: list[str], cli: list[str], tmp_path: Path) -> None:
     """`precheck demo` starts the gate with the same Python, so this gate also runs as on macOS."""
     python = tmp_path / "python"
     # Replace `python -P -m service_precheck`.
     python.write_text(f'#!/bin/sh\nshift 3\nexec {shlex.join(gate)} "$@"\n')
     python.chmod(0o755)
     change = f"import sys; sys.executable = {str(python)!r}\n"
-    command = [*toolbox[:-1], change + toolbox[-1]]
+    command = [*cli[:-1], change + cli[-1]]
     done = run("demo", "--duration", "1s", command=command)
     assert done.status == 0, done.stderr
     assert "all 4 dependencies are ready" in done.stderr

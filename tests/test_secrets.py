@@ -33,7 +33,7 @@ from service_precheck.targets.values import VARIABLE
 from tests.helpers.asking import probe
 from tests.helpers.facts import facts_of, path_of
 from tests.helpers.pages import Request, ScriptedHTTP, page
-from tests.helpers.process import SOURCE, TOOLBOX, Finished, Gate, run
+from tests.helpers.process import CLI, SOURCE, Finished, Gate, run
 from tests.helpers.recording import Recording, all_recordings, at, replay, shown
 from tests.helpers.sockets import Behaviour, Connection, Server, answer, hang, say
 from tests.helpers.tls import TLS, Authority
@@ -356,9 +356,9 @@ def test_targets_from_a_file_or_variable(source: str, bench: Bench, tmp_path: Pa
 
 @pytest.mark.slow
 @pytest.mark.parametrize("verb", [("check",), ("check", "--output=json"), ("explain",)])
-def test_the_toolbox(verb: tuple[str, ...], bench: Bench) -> None:
+def test_the_cli(verb: tuple[str, ...], bench: Bench) -> None:
     """`precheck check` and `precheck explain` mask secrets."""
-    done = run(*verb, *bench.targets, command=TOOLBOX, env=bench.env)
+    done = run(*verb, *bench.targets, command=CLI, env=bench.env)
     assert done.status in (0, 1), done.stderr
     assert len(done.stdout) > 1000
     assert (found(done.stdout), found(done.stderr)) == ([], [])
@@ -383,7 +383,7 @@ def test_a_token_as_the_user(name: str, authority: Authority) -> None:
         for change in (bytes, plant):
             server = stack.enter_context(Server(replay(recording, change, tls=shown(authority))))
             targets.append(at(text, server.address, authority))
-        done = run("check", *targets, command=TOOLBOX)
+        done = run("check", *targets, command=CLI)
     # Some schemes reject a user without a password.
     expected = (0, 1) if facts_of(recording.scheme.name).user_alone else (2,)
     assert done.status in expected, done.stderr
@@ -424,7 +424,7 @@ def test_each_secret_alone(name: str, given: str, authority: Authority, tmp_path
 
         def check(limit: str) -> Finished:
             words = [target.replace("{limit}", limit) for target in targets]
-            done = run("check", *words, command=TOOLBOX, env={"THE_PASSWORD": CANARY})
+            done = run("check", *words, command=CLI, env={"THE_PASSWORD": CANARY})
             assert done.status == 1, done.stderr
             assert (found(done.stdout), found(done.stderr)) == ([], [])
             return done
@@ -510,7 +510,7 @@ def test_invalid_targets(program: str, tmp_path: Path) -> None:
     """Messages about wrong targets do not contain the targets' secrets."""
     log = tmp_path / "log"
     env = {"PRECHECK_TERMINATION_LOG": str(log)}
-    start = {} if program == "gate" else {"command": TOOLBOX}
+    start = {} if program == "gate" else {"command": CLI}
     verb = ["--timeout=300ms"] if program == "gate" else [program]
     log.touch()
     targets = [text.replace("{c}", CANARY) for text in MALFORMED if "\0" not in text]
@@ -562,7 +562,7 @@ def test_a_target_in_place_of_a_value(option: str) -> None:
 def test_a_url_in_a_wrong_place(words: tuple[str, ...]) -> None:
     """A password stays masked if its special characters end the login, or if its URL is not a
     target."""
-    done = run(*(word.format(c=CANARY.lower()) for word in words), command=TOOLBOX)
+    done = run(*(word.format(c=CANARY.lower()) for word in words), command=CLI)
     assert done.status in (2, 127)
     assert not any(part.lower() in done.stdout + done.stderr for part in PARTS)
 

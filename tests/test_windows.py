@@ -12,7 +12,7 @@ import pytest
 from service_precheck.cli.verbs import WINDOWS_VERBS
 from service_precheck.command_line import VERBS
 from tests.helpers import macos
-from tests.helpers.process import GATE, SOURCE, TOOLBOX, run
+from tests.helpers.process import CLI, GATE, SOURCE, run
 from tests.stack.snapshot import install_kubectl
 
 pytestmark = pytest.mark.slow
@@ -30,7 +30,7 @@ def start() -> str:
 @pytest.fixture(scope="module")
 def precheck(start: str) -> list[str]:
     """Return the command for `precheck` as on Windows."""
-    return [*TOOLBOX[:-1], start + TOOLBOX[-1]]
+    return [*CLI[:-1], start + CLI[-1]]
 
 
 def test_the_list_contains_what_windows_lacks() -> None:
@@ -57,7 +57,7 @@ def test_the_gate_names_the_problem(start: str, precheck: list[str]) -> None:
 def test_lint_finds_the_same_mistakes(precheck: list[str]) -> None:
     """`lint` prints the same as on Linux."""
     words = ("lint", str(ROOT / "tests/stack/stacks"))
-    there, here = (run(*words, command=command) for command in (precheck, TOOLBOX))
+    there, here = (run(*words, command=command) for command in (precheck, CLI))
     assert (there.status, there.stdout, there.stderr) == (1, here.stdout, here.stderr)
 
 
@@ -65,7 +65,7 @@ def test_why_gives_the_same_answer(precheck: list[str], tmp_path: Path) -> None:
     """`why` runs kubectl, reads a log, and prints the same as on Linux."""
     install_kubectl(tmp_path, "09")
     env = {"PATH": str(tmp_path)}
-    there, here = (run("why", "web", command=command, env=env) for command in (precheck, TOOLBOX))
+    there, here = (run("why", "web", command=command, env=env) for command in (precheck, CLI))
     assert (there.status, there.stderr) == (1, "")
     assert there.stdout.splitlines()[-4:] == here.stdout.splitlines()[-4:]
 
@@ -81,7 +81,7 @@ for room in ("kubernetes", "protocols", "stack", "targets"):
     for module in pkgutil.walk_packages([folder], f"{{name}}."):
         __import__(module.name)
 """
-    done = run(command=[*TOOLBOX[:-1], script])
+    done = run(command=[*CLI[:-1], script])
     assert (done.status, done.stderr) == (0, "")
 
 

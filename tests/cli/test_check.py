@@ -14,7 +14,7 @@ import pytest
 from service_precheck.targets.target import quoted
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
-from tests.helpers.process import TOOLBOX, Finished, Gate, call
+from tests.helpers.process import CLI, Finished, Gate, call
 from tests.helpers.sockets import Server, close, hang, say
 
 # A server that speaks first is ready at once, so that no real time has to pass.
@@ -188,7 +188,7 @@ def test_secrets_are_masked(enter: Enter) -> None:
 def test_closed_output_is_no_crash(enter: Enter) -> None:
     """If nobody reads the output any more, `precheck check` writes no traceback."""
     server = enter(Server(GREET))
-    words = " ".join(f"'{word}'" for word in [*TOOLBOX, "check", server.address])
+    words = " ".join(f"'{word}'" for word in [*CLI, "check", server.address])
     done = subprocess.run(
         ["bash", "-c", f"{words} | true"], capture_output=True, text=True, timeout=50
     )
@@ -209,7 +209,7 @@ def test_a_signal_ends_the_commands_of_targets(tmp_path: Path, number: int, stat
     """When a signal ends `precheck check`, the program of an `exec://` target ends too."""
     script = quoted(f"echo $$ > {tmp_path}/new; mv {tmp_path}/new {tmp_path}/pid; sleep 1000")
     target = f"exec:///bin/sh#arg=-c#arg={script}#attempt-timeout=1h"
-    with Gate("check", target, command=TOOLBOX) as gate:
+    with Gate("check", target, command=CLI) as gate:
         until = time.monotonic() + 20
         while not (tmp_path / "pid").exists():
             assert time.monotonic() < until

@@ -20,7 +20,7 @@ from service_precheck.command_line import VERBS
 from service_precheck.core import remedies
 from service_precheck.targets import schemes
 from service_precheck.targets.target import COMMON
-from tests.helpers.process import TOOLBOX, need, run
+from tests.helpers.process import CLI, need, run
 
 pytestmark = pytest.mark.slow
 
@@ -44,7 +44,7 @@ bindkey '^T' dump
 
 
 def script(shell: str) -> str:
-    done = run("completion", shell, command=TOOLBOX)
+    done = run("completion", shell, command=CLI)
     assert done.status == 0, done.stderr
     return done.stdout
 
@@ -148,7 +148,7 @@ def choices(line: str, folder: Path, **variables: str) -> set[str]:
         "COMP_LINE": line,
         "COMP_POINT": str(len(line)),
     }
-    assert run(command=TOOLBOX, env=env | variables).status == 0
+    assert run(command=CLI, env=env | variables).status == 0
     return set(answer.read_text().split())
 
 
@@ -172,7 +172,7 @@ def test_other_shells_are_a_mistake(arguments: tuple[str, ...]) -> None:
 
     Standard output stays empty, because a shell may run it.
     """
-    done = run("completion", *arguments, command=TOOLBOX)
+    done = run("completion", *arguments, command=CLI)
     assert done.status == 2
     assert done.stdout == ""
     assert "bash, zsh" in done.stderr
@@ -180,7 +180,7 @@ def test_other_shells_are_a_mistake(arguments: tuple[str, ...]) -> None:
 
 def test_help_tells_how_to_install() -> None:
     """`--help` shows the command that turns the completion on in each shell."""
-    done = run("completion", "--help", command=TOOLBOX)
+    done = run("completion", "--help", command=CLI)
     assert done.status == 0
     for shell in SHELLS:
         assert f"source <(precheck completion {shell})" in done.stdout

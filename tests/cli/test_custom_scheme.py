@@ -1,5 +1,5 @@
 """The example package that adds the scheme `smtp`. The tests install it with pip, and use it in the
-gate, the toolbox and the library."""
+gate, the CLI and the library."""
 
 from __future__ import annotations
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.process import TOOLBOX, Finished, Gate
+from tests.helpers.process import CLI, Finished, Gate
 from tests.report.screen import Screen
 
 pytestmark = pytest.mark.slow
@@ -40,7 +40,7 @@ def test_demo_shows_causes_and_opens(gate: Callable[..., Gate], tmp_path: Path) 
     They become ready one after the other, and the gate opens.
     """
     env = {"TMPDIR": str(tmp_path), "PRECHECK_TIMEOUT": "1ms", "PRECHECK_OUTPUT": "json"}
-    done = gate("demo", "--duration", "4s", command=TOOLBOX, env=env).wait()
+    done = gate("demo", "--duration", "4s", command=CLI, env=env).wait()
     shown(done, tmp_path)
     lines = [line.split(" ", 1)[1] for line in done.stderr.splitlines()]
     blocked = sorted(line for line in lines if line.startswith("waiting: "))
@@ -58,7 +58,7 @@ def test_demo_shows_causes_and_opens(gate: Callable[..., Gate], tmp_path: Path) 
 def test_demo_on_a_terminal_is_a_table(gate: Callable[..., Gate], tmp_path: Path) -> None:
     """On a terminal, the demo shows the live table, and leaves a summary."""
     env = {"TMPDIR": str(tmp_path)}
-    done = gate("demo", "--duration=4s", command=TOOLBOX, env=env, tty=(100, 30)).wait()
+    done = gate("demo", "--duration=4s", command=CLI, env=env, tty=(100, 30)).wait()
     shown(done, tmp_path)
     screen = Screen(100, 30)
     screen.feed(done.stdout)
@@ -85,7 +85,7 @@ def test_a_signal_ends_the_demo_and_its_gate(
 
     No file remains, and the exit status is that of the signal.
     """
-    running = gate("demo", command=TOOLBOX, env={"TMPDIR": str(tmp_path)})
+    running = gate("demo", command=CLI, env={"TMPDIR": str(tmp_path)})
     running.wait_output("[refused]")
     children = Path(f"/proc/{running.pid}/task/{running.pid}/children").read_text().split()
     assert len(children) == 1
@@ -103,7 +103,7 @@ def test_mistakes_in_the_options_of_the_demo(
     gate: Callable[..., Gate], arguments: list[str]
 ) -> None:
     """A wrong option ends the demo with status 2. The message shows the right option."""
-    done = gate("demo", *arguments, command=TOOLBOX).wait()
+    done = gate("demo", *arguments, command=CLI).wait()
     assert done.status == 2
     assert done.stderr.startswith("precheck demo: ")
     assert "--duration" in done.stderr

@@ -15,7 +15,7 @@ from service_precheck.targets import schemes
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.process import GATE, TOOLBOX, Finished, Wrapper, call, run
+from tests.helpers.process import CLI, GATE, Finished, Wrapper, call, run
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -33,7 +33,7 @@ def pod(tmp_path: Path) -> Path:
 
 def told(*arguments: str, inside: Sequence[Wrapper] = ()) -> Finished:
     if inside:
-        return run("explain", *arguments, command=TOOLBOX, inside=inside)
+        return run("explain", *arguments, command=CLI, inside=inside)
     return call("explain", *arguments)
 
 

@@ -15,7 +15,7 @@ from tests.helpers.limits import PID1, Cgroup
 from tests.helpers.netns import Pod
 from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.ports import free_port
-from tests.helpers.process import TOOLBOX, Gate, Wrapper, run
+from tests.helpers.process import CLI, Gate, Wrapper, run
 from tests.helpers.sockets import Full, Server, hang
 
 pytestmark = pytest.mark.slow
@@ -33,7 +33,7 @@ def start(
     words = ("monitor", f"--port={port}", *arguments)
     inside: list[Wrapper] = [pod or enter(Pod())]
     inside += [PID1] if pid1 else []
-    monitor = enter(Gate(*words, command=TOOLBOX, env=env, inside=inside))
+    monitor = enter(Gate(*words, command=CLI, env=env, inside=inside))
     monitor.wait_output("; see http://")
     return monitor
 
@@ -184,7 +184,7 @@ def test_a_group_is_not_down_before_its_members_have_answered(enter: Enter) -> N
 def test_mistakes(arguments: tuple[str, ...], message: str) -> None:
     """After a mistake in the command line, the monitor exits with status 2 and names the
     mistake."""
-    done = run("monitor", *arguments, command=TOOLBOX)
+    done = run("monitor", *arguments, command=CLI)
     assert (done.status, done.stdout) == (2, "")
     assert message in done.stderr
 
@@ -193,7 +193,7 @@ def test_port_in_use(enter: Enter) -> None:
     """If another program uses the port, the monitor exits with status 2 and names the option to
     change."""
     server = enter(Server(hang))
-    done = run("monitor", f"--port={server.port}", "127.0.0.1:1", command=TOOLBOX)
+    done = run("monitor", f"--port={server.port}", "127.0.0.1:1", command=CLI)
     assert done.status == 2
     assert f"cannot listen on port {server.port}: Address already in use; choose" in done.stderr
 
@@ -204,7 +204,7 @@ def test_one_address(enter: Enter, address: str) -> None:
     """With an address in `--port`, the monitor listens only there."""
     port = free_port()
     words = ("monitor", f"--port={address}:{port}", "file:///etc")
-    monitor = enter(Gate(*words, command=TOOLBOX, inside=[enter(Pod())]))
+    monitor = enter(Gate(*words, command=CLI, inside=[enter(Pod())]))
     monitor.wait_output(f"; see http://{address}:{port}/")
     urllib.request.urlopen(f"http://{address}:{port}/livez", timeout=20).close()
     with pytest.raises(urllib.error.URLError, match="refused"):
@@ -259,7 +259,7 @@ def test_too_few_threads(enter: Enter, pids: int) -> None:
     Without them, it names the limit.
     """
     inside: list[Wrapper] = [enter(Cgroup(pids=pids))]
-    done = run("monitor", f"--port={free_port()}", "127.0.0.1:1", command=TOOLBOX, inside=inside)
+    done = run("monitor", f"--port={free_port()}", "127.0.0.1:1", command=CLI, inside=inside)
     assert (done.status, done.stderr) == (
         2,
         (

@@ -13,11 +13,11 @@ from service_precheck.cli import verbs
 from service_precheck.command_line import VERBS, misplaced_verb, read_gate_arguments
 from service_precheck.core.project import VERSION
 from service_precheck.core.runtime import Runtime
-from tests.helpers.process import GATE, TOOLBOX, Finished, need_root, run
+from tests.helpers.process import CLI, GATE, Finished, need_root, run
 
 
 def precheck(*arguments: str) -> Finished:
-    return run(*arguments, command=TOOLBOX)
+    return run(*arguments, command=CLI)
 
 
 @pytest.mark.slow
@@ -119,7 +119,7 @@ def test_reader_that_leaves_is_no_error() -> None:
     reading, writing = os.pipe()
     os.close(reading)
     done = subprocess.run(
-        [*TOOLBOX, "--help"], stdout=writing, stderr=subprocess.PIPE, timeout=50, check=False
+        [*CLI, "--help"], stdout=writing, stderr=subprocess.PIPE, timeout=50, check=False
     )
     os.close(writing)
     assert (done.returncode, done.stderr) == (141, b"")
@@ -134,11 +134,11 @@ def test_full_or_closed_output_changes_no_status(words: list[str], status: int) 
     """If standard output is full or closed, the exit status stays the same."""
     with open("/dev/full", "wb") as full:
         done = subprocess.run(
-            [*TOOLBOX, *words], stdout=full, stderr=subprocess.PIPE, timeout=50, check=False
+            [*CLI, *words], stdout=full, stderr=subprocess.PIPE, timeout=50, check=False
         )
     assert (done.returncode, done.stderr) == (status, b"")
     closed = subprocess.run(
-        ["/bin/sh", "-c", 'exec "$@" >&-', "sh", *TOOLBOX, *words],
+        ["/bin/sh", "-c", 'exec "$@" >&-', "sh", *CLI, *words],
         stderr=subprocess.PIPE,
         timeout=50,
         check=False,
@@ -174,14 +174,14 @@ def test_unusable_standard_error_changes_no_status(
     redirection: str, target: str, status: int
 ) -> None:
     """A mistake or a note that cannot be printed does not crash a verb."""
-    command = ["/bin/sh", "-c", f'exec "$@" {redirection}', "sh", *TOOLBOX]
+    command = ["/bin/sh", "-c", f'exec "$@" {redirection}', "sh", *CLI]
     assert run("explain", target, command=command).status == status
 
 
 @pytest.mark.slow
 def test_output_that_is_not_utf_8() -> None:
     """A verb escapes the characters that the locale lacks."""
-    done = run("check", "file:///etc#name=café", command=TOOLBOX, env={"PYTHONIOENCODING": "ascii"})
+    done = run("check", "file:///etc#name=café", command=CLI, env={"PYTHONIOENCODING": "ascii"})
     assert (done.status, done.stderr) == (0, "")
     assert "caf\\xe9" in done.stdout
 
@@ -224,7 +224,7 @@ def test_a_host_with_the_name_of_a_verb(tmp_path: Path) -> None:
     for words in (
         (*GATE, "dns://monitor"),
         (*GATE, "localhost", "monitor"),
-        (*TOOLBOX, "wait", "monitor"),
+        (*CLI, "wait", "monitor"),
     ):
         done = run(*words, command=inside)
         assert (done.status, "verb" in done.stderr) == (0, False)

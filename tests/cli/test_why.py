@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.process import TOOLBOX, Finished, run
+from tests.helpers.process import CLI, Finished, run
 from tests.stack.snapshot import install_kubectl
 
 pytestmark = pytest.mark.slow
 
 
 def why(folder: Path, *words: str) -> Finished:
-    return run("why", *words, command=TOOLBOX, env={"PATH": str(folder)})
+    return run("why", *words, command=CLI, env={"PATH": str(folder)})
 
 
 @pytest.mark.parametrize(("stack", "status"), [("48", 0), ("47", 1), ("04", 1)])

@@ -24,7 +24,7 @@ import yaml
 from tests.cluster.helpers import Cluster, Namespace, Object, new, until
 from tests.cluster.test_basics import BUSYBOX, OURS
 from tests.helpers.fixtures import Enter
-from tests.helpers.process import GATE, TOOLBOX, Gate
+from tests.helpers.process import CLI, GATE, Gate
 from tests.kubernetes.test_selector import INVALID_SELECTORS, SELECTORS
 from tests.protocols.kube.documented import TRANSLATIONS
 from tools.cluster.addons import KUBECTL
@@ -111,7 +111,7 @@ class Account:
 
     def check(self, target: str) -> tuple[int, str]:
         """Run `precheck check` for a target, and return its exit status and output."""
-        words = self.namespace.cluster.inside(*TOOLBOX, "check", f"{target}#kubeconfig={self.file}")
+        words = self.namespace.cluster.inside(*CLI, "check", f"{target}#kubeconfig={self.file}")
         done = subprocess.run(words, capture_output=True, text=True)
         return done.returncode, done.stdout + done.stderr
 
@@ -125,7 +125,7 @@ class Account:
 
     def _with_cause(self, targets: dict[str, str], cause: str | None) -> set[str]:
         texts = [f"{target}#kubeconfig={self.file}" for target in targets.values()]
-        words = self.namespace.cluster.inside(*TOOLBOX, "check", "--output", "json", *texts)
+        words = self.namespace.cluster.inside(*CLI, "check", "--output", "json", *texts)
         done = subprocess.run(words, capture_output=True, text=True)
         states = json.loads(done.stdout)["dependencies"]
         return {
@@ -687,7 +687,7 @@ def rights(account: Account, *targets: str) -> list[Object]:
     account."""
     words = ("rbac", *targets, "--namespace", account.namespace.name)
     more = ("--service-account", account.name)
-    done = subprocess.run([*TOOLBOX, *words, *more], capture_output=True, text=True)
+    done = subprocess.run([*CLI, *words, *more], capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     return list(yaml.safe_load_all(done.stdout))
 

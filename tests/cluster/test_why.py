@@ -21,7 +21,7 @@ import yaml
 from service_precheck.stack.why.reading.requests import KINDS
 from tests.cluster.helpers import IMAGES, Cluster, Namespace, Object
 from tests.cluster.recorder import IS_RECORDING, record
-from tests.helpers.process import TOOLBOX, Finished, run
+from tests.helpers.process import CLI, Finished, run
 from tests.stack.broken import IN_CLUSTER, Broken
 from tests.stack.twins.operators import GROUPS
 from tools.cluster.settings import BIN, STATE, kubeconfig
@@ -72,7 +72,7 @@ class User:
             "KUBECONFIG": str(self.config),
             "KUBECACHEDIR": f"{STATE}/kubectl",
         }
-        return run(*words, command=self.cluster.inside(*TOOLBOX), env=env)
+        return run(*words, command=self.cluster.inside(*CLI), env=env)
 
 
 @dataclass

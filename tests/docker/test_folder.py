@@ -20,7 +20,7 @@ from tools.servers import chroot
 pytestmark = pytest.mark.timeout(300)
 
 BASES = ("alpine", "older", "newer", "scratch")
-TOOLBOX = "/precheck/bin/precheck"
+CLI = "/precheck/bin/precheck"
 DATABASE = "postgres://app:canary@db/shop"
 # Each image gets this static program as its application.
 APPLICATION = "COPY --from=alpine /bin/busybox /busybox\n"
@@ -62,7 +62,7 @@ def start_servers(engine: Engine, authority: Authority) -> None:
 
 def check(engine: Engine, image: str, target: str, *options: str) -> Result:
     """Probe a target once, as an unknown user, in a container that cannot write."""
-    options += ("--rm", "--network=shop", "--read-only", "--user=4321", f"--entrypoint={TOOLBOX}")
+    options += ("--rm", "--network=shop", "--read-only", "--user=4321", f"--entrypoint={CLI}")
     return engine.run("docker", "run", *options, image, "check", f"{target}#attempt-timeout=60s")
 
 

@@ -17,7 +17,7 @@ from service_precheck.cli.gate import understand
 from service_precheck.core.project import IMAGE
 from tests.helpers.guides import DOCS, ROOT, blocks, commands, guide
 from tests.helpers.ports import free_port
-from tests.helpers.process import TOOLBOX, Gate, need_cached, run
+from tests.helpers.process import CLI, Gate, need_cached, run
 
 RUN = re.compile(r"<!-- run -->\n```console\n\$ precheck (.*?)\n(.*?)```", re.DOTALL)
 PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
@@ -46,7 +46,7 @@ def test_first_success() -> None:
 @pytest.mark.parametrize(("command", "shown"), RUNS, ids=[command for command, _ in RUNS])
 def test_shown_output(command: str, shown: str) -> None:
     """A command after the mark `run` prints what its page shows. `...` stands for any lines."""
-    printed = run(*shlex.split(command), command=TOOLBOX, cwd=ROOT).stdout
+    printed = run(*shlex.split(command), command=CLI, cwd=ROOT).stdout
     assert_shown(printed, shown)
 
 
@@ -87,7 +87,7 @@ def test_repository_for_flux(tmp_path: Path) -> None:
     )
     _, kustomization = yaml.safe_load_all(blocks(page, "yaml")[0])
     namespace = kustomization["spec"]["targetNamespace"]
-    done = run("lint", "-n", namespace, str(tmp_path / "shop"), command=TOOLBOX)
+    done = run("lint", "-n", namespace, str(tmp_path / "shop"), command=CLI)
     assert done.status == 0, done.stdout
     text = "".join(path.read_text() for path in (tmp_path / "shop").glob("*.yaml"))
     assert set(re.findall(r"\.(\w+)\.svc", text)) == {namespace}

@@ -69,7 +69,7 @@ def test_readme_manifest_is_valid() -> None:
     assert len(understand(container["args"], {}).root.members) == len(container["args"])
 
 
-def test_toolbox_verbs_on_pages_exist() -> None:
+def test_cli_verbs_on_pages_exist() -> None:
     """If a page mentions `precheck VERB`, then `precheck --help` lists this verb."""
     for page in PAGES:
         for verb in re.findall(r"`precheck ([a-z]+)[ `]", page.read_text()):

@@ -15,7 +15,7 @@ from service_precheck.command_line import GATE_OPTIONS, VERBS, variable
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.targets import schemes
-from tests.helpers.process import GATE, TOOLBOX, run
+from tests.helpers.process import CLI, GATE, run
 from tools import docs_tables, scheme_tables
 
 ROOT = Path(__file__).parents[2]
@@ -132,8 +132,8 @@ def test_exit_statuses_are_on_the_page() -> None:
 
 @pytest.mark.slow
 def test_verbs_are_on_the_page_and_in_the_help() -> None:
-    """The toolbox's page and `precheck --help` list all verbs."""
-    help_text = run("--help", command=TOOLBOX).stdout.partition("verbs:")[2]
+    """The CLI's page and `precheck --help` list all verbs."""
+    help_text = run("--help", command=CLI).stdout.partition("verbs:")[2]
     listed = [
         verb.removeprefix("precheck ")
         for verb in first_column(DOCS / "reference/commands.md", "verbs")

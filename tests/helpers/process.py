@@ -8,7 +8,7 @@
 
 | argument of `Gate`         | effect                                                              |
 |----------------------------|---------------------------------------------------------------------|
-| `command=PIP`, `TOOLBOX`   | run pip's script, or `precheck`, instead of the fast start (`GATE`) |
+| `command=PIP`, `CLI`   | run pip's script, or `precheck`, instead of the fast start (`GATE`) |
 | `command=[...]`            | run any program                                                     |
 | `inside=[network namespace, cgroup]`   | run it in a `NetworkNamespace`, with an `Etc`, in a
 `Cgroup`, or as `PID1`     | | `env={...}`                | add variables; by default there are only
@@ -76,7 +76,7 @@ GATE = shlex.split(os.environ.get("PRECHECK_TEST_GATE", "")) or [
 # At its time limit, a gate waits only a moment for a first verdict. A busy machine needs longer.
 MORE_GRACE = "import service_precheck.engine.gate as gate; gate.GRACE_SECONDS = 5"
 PATIENT_GATE = [word.replace("sys.exit(", f"{MORE_GRACE}; sys.exit(") for word in GATE]
-TOOLBOX = [
+CLI = [
     sys.executable,
     "-c",
     START.format(path=str(SOURCE), name="precheck", module="cli.precheck"),

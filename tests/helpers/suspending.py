@@ -8,7 +8,7 @@ import time
 from contextlib import ExitStack
 
 from tests.helpers.ports import free_port
-from tests.helpers.process import TOOLBOX, Gate
+from tests.helpers.process import CLI, Gate
 from tests.helpers.sockets import Server, hang
 
 # This is longer than the waits inside the programs, so their time limits pass during the pause.
@@ -40,7 +40,7 @@ def suspend_a_monitor(times: int) -> None:
     with ExitStack() as stack:
         server = stack.enter_context(Server(hang))
         words = ("monitor", "--every=100ms", f"--port=127.0.0.1:{free_port()}", server.address)
-        monitor = stack.enter_context(Gate(*words, command=TOOLBOX))
+        monitor = stack.enter_context(Gate(*words, command=CLI))
         monitor.wait_output("watching 1 target")
         for _ in range(times):
             _suspend_and_resume([monitor], signal.SIGSTOP)

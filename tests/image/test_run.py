@@ -206,14 +206,14 @@ def test_a_page_over_tls_within_48_mib(
 
 
 def test_both_commands_are_on_the_path(start: Start, own_image: Image) -> None:
-    """The image contains the gate and the toolbox, and both print the version in the image's
+    """The image contains the gate and the CLI, and both print the version in the image's
     label."""
     version = own_image.config["config"]["Labels"]["org.opencontainers.image.version"]
     with start("--version") as gate:
         done = gate.wait()
     assert (done.status, version in done.stdout) == (0, True), done
-    with start("--version", entrypoint=["precheck"]) as toolbox:
-        done = toolbox.wait()
+    with start("--version", entrypoint=["precheck"]) as cli:
+        done = cli.wait()
     assert (done.status, version in done.stdout) == (0, True), done
 
 
@@ -252,9 +252,9 @@ def test_every_module_imports(start: Start) -> None:
 @pytest.mark.smoke
 @pytest.mark.parametrize("verb", VERBS)
 def test_every_verb_has_help(verb: str, start: Start) -> None:
-    """Each verb of the toolbox prints its help."""
-    with start(verb, "--help", entrypoint=["precheck"]) as toolbox:
-        done = toolbox.wait()
+    """Each verb of the CLI prints its help."""
+    with start(verb, "--help", entrypoint=["precheck"]) as cli:
+        done = cli.wait()
     assert (done.status, verb in done.stdout, done.stderr) == (0, True, ""), done
 
 
@@ -262,8 +262,8 @@ def test_every_verb_has_help(verb: str, start: Start) -> None:
 def test_lint_reads_manifests(start: Start) -> None:
     """`precheck lint` works in the image, with its compiled libraries."""
     cycle = Path(__file__).parents[1] / "stack/stacks/33-two-wait-for-each-other"
-    with start("lint", "/deploy", entrypoint=["precheck"], files={"/deploy": cycle}) as toolbox:
-        done = toolbox.wait()
+    with start("lint", "/deploy", entrypoint=["precheck"], files={"/deploy": cycle}) as cli:
+        done = cli.wait()
     assert (done.status, "wait for each other" in done.stdout) == (1, True), done
 
 

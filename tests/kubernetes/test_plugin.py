@@ -20,7 +20,7 @@ from service_precheck import library
 from service_precheck.kubernetes import plugin
 from service_precheck.system import cleanup
 from tests.helpers.asking import Ask
-from tests.helpers.process import TOOLBOX, Gate
+from tests.helpers.process import CLI, Gate
 from tests.helpers.sockets import Server, say
 from tests.helpers.tls import Authority
 from tests.kubernetes.objects import Object
@@ -238,7 +238,7 @@ def test_plugin_ends_with_the_gate(tmp_path: Path, how: str) -> None:
     target = f"kube://cm/a#kubeconfig={config}#attempt-timeout=2s"
     with Server(say(b"x"), opened=False) as other:
         if "check" in how:
-            gate = Gate("check", target, command=TOOLBOX)
+            gate = Gate("check", target, command=CLI)
         elif how == "success":
             gate = Gate(f"any({target.replace(',', '%2C')}, {other.address})")
         else:

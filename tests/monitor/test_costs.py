@@ -11,7 +11,7 @@ from contextlib import ExitStack
 import pytest
 
 from tests.helpers.ports import free_port
-from tests.helpers.process import TOOLBOX, Gate
+from tests.helpers.process import CLI, Gate
 from tests.helpers.sockets import Server, hang
 from tests.monitor.running import until
 from tests.process.test_wakeups import sleeps
@@ -34,7 +34,7 @@ def test_a_hundred_dependencies() -> None:
         servers = [stack.enter_context(Server(hang)) for _ in range(100)]
         targets = [server.address for server in servers]
         words = ("monitor", f"--port={port}", "--every=1s")
-        monitor = stack.enter_context(Gate(*words, *targets, command=TOOLBOX))
+        monitor = stack.enter_context(Gate(*words, *targets, command=CLI))
         monitor.wait_output("watching 100 targets")
         until(lambda: probes() >= 200)
         urllib.request.urlopen(f"http://127.0.0.1:{port}/", timeout=10).close()

@@ -30,7 +30,7 @@ from service_precheck.monitor.health import CallCounts, Condition, Dependency, H
 from service_precheck.monitor.metrics import HealthCollector
 from tests.helpers.netns import Etc, NetworkNamespace, Pod, resolv_conf
 from tests.helpers.ports import free_port
-from tests.helpers.process import SOURCE, TOOLBOX, Gate, Wrapper
+from tests.helpers.process import CLI, SOURCE, Gate, Wrapper
 from tests.helpers.sockets import Server, hang, say
 from tests.monitor.test_server import (
     MAX_REPLY_SECONDS,
@@ -348,7 +348,7 @@ def monitoring(*words: str, inside: Sequence[Wrapper] = ()) -> Iterator[int]:
     """Run `precheck monitor`, and return the port of its pages."""
     port = free_port()
     words = ("monitor", *words, "--port", str(port))
-    with Gate(*words, command=TOOLBOX, inside=inside) as monitor:
+    with Gate(*words, command=CLI, inside=inside) as monitor:
         monitor.wait_output("watching")
         yield port
 

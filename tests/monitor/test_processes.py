@@ -17,7 +17,7 @@ from tests.helpers.fixtures import Enter
 from tests.helpers.netns import Pod
 from tests.helpers.pages import Request, ScriptedHTTP, page
 from tests.helpers.ports import free_port
-from tests.helpers.process import SOURCE, TOOLBOX, Gate, run
+from tests.helpers.process import CLI, SOURCE, Gate, run
 from tests.helpers.sockets import Server
 from tests.monitor.replicas import Replica, ready_all_the_time
 
@@ -109,7 +109,7 @@ def test_one_process_probes(enter: Enter) -> None:
     replica = enter(Replica(target, workers=4, every=0.3))
     replica.wait_for("/readyz", "pass")
     words = ("monitor", "--every=300ms", f"--port={free_port()}", target)
-    sidecar = enter(Gate(*words, command=TOOLBOX, inside=[replica.pod]))
+    sidecar = enter(Gate(*words, command=CLI, inside=[replica.pod]))
     sidecar.wait_output("watching 1 target")
     first = len(server.connections)
     server.wait_connections(first + 10)

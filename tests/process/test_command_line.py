@@ -20,7 +20,7 @@ from service_precheck.core.project import VERSION
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG
 from tests.helpers.fixtures import Enter
-from tests.helpers.process import PATIENT_GATE, SOURCE, TOOLBOX, Finished, Gate, run
+from tests.helpers.process import CLI, PATIENT_GATE, SOURCE, Finished, Gate, run
 from tests.helpers.sockets import Server, hang, say
 
 READY = "localhost"
@@ -229,8 +229,8 @@ def test_short_timeout(line: str) -> None:
 @pytest.mark.slow
 def test_foreign_options_of_a_verb() -> None:
     """The advice names only what this verb accepts."""
-    assert "#attempt-timeout=" in run("check", "-t", "5", READY, command=TOOLBOX).stderr
-    advice = run("lint", "--json", "-k", ".", command=TOOLBOX).stderr
+    assert "#attempt-timeout=" in run("check", "-t", "5", READY, command=CLI).stderr
+    advice = run("lint", "--json", "-k", ".", command=CLI).stderr
     assert "write --output json" in advice
     assert "URL" not in advice
 
@@ -253,13 +253,13 @@ def test_a_missing_variable_is_a_mistake(
     env = {} if value is None else {"DB_WORD": value}
     with Server(hang) as server:
         target = f"mysql://app@{server.address}#password-env=DB_WORD"
-        start = {"command": TOOLBOX} if words else {}
+        start = {"command": CLI} if words else {}
         done = run(*words, target, "a:0", env=env, **start)  # type: ignore[arg-type]
         assert done.status == 2
         assert f"the environment variable DB_WORD {why}" in done.stderr
         assert "the port is not valid" in done.stderr
         assert not server.connections
-        assert run("explain", target, env=env, command=TOOLBOX).status == 0
+        assert run("explain", target, env=env, command=CLI).status == 0
 
 
 @pytest.mark.slow

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.limits import PID1
-from tests.helpers.process import GATE, PIP, TOOLBOX, Gate, run
+from tests.helpers.process import CLI, GATE, PIP, Gate, run
 from tests.helpers.sockets import Server, hang
 from tests.helpers.tls import TLS, Authority
 
@@ -160,7 +160,7 @@ def test_ignored_signals_stay_ignored() -> None:
 
 
 def test_parent_ignores_sigchld() -> None:
-    """The gate and the toolbox still get the exit status of a program.
+    """The gate and the CLI still get the exit status of a program.
 
     The command ignores SIGCHLD again.
     """
@@ -169,7 +169,7 @@ def test_parent_ignores_sigchld() -> None:
     gated = run(command=[*ignoring, *GATE, *words])
     assert gated.status == 0
     assert int(fields(gated.stdout)["SigIgn"], 16) >> (signal.SIGCHLD - 1) & 1
-    assert run(command=[*ignoring, *TOOLBOX, "check", "exec:///bin/true"]).status == 0
+    assert run(command=[*ignoring, *CLI, "check", "exec:///bin/true"]).status == 0
 
 
 @pytest.mark.system

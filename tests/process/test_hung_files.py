@@ -11,7 +11,7 @@ import pytest
 
 from tests.helpers.netns import HUNG
 from tests.helpers.pages import ScriptedHTTP, page
-from tests.helpers.process import TOOLBOX, Gate, run
+from tests.helpers.process import CLI, Gate, run
 from tests.helpers.sockets import Server, hang
 
 pytestmark = pytest.mark.system
@@ -77,7 +77,7 @@ def test_the_log_says_that_an_attempt_hangs() -> None:
 def test_a_single_check_while_a_file_hangs() -> None:
     """`precheck check` ends although an attempt hangs."""
     target = f"{TARGETS[0]}#attempt-timeout=100ms"
-    done = run("check", target, command=TOOLBOX, inside=[HUNG], timeout=30)
+    done = run("check", target, command=CLI, inside=[HUNG], timeout=30)
     assert done.status == 1
     assert "the attempt does not end" in done.stdout
 

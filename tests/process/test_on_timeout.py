@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import service_precheck
-from tests.helpers.process import TOOLBOX, run
+from tests.helpers.process import CLI, run
 from tests.report.test_jsonlines import events
 
 pytestmark = pytest.mark.slow
@@ -65,12 +65,12 @@ def test_live_table() -> None:
 )
 def test_verbs_that_ignore_the_option(verb: str, target: str, status: int) -> None:
     """They end as they would without it."""
-    assert run(verb, target, command=TOOLBOX).status == status
+    assert run(verb, target, command=CLI).status == status
 
 
 def test_explain() -> None:
     """`explain` shows the option, and the warning that the gate would give."""
-    shown = run("explain", ABSENT, UNSET, command=TOOLBOX).stdout
+    shown = run("explain", ABSENT, UNSET, command=CLI).stdout
     assert "on-timeout=start: " in shown
     assert "NO_SUCH_URL is not set" in shown
 

@@ -11,7 +11,7 @@ import yaml
 from service_precheck.stack.graph import drawing, show
 from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.graph.namespace import with_likely_namespace
-from tests.helpers.process import TOOLBOX, call, run
+from tests.helpers.process import CLI, call, run
 from tests.stack.builders import (
     Json,
     applied,
@@ -143,7 +143,7 @@ def test_no_secrets(output: str, tmp_path: Path) -> None:
     web = app("web", "redis://:hunter2@cache", DB_URL="postgresql://u:hunter2@ledger/hunter2")
     (tmp_path / "stack").write_text(yaml.safe_dump_all(web))
     with (tmp_path / "stack").open() as stdin:
-        done = run("graph", "-o", output, "-", command=TOOLBOX, stdin=stdin)
+        done = run("graph", "-o", output, "-", command=CLI, stdin=stdin)
     assert (done.status, done.stderr) == (0, "")
     assert "ledger" in done.stdout
     assert "hunter2" not in done.stdout

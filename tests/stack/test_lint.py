@@ -20,7 +20,7 @@ from service_precheck.stack.inputs.repository import read_stacks
 from service_precheck.stack.lint.findings import Finding
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.start.startup import Startup
-from tests.helpers.process import TOOLBOX, Finished, call, run
+from tests.helpers.process import CLI, Finished, call, run
 from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 STACKS = Path(__file__).parent / "stacks"
@@ -29,7 +29,7 @@ EXAMPLES = Path(__file__).parents[2] / "examples" / "kubernetes"
 
 def lint(*words: str, stdin: IO[str] | None = None) -> Finished:
     if stdin:
-        return run("lint", *words, command=TOOLBOX, stdin=stdin)
+        return run("lint", *words, command=CLI, stdin=stdin)
     return call("lint", *words)
 
 

@@ -16,7 +16,7 @@ from tests.cluster.migrations.story import Releases, Step
 from tests.cluster.migrations.versions import EXAMPLE, FAILING, SLOW, load_images
 from tests.cluster.test_manifests import program
 from tests.helpers.fixtures import Enter
-from tests.helpers.process import TOOLBOX, run
+from tests.helpers.process import CLI, run
 
 pytestmark = [pytest.mark.timeout(900)]
 
@@ -63,5 +63,5 @@ def test_lint_accepts_the_recipe(tool: str, verb: str, folder: str, tmp_path: Pa
     """`lint` has no warning, although the migration files exist only in the pod."""
     shutil.copy(EXAMPLE / "database.yaml", tmp_path)
     (tmp_path / "release.yaml").write_text(program(tool, verb, str(EXAMPLE / folder)))
-    done = run("lint", str(tmp_path), command=TOOLBOX)
+    done = run("lint", str(tmp_path), command=CLI)
     assert done.stdout == "checked 3 workloads: 0 errors, 0 warnings\n"

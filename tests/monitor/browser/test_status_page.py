@@ -25,7 +25,7 @@ from service_precheck.monitor.health import (
 )
 from tests.helpers.browser import console
 from tests.helpers.ports import free_port
-from tests.helpers.process import TOOLBOX, Gate
+from tests.helpers.process import CLI, Gate
 from tests.helpers.sockets import Server
 from tests.report.states import group, leaf
 
@@ -87,7 +87,7 @@ def test_page_follows_a_real_dependency(browser: Chrome) -> None:
     browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": QUICK})
     with Server() as db:
         arguments = ("monitor", f"{db.address}#name=db", f"--port={port}", "--every=500ms")
-        with Gate(*arguments, command=TOOLBOX) as monitor:
+        with Gate(*arguments, command=CLI) as monitor:
             monitor.wait_output("watching")
             browser.get(f"http://127.0.0.1:{port}/")
             wait_for("db is up, and this replica is ready.")

@@ -17,7 +17,7 @@ from service_precheck.core.errors import OperatorError
 from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import read_stacks
-from tests.helpers.process import SOURCE, TOOLBOX, need_root, run
+from tests.helpers.process import CLI, SOURCE, need_root, run
 from tests.stack.builders import service, shell, with_pod, workload
 from tests.stack.inputs.trees import flux, read, services, write
 
@@ -69,7 +69,7 @@ def test_targets_read_nothing() -> None:
     ]
     write({"a.yaml": [workload(f"a{at}", target) for at, target in enumerate(targets)]})
     hook = "import sys; sys.addaudithook(lambda _, a: a[:1] == ('/trap',) and print('secret99'))\n"
-    done = run("lint", ".", command=[*TOOLBOX[:-1], hook + TOOLBOX[-1]], env={"TRAP": "secret99"})
+    done = run("lint", ".", command=[*CLI[:-1], hook + CLI[-1]], env={"TRAP": "secret99"})
     assert "checked 5 workloads" in done.stdout
     assert "secret99" not in done.stdout + done.stderr
 

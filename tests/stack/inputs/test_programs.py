@@ -14,7 +14,7 @@ import pytest
 from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.model.objects.configs import ConfigMap
 from service_precheck.system import programs
-from tests.helpers.process import TOOLBOX, Gate, need_cached, run
+from tests.helpers.process import CLI, Gate, need_cached, run
 from tests.stack.builders import service, with_pod, workload
 from tests.stack.inputs.helm.charts import chart
 from tests.stack.inputs.trees import read, write
@@ -65,7 +65,7 @@ def test_signals(words: str, name: str, tmp_path: Path) -> None:
     install(tmp_path / "kubectl", code)
     env = {"PATH": str(tmp_path), "TMPDIR": str(temporary)}
     number = signal.Signals[f"SIG{name}"]
-    with Gate(*words.split(), command=TOOLBOX, env=env) as command, pipe.open("rb") as reader:
+    with Gate(*words.split(), command=CLI, env=env) as command, pipe.open("rb") as reader:
         reader.read(1)
         command.signal(number)
         assert command.wait().status == 128 + number
@@ -125,7 +125,7 @@ def test_a_shim_runs_the_users_version(shims: dict[str, str], tmp_path: Path) ->
     """In a shell, the same shim runs the repository's program."""
     write(chart("app") | {"a/": {"namePrefix": "x", "resources": ["db.yaml"]}})
     write({"a/db.yaml": [service("db"), workload("db")]})
-    done = run("graph", ".", command=TOOLBOX, env=shims)
+    done = run("graph", ".", command=CLI, env=shims)
     assert (done.status, done.stderr) == (0, "")
     assert "xdb" in done.stdout
     assert not (tmp_path / "mark").exists()
@@ -137,7 +137,7 @@ def test_a_shim_runs_the_users_version(shims: dict[str, str], tmp_path: Path) ->
 def test_a_shim_without_a_global_version(shims: dict[str, str]) -> None:
     """The error does not blame the chart."""
     write(chart("app") | {"../home/.tool-versions": ""})
-    done = run("lint", ".", command=TOOLBOX, env=shims)
+    done = run("lint", ".", command=CLI, env=shims)
     assert done.status == 2
     assert "set a global version" in done.stderr
 

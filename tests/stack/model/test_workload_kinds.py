@@ -19,7 +19,7 @@ WITH_ROW = f"""
 import {workload_kinds.__name__} as table
 table.WORKLOAD_KINDS += (table.WorkloadKind("CloneSet", "clonesets", "apps.kruise.io"),)
 """
-TOOLBOX = WITH_ROW + "from service_precheck.cli.precheck import main; main()"
+CLI = WITH_ROW + "from service_precheck.cli.precheck import main; main()"
 WHY = f"""{WITH_ROW}
 import json, sys
 sys.path.insert(0, {str(Path(__file__).parents[3])!r})
@@ -41,7 +41,7 @@ def test_files(verb: str, expected: str, tmp_path: Path) -> None:
     """The commands see the waits and addresses in its template."""
     items = [clone_set("web", "api:80"), clone_set("api", "web:80"), service("web"), service("api")]
     (tmp_path / "all.yaml").write_text("\n---\n".join(map(json.dumps, items)))
-    done = run(verb, str(tmp_path), command=[sys.executable, "-c", TOOLBOX])
+    done = run(verb, str(tmp_path), command=[sys.executable, "-c", CLI])
     assert expected in done.stdout, done.stderr
 
 

@@ -17,7 +17,7 @@ import pytest
 
 from tests.helpers.asking import Ask
 from tests.helpers.facts import check_version
-from tests.helpers.process import TOOLBOX, run
+from tests.helpers.process import CLI, run
 from tests.helpers.tls import Authority
 from tests.protocols.postgresql.server import PostgreSQL, program, works
 
@@ -76,7 +76,7 @@ def test_pgpassword(
     url = f"postgresql://app@{server.address}/shop{ending}"
     command = [program("psql"), "--no-password", url, "--command=SELECT 1"]
     assert (subprocess.run(command, env=variables, capture_output=True).returncode == 0) is logs_in
-    done = run("check", url, command=TOOLBOX, env=variables)
+    done = run("check", url, command=CLI, env=variables)
     assert done.status == (0 if logs_in else 1), done.stderr
     assert WORD not in done.stdout + done.stderr
 
