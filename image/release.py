@@ -47,12 +47,12 @@ http:
 
 def main() -> int:
     """Run the command, and return its exit status."""
-    verbs = {"check": check, "image": release, "dry-run": dry_run}
-    if len(sys.argv) != 2 or sys.argv[1] not in verbs:
+    subcommands = {"check": check, "image": release, "dry-run": dry_run}
+    if len(sys.argv) != 2 or sys.argv[1] not in subcommands:
         print(__doc__, file=sys.stderr)
         return 2
     try:
-        verbs[sys.argv[1]]()
+        subcommands[sys.argv[1]]()
     except Failed as failed:
         print(f"release: {failed}", file=sys.stderr)
         return 1

@@ -67,8 +67,8 @@ def download(variant: Variant, architecture: str, *, offline: bool = False) -> l
     return [Wheel(path.name, path.read_bytes()) for path in sorted(folder.glob("*.whl"))]
 
 
-def _pip(verb: str, *arguments: str) -> None:
-    command = [sys.executable, "-m", "pip", verb, "--quiet", "--no-deps", *arguments]
+def _pip(subcommand: str, *arguments: str) -> None:
+    command = [sys.executable, "-m", "pip", subcommand, "--quiet", "--no-deps", *arguments]
     result = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True)
     if result.returncode != 0:
-        raise Failed(f"pip {verb}: {result.stderr.strip()}")
+        raise Failed(f"pip {subcommand}: {result.stderr.strip()}")

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.cli import verbs
+from service_precheck.cli import dispatch
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import NotReady, OperatorError
 from service_precheck.kubernetes.locate import locate
@@ -61,7 +61,7 @@ def test_default_kubeconfig(tmp_path: Path) -> None:
 )
 def test_subcommands(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> None:
     """A subcommand that needs the extra `cli` exits with 2."""
-    assert verbs.run(arguments, {}) == 2
+    assert dispatch.run(arguments, {}) == 2
     assert "pip install 'service-precheck[cli]'" in capsys.readouterr().err
 
 

@@ -355,10 +355,10 @@ def test_targets_from_a_file_or_variable(source: str, bench: Bench, tmp_path: Pa
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("verb", [("check",), ("check", "--output=json"), ("explain",)])
-def test_the_cli(verb: tuple[str, ...], bench: Bench) -> None:
+@pytest.mark.parametrize("subcommand", [("check",), ("check", "--output=json"), ("explain",)])
+def test_the_cli(subcommand: tuple[str, ...], bench: Bench) -> None:
     """`precheck check` and `precheck explain` mask secrets."""
-    done = run(*verb, *bench.targets, command=CLI, env=bench.env)
+    done = run(*subcommand, *bench.targets, command=CLI, env=bench.env)
     assert done.status in (0, 1), done.stderr
     assert len(done.stdout) > 1000
     assert (found(done.stdout), found(done.stderr)) == ([], [])
@@ -511,12 +511,12 @@ def test_invalid_targets(program: str, tmp_path: Path) -> None:
     log = tmp_path / "log"
     env = {"PRECHECK_TERMINATION_LOG": str(log)}
     start = {} if program == "gate" else {"command": CLI}
-    verb = ["--timeout=300ms"] if program == "gate" else [program]
+    subcommand = ["--timeout=300ms"] if program == "gate" else [program]
     log.touch()
     targets = [text.replace("{c}", CANARY) for text in MALFORMED if "\0" not in text]
     # The parser stops at an unclosed group, so those come last.
     targets.sort(key=lambda text: text.count("(") > text.count(")"))
-    done = run(*verb, *targets, env=env, **start)  # type: ignore[arg-type]
+    done = run(*subcommand, *targets, env=env, **start)  # type: ignore[arg-type]
     assert (done.status, found(done.stdout + done.stderr + log.read_text())) == (2, [])
     assert done.stderr.count("argument") > 0.8 * len(targets)
 

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.cli.verbs import WINDOWS_VERBS
-from service_precheck.command_line import VERBS
+from service_precheck.cli.dispatch import WINDOWS_SUBCOMMANDS
+from service_precheck.command_line import SUBCOMMANDS
 from tests.helpers import macos
 from tests.helpers.process import CLI, GATE, SOURCE, run
 from tests.stack.snapshot import install_kubectl
@@ -38,12 +38,14 @@ def test_the_list_contains_what_windows_lacks() -> None:
     assert {"AF_UNIX", "O_CLOEXEC", "PIPE_BUF", "SIGHUP", "poll"} <= {*macos.only_on_linux("win32")}
 
 
-@pytest.mark.parametrize("verb", VERBS)
-def test_each_verb_loads_or_names_the_problem(precheck: list[str], verb: str) -> None:
-    """A verb that needs Linux or macOS prints one line, and exits with status 2."""
-    done = run(verb, "--help", command=precheck)
-    refusal = f"precheck: {verb} does not run on Windows; run it in WSL\n"
-    assert (done.status, done.stderr) == ((0, "") if verb in WINDOWS_VERBS else (2, refusal))
+@pytest.mark.parametrize("subcommand", SUBCOMMANDS)
+def test_each_subcommand_loads_or_names_the_problem(precheck: list[str], subcommand: str) -> None:
+    """A subcommand that needs Linux or macOS prints one line, and exits with status 2."""
+    done = run(subcommand, "--help", command=precheck)
+    refusal = f"precheck: {subcommand} does not run on Windows; run it in WSL\n"
+    assert (done.status, done.stderr) == (
+        (0, "") if subcommand in WINDOWS_SUBCOMMANDS else (2, refusal)
+    )
 
 
 def test_the_gate_names_the_problem(start: str, precheck: list[str]) -> None:

@@ -9,9 +9,9 @@ replaces everything between them:
 | mark             | table                                                                    |
 |------------------|--------------------------------------------------------------------------|
 | `gate`           | the options of the gate and their variables                              |
-| `verb:NAME`      | the options of a `precheck` command                                      |
-| `verbs`          | all `precheck` commands                                                  |
-| `kinds`          | the kinds of cause that `precheck why` names                             |
+| `subcommand:NAME`      | the options of a `precheck` command
+| | `subcommands`          | all `precheck` commands
+| | `kinds`          | the kinds of cause that `precheck why` names                             |
 | `rules`          | the rules of `precheck lint`                                             |
 | `action`         | the inputs of the GitHub Action                                          |
 | `api:NAME`       | the signature and the docstring of a public name of the library          |
@@ -41,7 +41,7 @@ from service_precheck.cli import (
     suggest,
     why,
 )
-from service_precheck.command_line import GATE_OPTIONS, VERBS, spellings, variable
+from service_precheck.command_line import GATE_OPTIONS, SUBCOMMANDS, spellings, variable
 from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.model.operators.table import OPERATOR_KINDS
 from service_precheck.stack.why.answer.troubles import TROUBLES
@@ -59,7 +59,7 @@ DOCS = ROOT / "docs"
 MARKS = re.compile(
     r"^<!-- ([a-z]+(?::[\w./-]+)?) -->\n((?:(?!<!--).*\n)*)<!-- end -->$", re.MULTILINE
 )
-VERB_OPTIONS = {
+SUBCOMMAND_OPTIONS = {
     "check": check.OPTIONS,
     "explain": explain.OPTIONS,
     "lint": lint.OPTIONS,
@@ -82,11 +82,11 @@ def content(mark: str, docs: Path) -> str:
         return docs_api.describe(name)
     if kind == "file":
         return fenced(ROOT / name)
-    if kind == "verb":
-        return verb_options(name)
+    if kind == "subcommand":
+        return subcommand_options(name)
     return {
         "gate": gate,
-        "verbs": verbs,
+        "verbs": subcommands,
         "kinds": kinds,
         "operators": operators,
         "rules": rules,
@@ -174,8 +174,8 @@ def option_row(option: Option, names: Iterable[str], *more: str) -> tuple[str, s
     return usage, " ".join((f"{text}.", *more)) if more else text
 
 
-def verb_options(name: str) -> str:
-    rows = (option_row(option, [f"--{option.name}"]) for option in VERB_OPTIONS[name])
+def subcommand_options(name: str) -> str:
+    rows = (option_row(option, [f"--{option.name}"]) for option in SUBCOMMAND_OPTIONS[name])
     return table(("option", "meaning"), rows)
 
 
@@ -191,10 +191,10 @@ def rules() -> str:
     return table(("rule", "mistake"), ((code(rule), text) for rule, text in DESCRIPTIONS.items()))
 
 
-def verbs() -> str:
+def subcommands() -> str:
     return table(
-        ("verb", "what it does"),
-        ((code(f"precheck {name}"), purpose) for name, purpose in VERBS.items()),
+        ("subcommand", "what it does"),
+        ((code(f"precheck {name}"), purpose) for name, purpose in SUBCOMMANDS.items()),
     )
 
 

@@ -64,9 +64,9 @@ GATE_OPTIONS = (
         TERMINATION_LOG,
     ),
 )
-# The verbs of `precheck`. `service-precheck` runs none of them.
-VERBS = {
-    "wait": "wait until all targets are ready; you can leave this verb out",
+# The subcommands of `precheck`. `service-precheck` runs none of them.
+SUBCOMMANDS = {
+    "wait": "wait until all targets are ready; you can leave this subcommand out",
     "check": "probe each target once and print all results",
     "monitor": "watch targets while an application runs, and serve status pages",
     "explain": "show what a target means, without sending anything",
@@ -79,11 +79,11 @@ VERBS = {
     "causes": "explain a cause and what to do about it",
     "completion": "print a completion script for bash or zsh",
     "demo": "show a gate that waits for four services to start",
-    "help": "show the options of a scheme or a verb",
+    "help": "show the options of a scheme or a subcommand",
     "version": "print the version",
 }
-# The verbs that do not hold anything back.
-NON_BLOCKING_VERBS = VERBS.keys() - {"check", "wait"}
+# The subcommands that do not hold anything back.
+NON_BLOCKING_SUBCOMMANDS = SUBCOMMANDS.keys() - {"check", "wait"}
 # The commands of these tools may consist of valid targets, such as "nslookup db". Other commands
 # contain a mistake anyway. Only these two cases load the parser for shell.
 _TOOL_NAMES = (
@@ -335,18 +335,18 @@ def foreign_exec(parsed: Arguments) -> list[Mistake]:
     return [Mistake("", "exec COMMAND is not a target", advice, parsed.operands[0][1])]
 
 
-def misplaced_verb(parsed: Arguments, runtime: Runtime) -> Mistake | None:
-    """Return a mistake if the first target of a gate is a verb of `precheck`."""
-    if not parsed.operands or parsed.operands[0][0] not in VERBS:
+def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> Mistake | None:
+    """Return a mistake if the first target of a gate is a subcommand of `precheck`."""
+    if not parsed.operands or parsed.operands[0][0] not in SUBCOMMANDS:
         return None
-    verb, place = parsed.operands[0]
-    command = f"precheck {verb} ..."
+    subcommand, place = parsed.operands[0]
+    command = f"precheck {subcommand} ..."
     if runtime is Runtime.POD:
-        command += f", or in a pod command: [precheck, {verb}]"
+        command += f", or in a pod command: [precheck, {subcommand}]"
     elif runtime is Runtime.CONTAINER:
-        command += f", or docker run --entrypoint precheck IMAGE {verb} ..."
-    problem = f"{verb} is a verb only directly after precheck"
-    advice = f"write {command} (for a host with this name, write dns://{verb})"
+        command += f", or docker run --entrypoint precheck IMAGE {subcommand} ..."
+    problem = f"{subcommand} is a subcommand only directly after precheck"
+    advice = f"write {command} (for a host with this name, write dns://{subcommand})"
     return Mistake("", problem, advice, place)
 
 

@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.cli import gate as cli
-from service_precheck.command_line import VERBS
+from service_precheck.command_line import SUBCOMMANDS
 from service_precheck.core import remedies
 from service_precheck.targets import schemes
 from service_precheck.targets.target import COMMON
@@ -127,7 +127,7 @@ COMPLETED = {
 @pytest.mark.system
 @pytest.mark.parametrize("shell", SHELLS)
 def test_tab_completes_what_was_typed(shell: str, tmp_path: Path) -> None:
-    """Tab completes options, values, files, schemes and verbs, also in quotes and in groups."""
+    """Tab completes options, values, files, schemes and subcommands, also in quotes and in groups."""
     (tmp_path / "wanted.txt").write_text("")
     # In zsh, older versions of argcomplete do not complete a word that contains a space.
     expected = {
@@ -153,8 +153,8 @@ def choices(line: str, folder: Path, **variables: str) -> set[str]:
 
 
 def test_choices_come_from_the_tables(tmp_path: Path) -> None:
-    """The completion offers all verbs, causes, options and schemes, and a scheme's options."""
-    assert choices("precheck ", tmp_path) == set(VERBS)
+    """The completion offers all subcommands, causes, options and schemes, and a scheme's options."""
+    assert choices("precheck ", tmp_path) == set(SUBCOMMANDS)
     assert choices("precheck causes ", tmp_path) == set(remedies.ADVICE)
     options = {f"--{option.name}" for option in cli.SYNTAX.options}
     assert choices("service-precheck --", tmp_path) == options | {"--help", "--version"}

@@ -1,4 +1,4 @@
-"""`precheck help`: the overview, and the pages about schemes and verbs."""
+"""`precheck help`: the overview, and the pages about schemes and subcommands."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ import shlex
 
 import pytest
 
-from service_precheck.cli import verbs
+from service_precheck.cli import dispatch
 from service_precheck.cli.gate import understand
 from service_precheck.cli.help import OVERVIEW
-from service_precheck.command_line import VERBS
+from service_precheck.command_line import SUBCOMMANDS
 from service_precheck.targets import schemes
 from tests.helpers.process import SOURCE
 
@@ -17,7 +17,7 @@ Capture = pytest.CaptureFixture[str]
 
 
 def page(topic: str, capsys: Capture) -> str:
-    assert verbs.run(["help", topic], {}) == 0
+    assert dispatch.run(["help", topic], {}) == 0
     return capsys.readouterr().out
 
 
@@ -43,10 +43,10 @@ def test_other_names_of_a_scheme(topic: str, name: str, capsys: Capture) -> None
     assert page(topic, capsys) == page(name, capsys)
 
 
-@pytest.mark.parametrize("verb", VERBS)
-def test_every_verb_has_a_page(verb: str, capsys: Capture) -> None:
-    """`precheck help VERB` shows the verb's usage."""
-    assert page(verb, capsys).startswith(f"usage: precheck {verb} ")
+@pytest.mark.parametrize("subcommand", SUBCOMMANDS)
+def test_every_subcommand_has_a_page(subcommand: str, capsys: Capture) -> None:
+    """`precheck help SUBCOMMAND` shows the subcommand's usage."""
+    assert page(subcommand, capsys).startswith(f"usage: precheck {subcommand} ")
 
 
 @pytest.mark.parametrize(
@@ -55,7 +55,7 @@ def test_every_verb_has_a_page(verb: str, capsys: Capture) -> None:
 )
 def test_an_unknown_topic(topic: str, advice: str, capsys: Capture) -> None:
     """An unknown topic is a mistake. It may be a target with a password."""
-    assert verbs.run(["help", topic], {}) == 2
+    assert dispatch.run(["help", topic], {}) == 2
     error = capsys.readouterr().err
     assert advice in error
     assert "hunter2" not in error

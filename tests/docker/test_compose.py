@@ -123,9 +123,9 @@ def test_wait_and_day_two(project: Project, engine: Engine) -> None:
     project.log_in(then="sleep 600")
     assert project.late(*WAIT).returncode == 0
     engine.until(lambda: "logged in" in project.compose("logs", "app").stdout)
-    for verb in ("stop", "kill", "restart"):
+    for subcommand in ("stop", "kill", "restart"):
         project.hold.touch()
-        engine.docker(verb, f"{project.folder.name}-db-1")
+        engine.docker(subcommand, f"{project.folder.name}-db-1")
         assert engine.docker("wait", f"{project.folder.name}-ready-1") == "1"
         can_log_in()
     project.services["db"]["environment"]["VERSION"] = "2"

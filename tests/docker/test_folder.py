@@ -174,7 +174,7 @@ def test_a_volume_of_another_user(engine: Engine) -> None:
 
 
 def test_advice_fits_docker(engine: Engine) -> None:
-    """A verb is not taken for a host, and no remedy speaks of Kubernetes."""
+    """A subcommand is not taken for a host, and no remedy speaks of Kubernetes."""
     done = engine.run("docker", "run", "--rm", IMAGE, "check", "db:5432")
     assert (done.returncode, "--entrypoint precheck" in done.stdout) == (2, True), done.stdout
     done = engine.run("docker", "run", "--rm", "--network=shop", IMAGE, "-t3", "dbb")

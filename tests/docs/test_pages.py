@@ -69,11 +69,13 @@ def test_readme_manifest_is_valid() -> None:
     assert len(understand(container["args"], {}).root.members) == len(container["args"])
 
 
-def test_cli_verbs_on_pages_exist() -> None:
-    """If a page mentions `precheck VERB`, then `precheck --help` lists this verb."""
+def test_cli_subcommands_on_pages_exist() -> None:
+    """If a page mentions `precheck SUBCOMMAND`, then `precheck --help` lists this subcommand."""
     for page in PAGES:
-        for verb in re.findall(r"`precheck ([a-z]+)[ `]", page.read_text()):
-            assert re.search(rf"^\s+{verb}\b", OVERVIEW, re.MULTILINE), f"{page.name}: {verb}"
+        for subcommand in re.findall(r"`precheck ([a-z]+)[ `]", page.read_text()):
+            assert re.search(rf"^\s+{subcommand}\b", OVERVIEW, re.MULTILINE), (
+                f"{page.name}: {subcommand}"
+            )
 
 
 def test_architecture_lists_every_room() -> None:

@@ -11,7 +11,7 @@ import pytest
 import service_precheck
 from bench import docs_tables as all_tables
 from service_precheck.cli import gate as cli
-from service_precheck.command_line import GATE_OPTIONS, VERBS, variable
+from service_precheck.command_line import GATE_OPTIONS, SUBCOMMANDS, variable
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.targets import schemes
@@ -131,15 +131,15 @@ def test_exit_statuses_are_on_the_page() -> None:
 
 
 @pytest.mark.slow
-def test_verbs_are_on_the_page_and_in_the_help() -> None:
-    """The CLI's page and `precheck --help` list all verbs."""
-    help_text = run("--help", command=CLI).stdout.partition("verbs:")[2]
+def test_subcommands_are_on_the_page_and_in_the_help() -> None:
+    """The CLI's page and `precheck --help` list all subcommands."""
+    help_text = run("--help", command=CLI).stdout.partition("subcommands:")[2]
     listed = [
-        verb.removeprefix("precheck ")
-        for verb in first_column(DOCS / "reference/commands.md", "verbs")
+        subcommand.removeprefix("precheck ")
+        for subcommand in first_column(DOCS / "reference/commands.md", "verbs")
     ]
-    assert listed == list(VERBS)
-    assert re.findall(r"^  ([a-z]+) ", help_text, re.MULTILINE) == list(VERBS)
+    assert listed == list(SUBCOMMANDS)
+    assert re.findall(r"^  ([a-z]+) ", help_text, re.MULTILINE) == list(SUBCOMMANDS)
 
 
 def test_library_page_describes_every_public_name() -> None:

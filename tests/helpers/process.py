@@ -54,7 +54,7 @@ from unittest import mock
 
 import pytest
 
-from service_precheck.cli import verbs
+from service_precheck.cli import dispatch
 from tests.helpers import suites
 from tests.helpers.suites import Suite
 from tools.servers import debian
@@ -464,5 +464,5 @@ def call(*arguments: str, env: Mapping[str, str] | None = None) -> Finished:
         contextlib.redirect_stdout(io.StringIO()) as stdout,
         contextlib.redirect_stderr(io.StringIO()) as stderr,
     ):
-        status = verbs.run(list(arguments), os.environ)
+        status = dispatch.run(list(arguments), os.environ)
     return Finished(status, stdout.getvalue(), stderr.getvalue(), seconds=0.0)

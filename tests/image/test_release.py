@@ -33,9 +33,9 @@ def artefacts(dist: Path) -> Path:
     return dist
 
 
-def release(verb: str, dist: Path, **environment: str) -> subprocess.CompletedProcess[str]:
+def release(subcommand: str, dist: Path, **environment: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
-        [sys.executable, "-m", "image.release", verb],
+        [sys.executable, "-m", "image.release", subcommand],
         cwd=ROOT,
         env={**os.environ, "PRECHECK_TEST_DIST": str(dist), **environment},
         capture_output=True,

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.command_line import VERBS
+from service_precheck.command_line import SUBCOMMANDS
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.netns import NetworkNamespace, resolv_conf
 from tests.helpers.pages import ScriptedHTTP, page
@@ -250,12 +250,12 @@ def test_every_module_imports(start: Start) -> None:
 
 
 @pytest.mark.smoke
-@pytest.mark.parametrize("verb", VERBS)
-def test_every_verb_has_help(verb: str, start: Start) -> None:
-    """Each verb of the CLI prints its help."""
-    with start(verb, "--help", entrypoint=["precheck"]) as cli:
+@pytest.mark.parametrize("subcommand", SUBCOMMANDS)
+def test_every_subcommand_has_help(subcommand: str, start: Start) -> None:
+    """Each subcommand of the CLI prints its help."""
+    with start(subcommand, "--help", entrypoint=["precheck"]) as cli:
         done = cli.wait()
-    assert (done.status, verb in done.stdout, done.stderr) == (0, True, ""), done
+    assert (done.status, subcommand in done.stdout, done.stderr) == (0, True, ""), done
 
 
 @pytest.mark.smoke

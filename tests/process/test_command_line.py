@@ -227,8 +227,8 @@ def test_short_timeout(line: str) -> None:
 
 
 @pytest.mark.slow
-def test_foreign_options_of_a_verb() -> None:
-    """The advice names only what this verb accepts."""
+def test_foreign_options_of_a_subcommand() -> None:
+    """The advice names only what this subcommand accepts."""
     assert "#attempt-timeout=" in run("check", "-t", "5", READY, command=CLI).stderr
     advice = run("lint", "--json", "-k", ".", command=CLI).stderr
     assert "write --output json" in advice

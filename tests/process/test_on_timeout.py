@@ -61,11 +61,12 @@ def test_live_table() -> None:
 
 
 @pytest.mark.parametrize(
-    ("verb", "target", "status"), [("check", ABSENT, 1), ("check", UNSET, 2), ("monitor", UNSET, 2)]
+    ("subcommand", "target", "status"),
+    [("check", ABSENT, 1), ("check", UNSET, 2), ("monitor", UNSET, 2)],
 )
-def test_verbs_that_ignore_the_option(verb: str, target: str, status: int) -> None:
+def test_subcommands_that_ignore_the_option(subcommand: str, target: str, status: int) -> None:
     """They end as they would without it."""
-    assert run(verb, target, command=CLI).status == status
+    assert run(subcommand, target, command=CLI).status == status
 
 
 def test_explain() -> None:

@@ -258,17 +258,17 @@ def test_model_has_no_secret() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("verb", ["lint", "graph", "suggest"])
-def test_output_has_no_secret(verb: str) -> None:
-    """No verb prints a user, a password or a path from a Secret."""
+@pytest.mark.parametrize("subcommand", ["lint", "graph", "suggest"])
+def test_output_has_no_secret(subcommand: str) -> None:
+    """No subcommand prints a user, a password or a path from a Secret."""
     manifests = "\n---\n".join(map(json.dumps, hostile_stack()))
     program = Path(sys.executable).with_name("precheck")
     result = subprocess.run(
-        [program, verb, "-"], input=manifests, capture_output=True, text=True, check=False
+        [program, subcommand, "-"], input=manifests, capture_output=True, text=True, check=False
     )
     output = result.stdout + result.stderr
     assert "shop" in output
-    assert verb != "suggest" or "env(A0_URL)" in output
+    assert subcommand != "suggest" or "env(A0_URL)" in output
     assert "hush" not in output
     assert "4242" not in output
 

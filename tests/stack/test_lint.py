@@ -12,7 +12,7 @@ from typing import IO
 import pytest
 import yaml
 
-from service_precheck.cli import lint as verb
+from service_precheck.cli import lint as subcommand
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import OperatorError
 from service_precheck.kubernetes import locate
@@ -616,7 +616,7 @@ def test_lint_in_a_pod(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.delenv("KUBECONFIG", raising=False)
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
-    assert verb.run([str(tmp_path)], {}) == 0
+    assert subcommand.run([str(tmp_path)], {}) == 0
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.cli import verbs
+from service_precheck.cli import dispatch
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 from service_precheck.stack.lint.rules import findings
 from tests.stack.builders import Json, graph_of, service, workload
@@ -63,7 +63,7 @@ def test_the_file_to_edit(output: str, tmp_path: Path, capsys: pytest.CaptureFix
     """A finding names the Rollout, and the file with its template."""
     (tmp_path / "rollout.json").write_text(json.dumps(borrowing("web", "web")))
     (tmp_path / "template.json").write_text(json.dumps(workload("web", "db:80", replicas=0)))
-    verbs.run(["lint", "-o", output, str(tmp_path)], {})
+    dispatch.run(["lint", "-o", output, str(tmp_path)], {})
     printed = capsys.readouterr().out
     assert "rollout/web" in printed
     assert "template.json" in printed
@@ -86,7 +86,7 @@ def test_graph_of_a_cluster(
         return Reply(json.dumps({"items": items}))
 
     monkeypatch.setattr(Kubectl, "run", get)
-    assert verbs.run(["graph", "--cluster", "-o", "json"], {}) == 0
+    assert dispatch.run(["graph", "--cluster", "-o", "json"], {}) == 0
     output, errors = capsys.readouterr()
     (stack,) = json.loads(output)["stacks"]
     assert stack["order"] == [["shop/rollout/api", "shop/rollout/old"], ["shop/rollout/web"]]

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck.cli import verbs
+from service_precheck.cli import dispatch
 from service_precheck.command_line import WAIT_FOR
 from service_precheck.stack.lint.cycles import check_cycles
 from tests.stack.builders import (
@@ -79,15 +79,15 @@ def test_the_annotation_is_a_wait() -> None:
     assert "a waits for b:80; b waits for a:80" in found
 
 
-@pytest.mark.parametrize("verb", ["lint", "graph"])
+@pytest.mark.parametrize("subcommand", ["lint", "graph"])
 @pytest.mark.slow
-def test_linear_cost(verb: str, tmp_path: Path) -> None:
+def test_linear_cost(subcommand: str, tmp_path: Path) -> None:
     """Four times the workloads need about four times the function calls."""
 
     def calls(count: int) -> int:
         (tmp_path / "stack.yaml").write_text(yaml.safe_dump_all(large_stack(count)))
         with cProfile.Profile() as profile:
-            assert verbs.run([verb, str(tmp_path)], {}) == 0
+            assert dispatch.run([subcommand, str(tmp_path)], {}) == 0
         return sum(entry.callcount for entry in profile.getstats())
 
     _imports, few, many = map(calls, (4, 100, 400))

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 import yaml
 
-from service_precheck.cli import suggest, verbs
+from service_precheck.cli import dispatch, suggest
 from service_precheck.core.errors import OperatorError
 from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.repository import read_stacks
@@ -435,7 +435,7 @@ def test_summary_comes_last(capsys: Capture) -> None:
     """On a terminal, a long Component does not push the notes and the totals off the screen."""
     write(PLAIN | {"app/release.yaml": release("other")})
     with redirect_stderr(sys.stdout):
-        assert verbs.run(["suggest", "."], {}) == 0
+        assert dispatch.run(["suggest", "."], {}) == 0
     screen = capsys.readouterr().out
     assert screen.rindex(DB) < screen.index("--charts") < screen.index("got a gate")
 

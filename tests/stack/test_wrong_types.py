@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from service_precheck.cli import verbs
+from service_precheck.cli import dispatch
 from service_precheck.core.errors import OperatorError
 from service_precheck.stack.graph import show
 from service_precheck.stack.graph.graph import Graph
@@ -84,7 +84,7 @@ def test_note_about_a_cluster(
     (container,) = snapshot.manifest("Rollout", "")["spec"]["template"]["spec"]["containers"]
     container["env"] = "TOKEN=hunter2"
     monkeypatch.setattr(Kubectl, "run", lambda _, words: snapshot.run(words))
-    verbs.run(["graph", "--cluster"], {})
+    dispatch.run(["graph", "--cluster"], {})
     for notes in (capsys.readouterr().err, snapshot.text()):
         assert "containers[0].env" in notes
         assert "hunter2" not in notes

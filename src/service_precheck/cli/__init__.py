@@ -1,1 +1,1 @@
-"""The commands `service-precheck` and `precheck`, with one module for each verb."""
+"""The commands `service-precheck` and `precheck`, with one module for each subcommand."""

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import argcomplete
 
-from service_precheck.command_line import FROM, GATE, VERBS
+from service_precheck.command_line import FROM, GATE, SUBCOMMANDS
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.targets import schemes
@@ -55,9 +55,11 @@ def complete() -> int:
     line = os.environ["COMP_LINE"]
     os.environ["COMP_LINE"] = line.replace("#", HIDDEN_HASH)
     program, *words = re.split(r"\s+", line[: int(os.environ["COMP_POINT"])].lstrip())
-    has_verbs = Path(program).name != GATE
-    verb = words[0] if has_verbs and len(words) > 1 and words[0] in VERBS else "wait"
-    module = "gate" if verb == "wait" else verb
+    has_subcommands = Path(program).name != GATE
+    subcommand = (
+        words[0] if has_subcommands and len(words) > 1 and words[0] in SUBCOMMANDS else "wait"
+    )
+    module = "gate" if subcommand == "wait" else subcommand
     syntax: Syntax = import_module(f".{module}", __package__).SYNTAX
     options = {option.name: option for option in syntax.options}
 
@@ -65,9 +67,9 @@ def complete() -> int:
         prefix = prefix.replace(HIDDEN_HASH, "#")
         if action.dest in options:
             return _values(options[action.dest], prefix)
-        if has_verbs and len(words) == 1:
-            return [*VERBS, *(_targets(prefix) if prefix else ())]
-        return _targets(prefix) if FROM in syntax.options else _operands(verb, prefix)
+        if has_subcommands and len(words) == 1:
+            return [*SUBCOMMANDS, *(_targets(prefix) if prefix else ())]
+        return _targets(prefix) if FROM in syntax.options else _operands(subcommand, prefix)
 
     parser = syntax.parser()
     # A single positional with nargs="*" would end at the first option.
@@ -82,14 +84,14 @@ def complete() -> int:
     return 0
 
 
-def _operands(verb: str, prefix: str) -> list[str]:
-    """Return the choices for a verb that takes no targets."""
-    if verb in ("graph", "lint", "suggest"):
+def _operands(subcommand: str, prefix: str) -> list[str]:
+    """Return the choices for a subcommand that takes no targets."""
+    if subcommand in ("graph", "lint", "suggest"):
         return _paths(prefix)
-    if verb == "help":
-        return [*VERBS, *schemes.names()]
+    if subcommand == "help":
+        return [*SUBCOMMANDS, *schemes.names()]
     words: dict[str, Iterable[str]] = {"causes": Cause, "completion": SHELLS}
-    return list(words.get(verb, ()))
+    return list(words.get(subcommand, ()))
 
 
 def _targets(prefix: str) -> list[str]:

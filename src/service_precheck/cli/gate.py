@@ -16,7 +16,7 @@ from service_precheck.command_line import (
     Arguments,
     before_command,
     foreign_start,
-    misplaced_verb,
+    misplaced_subcommand,
     read_gate_arguments,
     variable,
 )
@@ -40,7 +40,7 @@ from .handover import candidates, execute
 from .sources import Request, read_request
 from .syntax import Syntax
 
-# The same gate, except that its first target may have the name of a verb.
+# The same gate, except that its first target may have the name of a subcommand.
 WAIT = "precheck wait"
 VARIABLES = (TARGETS_VARIABLE, *map(variable, GATE_OPTIONS))
 DESCRIPTION = """\
@@ -180,14 +180,14 @@ def help_text(program: str) -> str:
 
 
 def _check_first_word(program: str, parsed: Arguments, environment: Mapping[str, str]) -> None:
-    """Raise OperatorError for a first word that is probably not a host, such as a verb.
+    """Raise OperatorError for a first word that is probably not a host, such as a subcommand.
 
     In a pod, only print a note, because a Service may have this name.
     """
     runtime = detect_runtime(environment)
     mistake = foreign_start(parsed)
     if mistake is None and program != WAIT:
-        mistake = misplaced_verb(parsed, runtime)
+        mistake = misplaced_subcommand(parsed, runtime)
     if mistake is None:
         return
     if runtime is not Runtime.POD or parsed.mistakes:

@@ -1,10 +1,10 @@
-"""`precheck help [SCHEME|VERB]`: show the verbs, or the options of a scheme or a verb."""
+"""`precheck help [SCHEME|SUBCOMMAND]`: show the subcommands, or the options of a scheme or a subcommand."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
-from service_precheck.command_line import VERBS
+from service_precheck.command_line import SUBCOMMANDS
 from service_precheck.core.errors import Mistake, OperatorError, closest
 from service_precheck.report.scheme_help import scheme_help
 from service_precheck.targets import schemes
@@ -20,16 +20,20 @@ Wait for a port and a page, then start your application:
   precheck db:5432 http://api/healthz -- my-app
 
 usage: precheck [OPTIONS] TARGET... [-- COMMAND [ARG...]]
-       precheck VERB [...]
+       precheck SUBCOMMAND [...]
 
-verbs:
-{verbs}
+subcommands:
+{subcommands}
 
 `precheck help wait` explains targets, and lists the options and the schemes.
 `precheck help postgres` shows the options of a scheme, and an example.
-""".format(verbs="\n".join(f"  {verb:12}{meaning}" for verb, meaning in VERBS.items()))
-DESCRIPTION = "Show the options of a VERB, or those of a SCHEME with an example."
-SYNTAX = Syntax("precheck help", "[SCHEME|VERB]", DESCRIPTION)
+""".format(
+    subcommands="\n".join(
+        f"  {subcommand:12}{meaning}" for subcommand, meaning in SUBCOMMANDS.items()
+    )
+)
+DESCRIPTION = "Show the options of a SUBCOMMAND, or those of a SCHEME with an example."
+SYNTAX = Syntax("precheck help", "[SCHEME|SUBCOMMAND]", DESCRIPTION)
 
 
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
@@ -43,7 +47,7 @@ def _page(topic: str) -> str:
     name = topic.lower().removesuffix("//").removesuffix(":")
     if name == "wait":
         return gate.help_text(gate.WAIT)
-    if name in VERBS:
+    if name in SUBCOMMANDS:
         syntax: Syntax = subcommands.load(name).SYNTAX
         return syntax.parser().format_help()
     try:
@@ -52,7 +56,9 @@ def _page(topic: str) -> str:
         problem = f"the package that adds {name}:// does not load: {error}"
         raise OperatorError((Mistake("", problem, "repair it, or remove it"),)) from None
     if scheme is None:
-        similar = closest(name, (*VERBS, *schemes.names(), *schemes.ALIASES), 0.7)
+        similar = closest(name, (*SUBCOMMANDS, *schemes.names(), *schemes.ALIASES), 0.7)
         advice = f"did you mean {similar}?" if similar else "precheck help wait lists the schemes"
-        raise OperatorError((Mistake("", f"{mask(topic)!r} is not a scheme or a verb", advice),))
+        raise OperatorError(
+            (Mistake("", f"{mask(topic)!r} is not a scheme or a subcommand", advice),)
+        )
     return scheme_help(scheme)

@@ -10,7 +10,7 @@ from service_precheck.system import cleanup, signals
 
 
 def main() -> int:
-    """Run the verb on the command line, or else the gate. Return the exit status."""
+    """Run the subcommand on the command line, or else the gate. Return the exit status."""
     for name in ("SIGTERM", "SIGINT", "SIGHUP"):
         # Windows lacks SIGHUP.
         number = getattr(signal, name, None)
@@ -18,16 +18,16 @@ def main() -> int:
             signal.signal(number, _unwind)
     signals.keep_exit_statuses()
     try:
-        from . import verbs  # noqa: PLC0415 without a handler, PID 1 would lose SIGTERM meanwhile
+        from . import dispatch  # noqa: PLC0415 without a handler, PID 1 would lose SIGTERM meanwhile
 
-        return verbs.run(sys.argv[1:], os.environ)
+        return dispatch.run(sys.argv[1:], os.environ)
     except KeyboardInterrupt:
         signals.die_of_interrupt()
         return 128 + signal.SIGINT
 
 
 def _unwind(number: int, _frame: object) -> None:
-    """End the programs that threads wait for, and raise an exception, so that a verb cleans up."""
+    """End the programs that threads wait for, and raise an exception, so that a subcommand cleans up."""
     cleanup.before_exit()
     if number == signal.SIGINT:
         raise KeyboardInterrupt

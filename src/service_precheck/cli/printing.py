@@ -1,4 +1,4 @@
-"""Print the results and errors of verbs. Unlike the gate, a verb waits for a slow reader."""
+"""Print the results and errors of subcommands. Unlike the gate, a subcommand waits for a slow reader."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ BROKEN_PIPE_STATUS = 141
 
 
 class ResultBuffer(io.StringIO):
-    """A verb's standard output. It keeps the text until a flush, which never fails."""
+    """A subcommand's standard output. It keeps the text until a flush, which never fails."""
 
     def __init__(self) -> None:
         super().__init__()

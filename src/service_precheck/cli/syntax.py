@@ -16,7 +16,7 @@ from .sources import Request, read_request
 
 
 class HelpRequested(Exception):
-    """Raised if the command line of a verb contains `--help`."""
+    """Raised if the command line of a subcommand contains `--help`."""
 
 
 class Syntax(NamedTuple):
@@ -40,7 +40,7 @@ class Syntax(NamedTuple):
         return parser
 
     def read(self, arguments: list[str]) -> Arguments:
-        """Read the command line of a verb. Raises HelpRequested and OperatorError."""
+        """Read the command line of a subcommand. Raises HelpRequested and OperatorError."""
         parsed = self._parse(arguments, {})
         if parsed.mistakes:
             raise OperatorError(tuple(parsed.mistakes))
@@ -54,7 +54,7 @@ class Syntax(NamedTuple):
         probed: bool = False,
         excuses: bool = False,
     ) -> Request:
-        """Like `read`, for a verb that takes targets from the same places as the gate.
+        """Like `read`, for a subcommand that takes targets from the same places as the gate.
 
         The gate's other variables have no effect. If the targets will be `probed`, the variables
         for their passwords must be set. `excuses` is as in `parse_all`.
@@ -73,7 +73,7 @@ class Syntax(NamedTuple):
         if parsed.wants_help:
             raise HelpRequested
         if "--" in arguments:
-            problem = "this verb cannot run a command"
+            problem = "this subcommand cannot run a command"
             advice = "use service-precheck TARGET... -- COMMAND"
             parsed.mistakes.append(Mistake(Masked("--"), problem, advice))
         return parsed

@@ -12,7 +12,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from service_precheck.cli import graph, lint, suggest, verbs
+from service_precheck.cli import dispatch, graph, lint, suggest
 from service_precheck.core.errors import OperatorError
 from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.gaps import Unseen
@@ -147,7 +147,7 @@ def test_commands_for_ci(words: str, capsys: pytest.CaptureFixture[str]) -> None
     client = with_pod(workload(name, "db:81"), containers=[shell("x", URL="redis://cache:80")])
     servers = [build(server) for server in ("db", "cache") for build in (service, workload)]
     write({"::warning a.yaml": [client, *servers], "::warning b.yaml": "kind: a: b"})
-    assert verbs.run([*words.split(), "."], {}) == 2
+    assert dispatch.run([*words.split(), "."], {}) == 2
     output, errors = capsys.readouterr()
     assert "task.complete" in output
     assert not re.search(r"(?m)^\s*::|##\w*\[|[\r\x1b]", output + errors)

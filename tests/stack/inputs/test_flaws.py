@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.cli import verbs
+from service_precheck.cli import dispatch
 from tests.stack.builders import Json, service, shell, with_pod, workload
 from tests.stack.inputs.trees import flux, manifest, read, write
 
@@ -27,12 +27,12 @@ def test_a_field_of_the_wrong_type(document: object, count: int) -> None:
     assert "secret99" not in str(broken)
 
 
-@pytest.mark.parametrize("verb", ["lint", "graph", "suggest"])
-def test_missing_quotes(verb: str, capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.parametrize("subcommand", ["lint", "graph", "suggest"])
+def test_missing_quotes(subcommand: str, capsys: pytest.CaptureFixture[str]) -> None:
     """Each command goes on after one warning for the object, which has no value."""
     secret = manifest("Secret", "db", stringData={"pin": 4242, "puk": 4242})
     write({"a.yaml": [secret, workload("a")]})
-    assert verbs.run([verb, "."], {}) == 0
+    assert dispatch.run([subcommand, "."], {}) == 0
     output = "".join(capsys.readouterr())
     assert output.count("a.yaml:1: warning: secret/db: the field stringData.") == 1
     assert "4242" not in output
@@ -41,7 +41,7 @@ def test_missing_quotes(verb: str, capsys: pytest.CaptureFixture[str]) -> None:
 def test_many_warnings(capsys: pytest.CaptureFixture[str]) -> None:
     """They do not bury a graph."""
     write({"a.yaml": [workload(name, replicas="2") for name in "abcdef"]})
-    assert verbs.run(["graph", "."], {}) == 0
+    assert dispatch.run(["graph", "."], {}) == 0
     assert capsys.readouterr().err.count("remove the quotes") == 3
 
 
@@ -73,7 +73,7 @@ def test_gates(wrong: Json, has_gate: bool, capsys: pytest.CaptureFixture[str]) 
         initContainers=[shell("until nc -z disk 80; do sleep 1; done") | {"name": "wait"}],
     )
     write({"a.yaml": [client, db, service("db"), workload("disk"), service("disk"), wrong]})
-    verbs.run(["suggest", "."], {})
+    dispatch.run(["suggest", "."], {})
     output, errors = capsys.readouterr()
     assert ("db:80" in output) == has_gate
     assert ("Left out: a field of the wrong type" in output) != has_gate
@@ -92,7 +92,7 @@ def test_gates(wrong: Json, has_gate: bool, capsys: pytest.CaptureFixture[str]) 
 def test_no_false_alarm(document: Json, capsys: pytest.CaptureFixture[str]) -> None:
     """Other schemas, and the values that some tool repairs, are not mistakes."""
     write({"a.yaml": document})
-    assert verbs.run(["lint", "."], {}) == 0
+    assert dispatch.run(["lint", "."], {}) == 0
     assert "0 errors, 0 warnings" in capsys.readouterr().out
 
 

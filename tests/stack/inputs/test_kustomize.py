@@ -296,7 +296,7 @@ def test_copies_of_secrets(fields: dict[str, object], capsys: pytest.CaptureFixt
     }
     (found,) = read(files).stacks[0].workloads
     assert [variable.value for variable in found.pod.containers[0].env] == ["$(MASKED)"]
-    assert [verb.run(["."], {}) for verb in (lint, graph, suggest)] == [0, 0, 0]
+    assert [subcommand.run(["."], {}) for subcommand in (lint, graph, suggest)] == [0, 0, 0]
     assert "secret99" not in "".join(capsys.readouterr())
 
 

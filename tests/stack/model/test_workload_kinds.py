@@ -34,14 +34,14 @@ def clone_set(name: str, *targets: str) -> Json:
 
 
 @pytest.mark.parametrize(
-    ("verb", "expected"),
+    ("subcommand", "expected"),
     [("lint", "[cycle]"), ("graph", "cache.example.org"), ("suggest", "kind: CloneSet")],
 )
-def test_files(verb: str, expected: str, tmp_path: Path) -> None:
+def test_files(subcommand: str, expected: str, tmp_path: Path) -> None:
     """The commands see the waits and addresses in its template."""
     items = [clone_set("web", "api:80"), clone_set("api", "web:80"), service("web"), service("api")]
     (tmp_path / "all.yaml").write_text("\n---\n".join(map(json.dumps, items)))
-    done = run(verb, str(tmp_path), command=[sys.executable, "-c", CLI])
+    done = run(subcommand, str(tmp_path), command=[sys.executable, "-c", CLI])
     assert expected in done.stdout, done.stderr
 
 

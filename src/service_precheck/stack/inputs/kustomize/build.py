@@ -199,9 +199,9 @@ def _without_affixes(name: str, layer: Layer) -> str:
 
 
 def _command(layer: Layer) -> tuple[str, str]:
-    for program, verb in (("kustomize", "build"), ("kubectl", "kustomize")):
+    for program, subcommand in (("kustomize", "build"), ("kubectl", "kustomize")):
         if path := programs.find(program):
-            return path, verb
+            return path, subcommand
     problem = "cannot render a kustomization without kustomize or kubectl"
     advice = "install one of them, and put it on the PATH"
     raise OperatorError((Mistake("", problem, advice, layer.source),))

@@ -9,12 +9,12 @@ from dataclasses import dataclass
 
 from service_precheck.command_line import (
     ANNOTATION_PREFIX,
-    NON_BLOCKING_VERBS,
+    NON_BLOCKING_SUBCOMMANDS,
     WAIT_FOR,
     before_command,
     foreign_exec,
     misplaced_commands,
-    misplaced_verb,
+    misplaced_subcommand,
     read_gate_arguments,
     starts_with_tool,
     with_advice,
@@ -95,7 +95,7 @@ def _runs_our_program(container: Container) -> bool:
     path, *arguments = container.words
     program = path.rpartition("/")[2]
     if program == "precheck":
-        return NON_BLOCKING_VERBS.isdisjoint(arguments[:1])
+        return NON_BLOCKING_SUBCOMMANDS.isdisjoint(arguments[:1])
     return program in GATES
 
 
@@ -121,14 +121,14 @@ def _annotation_lines(container: Container) -> Iterator[_Entry]:
 
 
 def _arguments(container: Container) -> list[str]:
-    """Return the arguments of a gate, without its program and its verb."""
+    """Return the arguments of a gate, without its program and its subcommand."""
     words = container.words
     if not container.command:
         return words
-    return words[2:] if _has_verb(container) else words[1:]
+    return words[2:] if _has_subcommand(container) else words[1:]
 
 
-def _has_verb(container: Container) -> bool:
+def _has_subcommand(container: Container) -> bool:
     if not container.command or container.command[0].rpartition("/")[2] != "precheck":
         return False
     return container.words[1:2] in (["check"], ["wait"])
@@ -179,7 +179,7 @@ class _Reader:
         self._parsed = read_gate_arguments([*self._words, *arguments[len(self._words) :]], {})
         self._entries = [entry for entry in self._all_entries() if self._is_final(entry[0])]
         if container.spec.command and container.spec.words[1:2] in (["check"], ["monitor"]):
-            # These verbs ignore the option.
+            # These subcommands ignore the option.
             self._entries = [
                 (text.replace("#on-timeout=start", "#on-timeout=fail"), place)
                 for text, place in self._entries
@@ -291,9 +291,9 @@ class _Reader:
         may_be_foreign = mistakes or starts_with_tool(self._parsed)
         if may_be_foreign and (replacement := suggest(self._words)):
             return [replacement]
-        verb = misplaced_verb(self._parsed, Runtime.POD)
-        if mistakes and verb and not _has_verb(self._container.spec):
-            return [verb]
+        subcommand = misplaced_subcommand(self._parsed, Runtime.POD)
+        if mistakes and subcommand and not _has_subcommand(self._container.spec):
+            return [subcommand]
         if mistakes:
             return with_advice(mistakes, self._arguments)
         return foreign_exec(self._parsed) or misplaced_commands(self._parsed)

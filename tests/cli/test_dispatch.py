@@ -1,4 +1,4 @@
-"""`precheck` without a verb, with an unknown verb, and with each verb's `--help`."""
+"""`precheck` without a subcommand, with an unknown subcommand, and with each subcommand's `--help`."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.cli import verbs
-from service_precheck.command_line import VERBS, misplaced_verb, read_gate_arguments
+from service_precheck.cli import dispatch
+from service_precheck.command_line import SUBCOMMANDS, misplaced_subcommand, read_gate_arguments
 from service_precheck.core.project import VERSION
 from service_precheck.core.runtime import Runtime
 from tests.helpers.process import CLI, GATE, Finished, need_root, run
@@ -22,12 +22,12 @@ def precheck(*arguments: str) -> Finished:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("word", ["--help", "-h", "help"])
-def test_help_lists_every_verb(word: str) -> None:
-    """The help goes to standard output and explains each verb."""
+def test_help_lists_every_subcommand(word: str) -> None:
+    """The help goes to standard output and explains each subcommand."""
     done = precheck(word)
     assert (done.status, done.stderr) == (0, "")
-    for verb, meaning in VERBS.items():
-        assert f"  {verb:12}{meaning}\n" in done.stdout
+    for subcommand, meaning in SUBCOMMANDS.items():
+        assert f"  {subcommand:12}{meaning}\n" in done.stdout
 
 
 @pytest.mark.slow
@@ -39,19 +39,19 @@ def test_version_is_the_package_s(word: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("verb", sorted(VERBS))
-def test_every_verb_has_help(verb: str) -> None:
-    """Each verb accepts `--help`, and its help fits into 80 columns."""
-    done = precheck(verb, "--help")
+@pytest.mark.parametrize("subcommand", sorted(SUBCOMMANDS))
+def test_every_subcommand_has_help(subcommand: str) -> None:
+    """Each subcommand accepts `--help`, and its help fits into 80 columns."""
+    done = precheck(subcommand, "--help")
     assert done.status == 0
     lines = done.stdout.splitlines()
-    assert lines[0].startswith(f"usage: precheck {verb}")
+    assert lines[0].startswith(f"usage: precheck {subcommand}")
     assert max(map(len, lines)) <= 80
 
 
 @pytest.mark.slow
-def test_no_verb_is_a_mistake_that_helps() -> None:
-    """Without a verb, `precheck` prints its help to standard error, and exits with status 2."""
+def test_no_subcommand_is_a_mistake_that_helps() -> None:
+    """Without a subcommand, `precheck` prints its help to standard error, and exits with status 2."""
     done = precheck()
     assert (done.status, done.stdout) == (2, "")
     assert done.stderr == precheck("--help").stdout
@@ -63,18 +63,18 @@ OR_THE_NAME = "To wait for the name, write service-precheck"
 @pytest.mark.parametrize(
     ("given", "message"),
     [
-        ("chek", f"there is no verb 'chek'; did you mean check? {OR_THE_NAME} chek"),
-        ("causs", f"there is no verb 'causs'; did you mean causes? {OR_THE_NAME} causs"),
-        ("chcek", f"there is no verb 'chcek'; did you mean check? {OR_THE_NAME} chcek"),
-        ("lintt", f"there is no verb 'lintt'; did you mean lint? {OR_THE_NAME} lintt"),
-        ("Rbak", f"there is no verb 'Rbak'; did you mean rbac? {OR_THE_NAME} Rbak"),
+        ("chek", f"there is no subcommand 'chek'; did you mean check? {OR_THE_NAME} chek"),
+        ("causs", f"there is no subcommand 'causs'; did you mean causes? {OR_THE_NAME} causs"),
+        ("chcek", f"there is no subcommand 'chcek'; did you mean check? {OR_THE_NAME} chcek"),
+        ("lintt", f"there is no subcommand 'lintt'; did you mean lint? {OR_THE_NAME} lintt"),
+        ("Rbak", f"there is no subcommand 'Rbak'; did you mean rbac? {OR_THE_NAME} Rbak"),
     ],
 )
-def test_unknown_verb_names_the_nearest(
+def test_unknown_subcommand_names_the_nearest(
     given: str, message: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """For a verb with a typing error, the message suggests the right one. The exit status is 2."""
-    assert verbs.run([given, "localhost"], {}) == 2
+    """For a subcommand with a typing error, the message suggests the right one. The exit status is 2."""
+    assert dispatch.run([given, "localhost"], {}) == 2
     assert capsys.readouterr().err == f"precheck: {message}\n"
 
 
@@ -91,7 +91,7 @@ def test_unknown_verb_names_the_nearest(
         ("localhost", "--", "true"),
     ],
 )
-def test_a_target_instead_of_a_verb_runs_the_gate(words: tuple[str, ...]) -> None:
+def test_a_target_instead_of_a_subcommand_runs_the_gate(words: tuple[str, ...]) -> None:
     """People type the project's name first, so `precheck TARGET...` waits, as `service-precheck`
     does."""
     assert precheck(*words).status == 0
@@ -99,14 +99,14 @@ def test_a_target_instead_of_a_verb_runs_the_gate(words: tuple[str, ...]) -> Non
 
 @pytest.mark.slow
 @pytest.mark.parametrize("host", ["cache", "mongo", "monitoring"])
-def test_a_host_that_resembles_a_verb_runs_the_gate(host: str) -> None:
-    """A word is a misspelt verb only if it is one edit away from the verb."""
+def test_a_host_that_resembles_a_subcommand_runs_the_gate(host: str) -> None:
+    """A word is a misspelt subcommand only if it is one edit away from the subcommand."""
     assert precheck(host, "x:99999").stderr.startswith("service-precheck: 1 mistake in the input")
 
 
 @pytest.mark.slow
 def test_mistakes_in_a_target_are_those_of_the_gate() -> None:
-    """A word with a dot, colon or slash is never a verb, even if it is wrong."""
+    """A word with a dot, colon or slash is never a subcommand, even if it is wrong."""
     done = precheck("check:x")
     assert done.status == 2
     assert done.stderr.startswith("service-precheck: 1 mistake in the input")
@@ -173,14 +173,14 @@ def test_importing_changes_no_signal_handler() -> None:
 def test_unusable_standard_error_changes_no_status(
     redirection: str, target: str, status: int
 ) -> None:
-    """A mistake or a note that cannot be printed does not crash a verb."""
+    """A mistake or a note that cannot be printed does not crash a subcommand."""
     command = ["/bin/sh", "-c", f'exec "$@" {redirection}', "sh", *CLI]
     assert run("explain", target, command=command).status == status
 
 
 @pytest.mark.slow
 def test_output_that_is_not_utf_8() -> None:
-    """A verb escapes the characters that the locale lacks."""
+    """A subcommand escapes the characters that the locale lacks."""
     done = run("check", "file:///etc#name=café", command=CLI, env={"PYTHONIOENCODING": "ascii"})
     assert (done.status, done.stderr) == (0, "")
     assert "caf\\xe9" in done.stdout
@@ -188,7 +188,7 @@ def test_output_that_is_not_utf_8() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("line", "verb"),
+    ("line", "subcommand"),
     [
         ("check localhost", "check"),
         ("version", "version"),
@@ -197,22 +197,22 @@ def test_output_that_is_not_utf_8() -> None:
         ("lint --help", "lint"),
     ],
 )
-def test_the_gate_runs_no_verb(line: str, verb: str) -> None:
-    """Outside a pod, the gate shows both the verb's command and the host's target."""
+def test_the_gate_runs_no_subcommand(line: str, subcommand: str) -> None:
+    """Outside a pod, the gate shows both the subcommand's command and the host's target."""
     done = run(*line.split())
     assert (done.status, done.stdout) == (2, "")
-    assert f"write precheck {verb}" in done.stderr
-    assert f"dns://{verb}" in done.stderr
+    assert f"write precheck {subcommand}" in done.stderr
+    assert f"dns://{subcommand}" in done.stderr
 
 
-def test_a_verb_in_a_container() -> None:
+def test_a_subcommand_in_a_container() -> None:
     """The gate is the image's entry point, so the advice shows how to replace it."""
-    mistake = misplaced_verb(read_gate_arguments(["check", "db:1"], {}), Runtime.CONTAINER)
+    mistake = misplaced_subcommand(read_gate_arguments(["check", "db:1"], {}), Runtime.CONTAINER)
     assert "docker run --entrypoint precheck IMAGE check" in str(mistake)
 
 
 @pytest.mark.system
-def test_a_host_with_the_name_of_a_verb(tmp_path: Path) -> None:
+def test_a_host_with_the_name_of_a_subcommand(tmp_path: Path) -> None:
     """A pod's gate waits for such a host, with a note. The clear spellings need no note."""
     need_root("a mount")
     (tmp_path / "hosts").write_text("127.0.0.1 localhost monitor\n")
@@ -227,7 +227,7 @@ def test_a_host_with_the_name_of_a_verb(tmp_path: Path) -> None:
         (*CLI, "wait", "monitor"),
     ):
         done = run(*words, command=inside)
-        assert (done.status, "verb" in done.stderr) == (0, False)
+        assert (done.status, "subcommand" in done.stderr) == (0, False)
 
 
 @pytest.mark.slow

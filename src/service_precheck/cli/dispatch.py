@@ -1,0 +1,103 @@
+"""Choose between `precheck SUBCOMMAND` and `precheck TARGET...`, which is the gate.
+
+The subcommand `wait` is the gate, too. Each other subcommand is a module next to this one. It has a
+`SYNTAX`, and a function `run(arguments, environment)` that returns the exit status or raises
+OperatorError.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Mapping
+from contextlib import redirect_stdout
+
+from service_precheck.command_line import SUBCOMMANDS
+from service_precheck.core.errors import OperatorError
+from service_precheck.engine.state import ExitStatus
+from service_precheck.system import signals
+
+from . import gate, subcommands
+from .help import OVERVIEW
+from .printing import ResultBuffer, print_error, print_result
+from .syntax import HelpRequested
+
+# These subcommands probe nothing.
+WINDOWS_SUBCOMMANDS = ("why", "lint", "graph", "suggest", "policy", "causes", "version")
+
+
+def run(arguments: list[str], environment: Mapping[str, str]) -> int:
+    """Run the subcommand or the gate, and return the exit status."""
+    match arguments:
+        case [] if "_ARGCOMPLETE" in environment:
+            return _complete()
+        case []:
+            print_error(OVERVIEW)
+            return ExitStatus.MISTAKE
+        case ["-h" | "help"] | ["--help", *_]:
+            return print_result(OVERVIEW, 0)
+        case ["--version"]:
+            return _run_subcommand("version", [], environment)
+        case [subcommand, *_] if subcommand in SUBCOMMANDS and not _runs_here(subcommand):
+            return _refuse(f"{subcommand} does not run on Windows; run it in WSL")
+        case ["wait", *rest]:
+            signals.install_handlers()
+            return gate.run_and_exit(rest, environment, gate.WAIT)
+        case [subcommand, *rest] if subcommand in SUBCOMMANDS:
+            return _run_subcommand(subcommand, rest, environment)
+        case [word, *_] if subcommand := _similar_subcommand(word):
+            advice = (
+                f"did you mean {subcommand}? To wait for the name, write service-precheck {word}"
+            )
+            return _refuse(f"there is no subcommand {word!r}; {advice}")
+        case _:
+            signals.install_handlers()
+            return gate.run_and_exit(arguments, environment)
+
+
+def _complete() -> int:
+    try:
+        return int(subcommands.load("completion").complete())
+    except OperatorError as error:
+        return _refuse(str(error))
+
+
+def _runs_here(subcommand: str) -> bool:
+    return subcommand in WINDOWS_SUBCOMMANDS or sys.platform != "win32"
+
+
+def _run_subcommand(subcommand: str, arguments: list[str], environment: Mapping[str, str]) -> int:
+    if sys.platform == "win32":
+        # Helm and kubectl write UTF-8, but Python expects a local code page in pipes.
+        for stream in (sys.__stdin__, sys.__stdout__, sys.__stderr__):
+            if stream is not None:
+                stream.reconfigure(encoding="utf-8", errors="replace")
+    try:
+        with redirect_stdout(ResultBuffer()) as result:
+            status = subcommands.load(subcommand).run(arguments, environment)
+    except HelpRequested:
+        return print_result(subcommands.load(subcommand).SYNTAX.parser().format_help(), 0)
+    except OperatorError as error:
+        print_error("".join(f"precheck {subcommand}: {mistake}\n" for mistake in error.mistakes))
+        return ExitStatus.MISTAKE
+    return result.finish(status)
+
+
+def _refuse(message: str) -> int:
+    print_error(f"precheck: {message}\n")
+    return ExitStatus.MISTAKE
+
+
+def _similar_subcommand(word: str) -> str:
+    """Return the subcommand that a word misspells, or "". Hosts like `monitoring` must not match."""
+    similar = (
+        subcommand for subcommand in SUBCOMMANDS if _is_one_edit_away(word.lower(), subcommand)
+    )
+    return next(similar, "") if word.isalpha() else ""
+
+
+def _is_one_edit_away(word: str, subcommand: str) -> bool:
+    """Return True if one letter is extra, missing or wrong, or if two neighbors are swapped."""
+    while word and word[:1] == subcommand[:1]:
+        word, subcommand = word[1:], subcommand[1:]
+    swapped = word[:2][::-1] + word[2:]
+    return subcommand in (word[1:], swapped) or subcommand[1:] in (word, word[1:])
