@@ -74,7 +74,7 @@ class Gate:
             self.begun,
             interval=settings.interval,
             once=settings.once,
-            knocks=True,
+            polls=True,
             workers=workers,
             shared=shared,
             on_defect=on_defect,

@@ -17,7 +17,7 @@ from service_precheck.core.causes import NOT_REACHED, Cause
 from service_precheck.core.errors import origin
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
-from service_precheck.net.knock import Knocks
+from service_precheck.net.port_poll import PortPolls
 from service_precheck.system import clock
 from service_precheck.targets import schemes
 
@@ -34,8 +34,8 @@ CREDENTIAL_CHECK_SECONDS = 1.0
 # If N targets are not ready, the delay between two attempts on one of them is at least N times this
 # many seconds, up to the longest delay. So a hundred targets cause 250 attempts per second.
 DELAY_PER_TARGET_SECONDS = 0.004
-# With more closed ports than this, nobody knocks, because each target needs a thread for it.
-MAX_KNOCKS = 25
+# With more closed ports than this, nobody polls, because each target needs a thread for it.
+MAX_POLLED_PORTS = 25
 # An attempt ends at its deadline, unless a file system or a scheme from another package hangs. If
 # it still runs this many seconds later, report that. With little CPU time, attempts also end a
 # little late.
@@ -56,7 +56,7 @@ class Prober:
         interval: float | None = None,
         once: bool = False,
         stops_at_final: bool = False,
-        knocks: bool = False,
+        polls: bool = False,
         workers: Workers | None = None,
         shared: Shared | None = None,
         on_defect: Callable[[BaseException], None] | None = None,
@@ -69,8 +69,8 @@ class Prober:
         # If True, a final success ends a watch. A gate keeps watching, because a new job may
         # replace the old one.
         self._stops_at_final = stops_at_final
-        # If True, knock at closed ports between the attempts. See `net.knock`.
-        self._knocks = knocks
+        # If True, poll closed ports between the attempts. See `net.port_poll`.
+        self._polls = polls
         workers = workers or Workers()
         self._workers = workers
         shared = shared or Shared()
@@ -101,7 +101,7 @@ class Prober:
         before `soonest`. So the gate wakes up less often.
         """
         leaf.pacing.due = when
-        leaf.pacing.knocks = None
+        leaf.pacing.polls = None
         self._plans += 1
         heappush(self._planned, (when, self._plans, leaf, soonest))
 
@@ -171,7 +171,7 @@ class Prober:
             deadline=deadline,
             checked=leaf.checked,
             refused_until=pacing.refused_until if pacing.refusals else -FOREVER,
-            knocks=pacing.knocks,
+            polls=pacing.polls,
         )
         self._awaited[leaf] = order
         if leaf.plan.target.scheme.watch is not None and not self._once:
@@ -283,19 +283,19 @@ class Prober:
             return
         if verdict.final or self._once:
             return
-        if _waits_for_port(leaf, verdict) and self._can_afford_knocks(leaf):
-            self._plan_knocks(leaf, wait)
+        if _waits_for_port(leaf, verdict) and self._can_afford_polls(leaf):
+            self._plan_polls(leaf, wait)
         else:
             self.probe_at(leaf, leaf.checked + wait, leaf.checked + soonest)
 
-    def _plan_knocks(self, leaf: Leaf, wait: float) -> None:
-        """Fill a pause of at least `wait` seconds with knocks, which cost less than attempts."""
+    def _plan_polls(self, leaf: Leaf, wait: float) -> None:
+        """Fill a pause of at least `wait` seconds with polls, which cost less than attempts."""
         longest = leaf.plan.interval or self._interval or FOREVER
-        pause = max(wait, min(longest, schedule.KNOCKING_SECONDS))
-        interval = schedule.knock_interval(leaf.checked - self._begun)
+        pause = max(wait, min(longest, schedule.POLLING_SECONDS))
+        interval = schedule.poll_interval(leaf.checked - self._begun)
         interval = min(pause, max(interval, DELAY_PER_TARGET_SECONDS * self._tree.unsettled))
         self.probe_at(leaf, leaf.checked + interval)
-        leaf.pacing.knocks = Knocks(interval, until=leaf.checked + pause)
+        leaf.pacing.polls = PortPolls(interval, until=leaf.checked + pause)
 
     def _delay(
         self, leaf: Leaf, verdict: Verdict, pause: float | None, longest: float
@@ -331,14 +331,14 @@ class Prober:
         soonest = max(floor, schedule.MIN_DELAY_SECONDS, wait * (1 - schedule.JITTER))
         return wait, soonest
 
-    def _can_afford_knocks(self, leaf: Leaf) -> bool:
-        if not self._knocks or self._workers.shortage:
+    def _can_afford_polls(self, leaf: Leaf) -> bool:
+        if not self._polls or self._workers.shortage:
             return False
         if leaf.checked - self._begun >= schedule.STEADY_SECONDS:
             return False
         # Assume that all other targets have as many closed ports as this one.
         ports = leaf.pacing.last_attempt.closed_ports * self._tree.unsettled
-        return 0 < ports <= MAX_KNOCKS
+        return 0 < ports <= MAX_POLLED_PORTS
 
     def confirm(self, now: float) -> bool:
         """Return True once everything is ready, and was so a moment ago.

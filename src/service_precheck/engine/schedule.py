@@ -5,7 +5,8 @@ the lower limit depends on the scheme. The upper limit is one second for the fir
 Then it grows with the time waited, up to 30 s. So a gate is at most 2% late, and makes at most 520
 attempts in five minutes and 1,300 in an hour.
 
-A closed port is the exception: its delays are a second, and `net.knock` ends them when it opens.
+A closed port is the exception: its delays are a second, and `net.port_poll` ends them when it
+opens.
 """
 
 from __future__ import annotations
@@ -22,11 +23,11 @@ MAX_DELAY_SECONDS = 30.0
 JITTER = 0.03
 
 # The delay between two attempts on a closed port. They only have to notice a new address.
-KNOCKING_SECONDS = 1.0
-# The time between two knocks is this share of the time waited, within these limits.
-KNOCK_RATIO = 0.015
-MIN_KNOCK_SECONDS = 0.05
-MAX_KNOCK_SECONDS = 0.2
+POLLING_SECONDS = 1.0
+# The time between two polls is this share of the time waited, within these limits.
+POLL_RATIO = 0.015
+MIN_POLL_SECONDS = 0.05
+MAX_POLL_SECONDS = 0.2
 
 # The delays after refused logins grow, because servers lock accounts.
 MIN_REFUSED_SECONDS = 1.0
@@ -62,9 +63,9 @@ def next_wait(
     return max(floor, wait * (1 - JITTER * draw))
 
 
-def knock_interval(waited: float) -> float:
-    """Return the seconds between two knocks at a closed port, after `waited` seconds."""
-    return min(MAX_KNOCK_SECONDS, max(MIN_KNOCK_SECONDS, KNOCK_RATIO * waited))
+def poll_interval(waited: float) -> float:
+    """Return the seconds between two polls a closed port, after `waited` seconds."""
+    return min(MAX_POLL_SECONDS, max(MIN_POLL_SECONDS, POLL_RATIO * waited))
 
 
 def refused_wait(refusals: int, interval: float | None = None) -> float:

@@ -18,7 +18,7 @@ from service_precheck.core.secrets import Secrets, printable
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt, Kept, Shared
-from service_precheck.net.knock import Knocker, Knocks
+from service_precheck.net.port_poll import PortPoller, PortPolls
 from service_precheck.system import clock
 from service_precheck.system.files import file_version
 from service_precheck.targets import schemes
@@ -42,8 +42,8 @@ class AttemptOrder(NamedTuple):
     checked: float
     # Before this time, do not retry a refused login with the same credentials.
     refused_until: float
-    # If set, first knock at the closed ports.
-    knocks: Knocks | None
+    # If set, first poll the closed ports.
+    polls: PortPolls | None
 
 
 class AttemptSummary(NamedTuple):
@@ -87,7 +87,7 @@ class ProbeSession:
         self._kept: Kept | None = None
         self._lifetime = 0.0
         self._memory: dict[str, object] = {}
-        self._knocker = Knocker()
+        self._poller = PortPoller()
         self._greetings = 0
         # The last notes that attempts have written to the log.
         self._notes: tuple[str, ...] = ()
@@ -101,15 +101,15 @@ class ProbeSession:
             attempt.deadline = min(attempt.deadline, order.deadline)
             return target.scheme.probe(target, attempt)
 
-        if order.knocks is None:
+        if order.polls is None:
             return self._attempt(order, probe_once)
         try:
-            self._knocker.knock(order.knocks, lambda: self._closed)
+            self._poller.poll(order.polls, lambda: self._closed)
             if self._closed:
                 return TOO_EARLY
             return self._attempt(order, probe_once)
         finally:
-            self._knocker.discard_results()
+            self._poller.discard_results()
 
     def watch(
         self, order: AttemptOrder, report: Callable[[object], None], *, stops_at_final: bool
@@ -140,7 +140,7 @@ class ProbeSession:
             kept.close()
 
     def _attempt(self, order: AttemptOrder, probe: Callable[[Attempt], Verdict]) -> object:
-        self._knocker.closed.clear()
+        self._poller.closed.clear()
         self.start = (order, clock.monotonic())
         # Get the version of the credential files before the attempt reads them. If a file changes
         # in between, the next check notices the change.
@@ -163,7 +163,7 @@ class ProbeSession:
             kept=self._kept,
             lifetime=self._lifetime,
             memory=self._memory,
-            knocker=self._knocker,
+            poller=self._poller,
             sends_login=self._plan.target.has_login,
             note=self._note,
             is_abandoned=self._is_abandoned,
@@ -208,12 +208,12 @@ class ProbeSession:
         self._kept = attempt.kept
         self._lifetime = attempt.lifetime
         if attempt.accepted:
-            self._knocker.closed.clear()
+            self._poller.closed.clear()
         self.summary = AttemptSummary(
             credentials=self.summary.credentials,
             seconds=clock.monotonic() - attempt.started,
             greetings=self._greetings,
-            closed_ports=len(self._knocker.closed),
+            closed_ports=len(self._poller.closed),
             ip=attempt.resolved.get(self._plan.target.host, ""),
         )
         if self._closed:

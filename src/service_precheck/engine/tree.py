@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
-from service_precheck.net.knock import Knocks
+from service_precheck.net.port_poll import PortPolls
 from service_precheck.system import clock
 from service_precheck.targets.groups import Group, GroupKind, may_start_without
 from service_precheck.targets.target import Target
@@ -51,8 +51,8 @@ class Pacing:
         self.activity = Activity.IDLE
         # The time at which the next attempt is due.
         self.due = begun
-        # If set, the next attempt first knocks at the closed ports.
-        self.knocks: Knocks | None = None
+        # If set, the next attempt first polls the closed ports.
+        self.polls: PortPolls | None = None
         # The number of refused logins in a row.
         self.refusals = 0
         # While `refusals` is not 0, the time at which to retry the login with the same credentials.

@@ -14,7 +14,7 @@ from service_precheck.system import clock
 
 from .addresses import host_port, is_address
 from .dns.resolver import Resolver
-from .knock import Knocker
+from .port_poll import PortPoller
 
 if TYPE_CHECKING:
     from .tls import Contexts
@@ -90,7 +90,7 @@ class Attempt:
     kept: Kept | None = None
     lifetime: float = 0.0
     memory: dict[str, Any] = field(default_factory=dict)
-    knocker: Knocker = field(default_factory=Knocker)
+    poller: PortPoller = field(default_factory=PortPoller)
 
     # If another target's look-up of the same name has failed after this time, that counts.
     since: float = math.inf
@@ -122,7 +122,7 @@ class Attempt:
             is_abandoned=self.is_abandoned,
             sends_login=self.sends_login,
             note=self.note,
-            knocker=self.knocker,
+            poller=self.poller,
             reuses_addresses=self.reuses_addresses,
         )
 

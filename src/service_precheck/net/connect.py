@@ -104,7 +104,7 @@ def connect_any(host: str, addresses: tuple[str, ...], port: int, attempt: Attem
     local = attempt.shared.local
     # Only connections to other machines can be intercepted.
     remote = [address for address in addresses if address not in local]
-    before = attempt.knocker.counters
+    before = attempt.poller.counters
     accepted, refused = (before or mesh.tcp_counters()) if remote else mesh.TcpCounters()
     failures: list[tuple[Cause, str]] = []
     silent: list[str] = []
@@ -146,11 +146,11 @@ def _race(
     def fail(address: str, code: int) -> None:
         failures.append(_failure(attempt.describe(host, address, port), code))
         if code == errno.ECONNREFUSED:
-            attempt.knocker.closed.add((address, port))
+            attempt.poller.closed.add((address, port))
 
     pending: dict[socket.socket, str] = {}
     untried = sorted(
-        addresses, key=lambda address: not attempt.knocker.has_connection(address, port)
+        addresses, key=lambda address: not attempt.poller.has_connection(address, port)
     )
     next_start = clock.monotonic()
     try:
@@ -159,7 +159,7 @@ def _race(
                 address = untried.pop(0)
                 next_start = now + NEXT_ADDRESS_SECONDS
                 try:
-                    pending[attempt.knocker.start_connecting(address, port)] = address
+                    pending[attempt.poller.start_connecting(address, port)] = address
                 except OSError as error:
                     fail(address, error.errno or 0)
                     next_start = now

@@ -22,7 +22,7 @@ T = TypeVar("T")
 NAME_PREFIX = "precheck-"
 # A signal usually interrupts a wait of the main thread. But if it arrives just before the wait, or
 # in another thread, Python runs its handler only afterwards. So no such wait is longer than this.
-# The case is rare, and each check costs as much CPU time as a knock.
+# The case is rare, and each check costs as much CPU time as a poll.
 SIGNAL_CHECK_SECONDS = 1.0
 
 # The kernel's ids of the threads that have ended last. See `join_all`.

@@ -82,8 +82,8 @@ class PgBouncer:
         return f"{name} = host=127.0.0.1 port={port} dbname=postgres"
 
     def _listens(self) -> bool:
-        with socket.socket() as knock:
-            return knock.connect_ex(("127.0.0.1", self.port)) == 0
+        with socket.socket() as poll:
+            return poll.connect_ex(("127.0.0.1", self.port)) == 0
 
     @property
     def address(self) -> str:

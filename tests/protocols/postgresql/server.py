@@ -226,8 +226,8 @@ class PostgreSQL:
 
     def listens(self) -> bool:
         """Return True if the port is open."""
-        with socket.socket() as knock:
-            return knock.connect_ex(("127.0.0.1", self.port)) == 0
+        with socket.socket() as poll:
+            return poll.connect_ex(("127.0.0.1", self.port)) == 0
 
     def wait_until(self, condition: Callable[[], bool], timeout: float = 30.0) -> None:
         """Wait until a condition is true.

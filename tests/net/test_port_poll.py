@@ -1,4 +1,4 @@
-"""While a port is closed, the gate knocks between its attempts. No server gets more work."""
+"""While a port is closed, the gate polls between its attempts. No server gets more work."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 
 from service_precheck import WaitTimeout, wait
 from service_precheck.engine import schedule
-from service_precheck.net import knock, sockets
+from service_precheck.net import poll, sockets
 from service_precheck.net.attempt import Attempt
 from tests.helpers.fixtures import Enter
 from tests.helpers.mesh import SERVER, Mesh
@@ -26,7 +26,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(autouse=True)
 def long_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Make each pause an hour long, so that only a knock can end it."""
+    """Make each pause an hour long, so that only a poll can end it."""
     monkeypatch.setattr(schedule, "next_wait", lambda *_: 3600.0)
     # The last attempt before a time limit would end the pause, too.
     monkeypatch.setattr("service_precheck.engine.gate.LAST_ATTEMPT_SECONDS", 3600.0)
@@ -46,8 +46,8 @@ def dialled(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     return ports
 
 
-def test_a_knock_ends_the_pause(enter: Enter) -> None:
-    """The attempt uses the knock's connection, so the server gets only this one."""
+def test_a_poll_ends_the_pause(enter: Enter) -> None:
+    """The attempt uses the poll's connection, so the server gets only this one."""
     pages = enter(ScriptedHTTP(opened=False))
     pages.on("*", page(200))
     pages.open_after(0.5)
@@ -55,17 +55,17 @@ def test_a_knock_ends_the_pause(enter: Enter) -> None:
     assert (len(pages.connections), len(pages.requests)) == (1, 1)
 
 
-def test_knocks_replace_short_pauses(
+def test_polls_replace_short_pauses(
     enter: Enter, dialled: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A closed port gets knocks instead of whole attempts, unless `#interval` demands them."""
+    """A closed port gets polls instead of whole attempts, unless `#interval` demands them."""
     monkeypatch.setattr(schedule, "next_wait", lambda *_: 0.025)
-    monkeypatch.setattr(schedule, "KNOCKING_SECONDS", 3600.0)
-    knocked, probed = (enter(Server(hang, opened=False)) for _ in range(2))
+    monkeypatch.setattr(schedule, "POLLING_SECONDS", 3600.0)
+    polled, probed = (enter(Server(hang, opened=False)) for _ in range(2))
     with ThreadPoolExecutor() as pool:
-        outcome = pool.submit(wait, knocked.address, f"{probed.address}#interval=50ms", timeout=30)
-        until(lambda: min(dialled.count(knocked.port), dialled.count(probed.port)) >= 10)
-        knocked.open()
+        outcome = pool.submit(wait, polled.address, f"{probed.address}#interval=50ms", timeout=30)
+        until(lambda: min(dialled.count(polled.port), dialled.count(probed.port)) >= 10)
+        polled.open()
         probed.open()
     few, many = (state.attempts for state in outcome.result().states)
     # One attempt fails, and one succeeds. On a slow machine, more of them confirm that.
@@ -84,7 +84,7 @@ def test_a_server_with_several_addresses(enter: Enter, monkeypatch: pytest.Monke
 
 
 def test_a_starting_server_gets_the_whole_pause(enter: Enter) -> None:
-    """Once the port is open, the gate stops knocking."""
+    """Once the port is open, the gate stops polling."""
     pages = enter(ScriptedHTTP(opened=False))
     pages.on("*", page(503))
     pages.open_after(0.3)
@@ -93,8 +93,8 @@ def test_a_starting_server_gets_the_whole_pause(enter: Enter) -> None:
     assert len(pages.connections) == 1
 
 
-def test_a_knock_does_not_trust_a_proxy(enter: Enter) -> None:
-    """A connection from a knock must stay open like any other."""
+def test_a_poll_does_not_trust_a_proxy(enter: Enter) -> None:
+    """A connection from a poll must stay open like any other."""
     proxy = enter(Server(close, opened=False))
     proxy.open_after(0.3)
     with pytest.raises(WaitTimeout, match="closed-early"):
@@ -102,7 +102,7 @@ def test_a_knock_does_not_trust_a_proxy(enter: Enter) -> None:
     assert len(proxy.connections) == 1
 
 
-def test_no_knocks_after_another_server_was_reached(enter: Enter, dialled: list[int]) -> None:
+def test_no_polls_after_another_server_was_reached(enter: Enter, dialled: list[int]) -> None:
     """Each attempt costs the first server a request, so a closed port must not hasten it."""
     closed = enter(Server(hang, opened=False))
     pages = enter(ScriptedHTTP())
@@ -112,7 +112,7 @@ def test_no_knocks_after_another_server_was_reached(enter: Enter, dialled: list[
     assert dialled == [pages.port, closed.port]
 
 
-def test_no_knocks_for_many_targets(enter: Enter, dialled: list[int]) -> None:
+def test_no_polls_for_many_targets(enter: Enter, dialled: list[int]) -> None:
     """Many targets keep their slower pace."""
     closed = enter(Server(hang, opened=False))
     targets = [f"{closed.address}#name=n{number}" for number in range(30)]
@@ -121,7 +121,7 @@ def test_no_knocks_for_many_targets(enter: Enter, dialled: list[int]) -> None:
     assert len(dialled) == len(targets)
 
 
-def test_no_knocks_in_a_long_wait(
+def test_no_polls_in_a_long_wait(
     enter: Enter, dialled: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """After the first minutes, only the schedule counts."""
@@ -131,8 +131,8 @@ def test_no_knocks_in_a_long_wait(
     assert len(dialled) == 1
 
 
-def test_knocks_end_with_the_wait(enter: Enter) -> None:
-    """After `wait` has returned, no thread keeps knocking."""
+def test_polls_end_with_the_wait(enter: Enter) -> None:
+    """After `wait` has returned, no thread keeps polling."""
     with pytest.raises(WaitTimeout):
         wait(enter(Server(hang, opened=False)).address, timeout=0.5)
     until(lambda: not own_threads())
@@ -175,37 +175,39 @@ def test_a_port_that_falls_silent(
 ) -> None:
     """Silence counts as a refusal only for a while."""
     monkeypatch.setattr(schedule, "next_wait", lambda *_: 0.2)
-    monkeypatch.setattr(schedule, "KNOCKING_SECONDS", 0.2)
-    monkeypatch.setattr(knock, "ANSWER_SECONDS", 0.2)
-    monkeypatch.setattr(knock, "SILENCE_SECONDS", remembered)
+    monkeypatch.setattr(schedule, "POLLING_SECONDS", 0.2)
+    monkeypatch.setattr(poll, "ANSWER_SECONDS", 0.2)
+    monkeypatch.setattr(poll, "SILENCE_SECONDS", remembered)
     server = enter(Server(hang, host=SERVER, place=network.network, opened=False))
-    first_knock = knock.Knocker.knock
+    first_poll = poll.PortPoller.poll
 
-    def drop_and_knock(self: knock.Knocker, knocks: knock.Knocks, stop: Callable[[], bool]) -> None:
+    def drop_and_poll(
+        self: poll.PortPoller, polls: poll.PortPolls, stop: Callable[[], bool]
+    ) -> None:
         network.network.drop(SERVER, server.port)
-        first_knock(self, knocks, stop)
+        first_poll(self, polls, stop)
 
-    monkeypatch.setattr(knock.Knocker, "knock", drop_and_knock)
+    monkeypatch.setattr(poll.PortPoller, "poll", drop_and_poll)
     with pytest.raises(WaitTimeout, match=cause):
         network.pod.inside(lambda: wait(f"{server.address}#attempt-timeout=300ms", timeout=4))
 
 
 @pytest.mark.system
-def test_a_knock_that_a_mesh_accepts(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
-    """If a mesh's proxy accepts a knock, the gate notices the proxy, as after any connection."""
+def test_a_poll_that_a_mesh_accepts(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
+    """If a mesh's proxy accepts a poll, the gate notices the proxy, as after any connection."""
     mesh = enter(Mesh())
     server = enter(Server(hang, host=SERVER, place=mesh.network))
     # Make the proxy's refusal look like the server's.
     monkeypatch.setattr("service_precheck.net.mesh.explain", lambda error, *_: error)
-    first_knock = knock.Knocker.knock
+    first_poll = poll.PortPoller.poll
 
-    def start_and_knock(
-        self: knock.Knocker, knocks: knock.Knocks, stop: Callable[[], bool]
+    def start_and_poll(
+        self: poll.PortPoller, polls: poll.PortPolls, stop: Callable[[], bool]
     ) -> None:
         mesh.start_proxy()
-        first_knock(self, knocks, stop)
+        first_poll(self, polls, stop)
 
-    monkeypatch.setattr(knock.Knocker, "knock", start_and_knock)
+    monkeypatch.setattr(poll.PortPoller, "poll", start_and_poll)
     (state,) = mesh.pod.inside(lambda: wait(server.address, timeout=30)).states
     assert state.verdict is not None
     assert "a proxy in this pod kept it open" in state.verdict.seen

@@ -1,10 +1,10 @@
 """Notice quickly that a closed port has opened, without more work for any server.
 
-A knock is a connection attempt to an address that has just refused one. It needs no DNS query, and
-only the kernel sees it. The gate knocks during the pause between two attempts. The next attempt
+A poll is a connection attempt to an address that has just refused one. It needs no DNS query, and
+only the kernel sees it. The gate polls during the pause between two attempts. The next attempt
 uses the results instead of connecting itself, so the server gets no extra connection.
 
-Each knock uses a new socket. A Kubernetes Service without endpoints refuses with ICMP, and Linux
+Each poll uses a new socket. A Kubernetes Service without endpoints refuses with ICMP, and Linux
 sends only one such message a second to a pod (icmp(7)). It drops the other packets, and their
 sockets would retry only after a second.
 """
@@ -21,9 +21,9 @@ from service_precheck.system import clock, polling
 
 from . import mesh, sockets
 
-# A round of knocks waits at most this long for the answers.
+# A round of polls waits at most this long for the answers.
 ROUND_SECONDS = 0.15
-# If an address has not answered during the pause, keep knocking for at most this much longer.
+# If an address has not answered during the pause, keep polling for at most this much longer.
 ANSWER_SECONDS = 3.0
 # A silent address still counts as closed for this long after its last refusal, because several
 # Services may compete for the ICMP messages.
@@ -32,18 +32,18 @@ SILENCE_SECONDS = 30.0
 Endpoint = tuple[str, int]
 
 
-class Knocks(NamedTuple):
-    """The knocks of one pause: one every `interval` seconds, until a `monotonic()` time."""
+class PortPolls(NamedTuple):
+    """The polls of one pause: one every `interval` seconds, until a `monotonic()` time."""
 
     interval: float
     until: float
 
 
-class Knocker:
-    """Knocks at the closed ports of one target. Only one thread may use it at a time.
+class PortPoller:
+    """PortPolls at the closed ports of one target. Only one thread may use it at a time.
 
     Attempts add the endpoints that refuse them to `closed`. `counters` are the kernel's counters
-    before the knocks, or None if no knocks came before the current attempt.
+    before the polls, or None if no polls came before the current attempt.
     """
 
     def __init__(self) -> None:
@@ -53,9 +53,9 @@ class Knocker:
         # The results for the next attempt: a connection, or None for a refusal.
         self._results: dict[Endpoint, socket.socket | None] = {}
 
-    def knock(self, knocks: Knocks, is_abandoned: Callable[[], bool]) -> None:
-        """Knock until a closed port accepts or fails, or until the pause ends."""
-        interval, until = knocks
+    def poll(self, polls: PortPolls, is_abandoned: Callable[[], bool]) -> None:
+        """Poll until a closed port accepts or fails, or until the pause ends."""
+        interval, until = polls
         self.counters = mesh.tcp_counters()
         # A new endpoint has refused the last attempt.
         ended = clock.monotonic() - interval
@@ -66,7 +66,7 @@ class Knocker:
             while not is_abandoned():
                 # Take turns, because a server with several addresses would accept on all of them.
                 for endpoint in self.closed:
-                    self._knock_at(endpoint, pending)
+                    self._poll_at(endpoint, pending)
                     if self._results:
                         return
                 is_silent = min(self._refused_at.values()) < began
@@ -85,13 +85,13 @@ class Knocker:
             for sock in pending:
                 sock.close()
 
-    def _knock_at(self, endpoint: Endpoint, pending: dict[socket.socket, Endpoint]) -> None:
-        """Knock once, and collect answers until this endpoint's arrives or its turn ends.
+    def _poll_at(self, endpoint: Endpoint, pending: dict[socket.socket, Endpoint]) -> None:
+        """Poll once, and collect answers until this endpoint's arrives or its turn ends.
 
         Stops at the first connection. Raises OSError for any error other than a refusal.
         """
         began = clock.monotonic()
-        # Keep the oldest knock, because the answer of a distant server may still arrive.
+        # Keep the oldest poll, because the answer of a distant server may still arrive.
         for sock in [sock for sock in pending if pending[sock] == endpoint][1:]:
             del pending[sock]
             sock.close()
@@ -112,11 +112,11 @@ class Knocker:
             self._refused_at[answered] = clock.monotonic()
 
     def has_connection(self, address: str, port: int) -> bool:
-        """Return True if a knock has connected to this endpoint."""
+        """Return True if a poll has connected to this endpoint."""
         return self._results.get((address, port)) is not None
 
     def start_connecting(self, address: str, port: int) -> socket.socket:
-        """Act like `sockets.start_connecting`, but use the result of a knock if there is one."""
+        """Act like `sockets.start_connecting`, but use the result of a poll if there is one."""
         if (address, port) not in self._results:
             return sockets.start_connecting(address, port)
         sock = self._results.pop((address, port))
