@@ -13,7 +13,7 @@ from tests.helpers.tls import Authority
 from tests.helpers.webservers import Nginx
 
 from .competitors import DEBIAN, GATE, NAME, NSLOOKUP, PAGE, PORT, WAIT4X, WAIT_FOR_IT, Field
-from .launch import FLOOR, Launcher
+from .launch import BASELINE, Launcher
 from .results import MEBI, MILLI, Goal, Row
 from .scene import HOST, Pod, Ports, pod
 
@@ -34,9 +34,9 @@ def cost(field: Field, *, quick: bool) -> Iterator[Row]:
     with cases(field) as (scene, found):
         # Even a program that needs no memory seems to use this much, because it inherits the peak
         # of the process that starts it.
-        floor = scene.launcher.run(FLOOR).peak * MEBI
+        baseline = scene.launcher.run(BASELINE).peak * MEBI
         note = (
-            f"The measuring process itself uses {floor:.1f} MiB. A value near that is only an "
+            f"The measuring process itself uses {baseline:.1f} MiB. A value near that is only an "
             "upper limit."
         )
         for key, (title, (competitors, env)) in found.items():

@@ -3,7 +3,7 @@ time.
 
 A child inherits the peak memory of its parent, and the benchmark itself is large. So a small
 process inside the network namespace starts the programs. It uses `fork`, because a child of `vfork`
-or `posix_spawn` would inherit the whole peak. Running `FLOOR` shows how much memory is still
+or `posix_spawn` would inherit the whole peak. Running `BASELINE` shows how much memory is still
 inherited.
 
 If the path of a program contains `/./`, as in `/tmp/x/./precheck/bin/service-precheck`, the part
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from tests.helpers.process import Wrapper
 
 # A program that needs almost no memory. Its peak shows how much the measurement adds.
-FLOOR = ["/bin/true"]
+BASELINE = ["/bin/true"]
 PYTHON = "/usr/bin/python3"
 
 # The function that replaces a process with a program, in its root folder if it has one. The image

@@ -48,5 +48,5 @@ SMTP = Scheme(
     example="smtp://mail.shop.svc",
     options=(Option("domain", TEXT, "the name that the server must greet with"),),
     port=25,
-    floor=1.0,
+    min_interval=1.0,
 )

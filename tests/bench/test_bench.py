@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from bench.competitors import PORT, WAIT4X, Field
-from bench.launch import FLOOR, PYTHON, Failed, Launcher
+from bench.launch import BASELINE, PYTHON, Failed, Launcher
 from bench.many import opening_times
 from bench.monitor import Program
 from bench.results import Goal, Row, as_json, from_json, table
@@ -96,10 +96,10 @@ def test_peak_is_the_programs_own() -> None:
     with Launcher() as launcher:
         large = launcher.run(python(f"x = bytearray({48 * MIB})"))
         small = launcher.run(python("pass"))
-        floor = launcher.run(FLOOR)
+        baseline = launcher.run(BASELINE)
     assert ballast.count(0) == 64 * MIB
     assert 48 * MIB < large.peak < 80 * MIB
-    assert floor.peak <= small.peak < 32 * MIB
+    assert baseline.peak <= small.peak < 32 * MIB
 
 
 def test_end_has_the_right_time() -> None:

@@ -170,10 +170,10 @@ def test_options_in_force(pod: Path) -> None:
 
 def test_the_number_of_attempts() -> None:
     """The number of attempts in the output matches the schedule, and the options that change it."""
-    for floor in (0.025, 0.1, 1.0):
-        in_five_minutes = attempts(floor, None, 300.0)
+    for min_interval in (0.025, 0.1, 1.0):
+        in_five_minutes = attempts(min_interval, None, 300.0)
         assert 250 < in_five_minutes <= 520
-        assert in_five_minutes < attempts(floor, None, 3600.0) <= 1300
+        assert in_five_minutes < attempts(min_interval, None, 3600.0) <= 1300
     assert attempts(0.025, 0.1, 300.0) > attempts(0.025, None, 300.0)
     # The first attempt is at once, the second after 90 s, and the others follow every 60 s.
     assert attempts(60.0, 60.0, 600.0) == 1 + len(range(90, 600, 60))

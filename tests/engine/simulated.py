@@ -103,7 +103,7 @@ class Simulation:
     The module's docstring has an example.
     """
 
-    def __init__(self, takes: float = 0.0, floor: float = 0.025) -> None:
+    def __init__(self, takes: float = 0.0, min_interval: float = 0.025) -> None:
         self.begun = self.now = 1000.0
         self.takes = takes
         self.record = Record(self)
@@ -127,7 +127,7 @@ class Simulation:
             not_proves="anything else",
             example="x://a",
             options=(Option("password-file", TEXT, "a file"), ON_AUTH_REFUSED),
-            floor=floor,
+            min_interval=min_interval,
         )
         self._watched = Scheme(
             "w",
@@ -137,7 +137,7 @@ class Simulation:
             not_proves="anything else",
             example="w://a",
             gone=(Cause.MISSING_OBJECT, Cause.REFUSED),
-            floor=floor,
+            min_interval=min_interval,
             watch=self._watch,
         )
 

@@ -562,7 +562,7 @@ def test_shortest_delay_depends_on_whether_the_server_was_reached() -> None:
 
     It waits longer after other attempts.
     """
-    with Simulation(floor=1.0) as sim:
+    with Simulation(min_interval=1.0) as sim:
         sim.returns(
             "a", DOWN, DOWN, Verdict(Cause.STARTING, "soon"), Verdict(Cause.STARTING, "soon"), UP
         )

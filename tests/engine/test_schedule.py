@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 
 from service_precheck.engine.schedule import MAX_DELAY_SECONDS, ceiling, next_wait, refused_wait
 
-FLOORS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0]
+MIN_INTERVALS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0]
 # Each function returns the jitter of an attempt, a number from 0 to 1.
 WORST: dict[str, Callable[[int], float]] = {
     "most": lambda attempt: 0.0 if attempt == 1 else 0.999999,
@@ -28,7 +28,7 @@ WORST: dict[str, Callable[[int], float]] = {
 
 def probes(
     duration: float,
-    floor: float,
+    min_interval: float,
     draw: Callable[[int], float],
     interval: float | None = None,
     takes: float = 0.0,
@@ -38,39 +38,39 @@ def probes(
     while now < duration:
         moments.append(now)
         now += takes
-        now += next_wait(now, len(moments), floor, draw(len(moments)), interval)
+        now += next_wait(now, len(moments), min_interval, draw(len(moments)), interval)
     return moments
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("floor", FLOORS)
+@pytest.mark.parametrize("min_interval", MIN_INTERVALS)
 @pytest.mark.parametrize("draw", WORST)
-def test_number_of_probes_is_bounded(floor: float, draw: str) -> None:
+def test_number_of_probes_is_bounded(min_interval: float, draw: str) -> None:
     """Whatever the jitter, there are at most 520 probes in five minutes and 1,300 in an hour."""
-    assert len(probes(300, floor, WORST[draw])) <= 520
-    assert len(probes(3600, floor, WORST[draw])) <= 1300
+    assert len(probes(300, min_interval, WORST[draw])) <= 520
+    assert len(probes(3600, min_interval, WORST[draw])) <= 1300
 
 
 @pytest.mark.slow
 @given(st.floats(0.0001, 5), st.integers(), st.floats(0, 0.05))
 def test_number_of_probes_is_bounded_with_random_jitter(
-    floor: float, seed: int, takes: float
+    min_interval: float, seed: int, takes: float
 ) -> None:
     """For any minimum delay and any length of the attempts, there are at most 520 probes in five
     minutes and 1,300 in an hour."""
     source = random.Random(seed)
-    moments = probes(3600, floor, lambda _: source.random(), takes=takes)
+    moments = probes(3600, min_interval, lambda _: source.random(), takes=takes)
     assert sum(moment < 300 for moment in moments) <= 520
     assert len(moments) <= 1300
 
 
-@pytest.mark.parametrize("floor", FLOORS)
+@pytest.mark.parametrize("min_interval", MIN_INTERVALS)
 @pytest.mark.parametrize("draw", WORST)
-def test_delays_are_bounded(floor: float, draw: str) -> None:
+def test_delays_are_bounded(min_interval: float, draw: str) -> None:
     """A delay is at most 2% of the time waited so far, and at most a second in the first five
     minutes. Only the minimum delay may exceed these limits. No delay is longer than 30 s."""
-    moments = probes(7200, floor, WORST[draw])
-    minimum = max(floor, 0.025)
+    moments = probes(7200, min_interval, WORST[draw])
+    minimum = max(min_interval, 0.025)
     for place, (before, after) in enumerate(itertools.pairwise(moments)):
         pause = after - before
         assert pause <= max(minimum * (2 if place == 0 else 1), 0.02 * before) + 1e-9
@@ -89,14 +89,14 @@ def test_delays_are_bounded(floor: float, draw: str) -> None:
     st.none() | st.floats(0.001, 3600),
 )
 def test_delay_is_between_the_shortest_and_the_longest(
-    waited: float, attempts: int, floor: float, draw: float, interval: float | None
+    waited: float, attempts: int, min_interval: float, draw: float, interval: float | None
 ) -> None:
     """Each delay is at least the minimum.
 
     It is at most the maximum, or twice the minimum if that is longer.
     """
-    pause = next_wait(waited, attempts, floor, draw, interval)
-    minimum = max(floor, 0.025)
+    pause = next_wait(waited, attempts, min_interval, draw, interval)
+    minimum = max(min_interval, 0.025)
     maximum = ceiling(waited) if interval is None else interval
     assert pause >= minimum
     assert pause <= max(2 * minimum, maximum)

@@ -112,7 +112,7 @@ class Prober:
             return
         if leaf.pacing.refusals or leaf.pacing.last_attempt.greetings:
             return
-        shortest_pause = max(leaf.plan.target.scheme.floor, verdict.retry_after or 0)
+        shortest_pause = max(leaf.plan.target.scheme.min_interval, verdict.retry_after or 0)
         when = max(when, leaf.checked + shortest_pause)
         if when < leaf.pacing.due:
             self.probe_at(leaf, when)
@@ -322,13 +322,13 @@ class Prober:
     ) -> tuple[float, float]:
         """Return the two delays of `_delay` according to the schedule alone."""
         waited = leaf.checked - self._begun
-        floor = 0.0 if verdict.cause in NOT_REACHED else leaf.plan.target.scheme.floor
-        wait = schedule.next_wait(waited, leaf.attempts, floor, self._draw, interval)
+        min_interval = 0.0 if verdict.cause in NOT_REACHED else leaf.plan.target.scheme.min_interval
+        wait = schedule.next_wait(waited, leaf.attempts, min_interval, self._draw, interval)
         # With many targets, each is probed less often.
         ceiling = interval or schedule.ceiling(waited)
         share = min(ceiling, DELAY_PER_TARGET_SECONDS * self._tree.unsettled)
         wait = max(wait, share)
-        soonest = max(floor, schedule.MIN_DELAY_SECONDS, wait * (1 - schedule.JITTER))
+        soonest = max(min_interval, schedule.MIN_DELAY_SECONDS, wait * (1 - schedule.JITTER))
         return wait, soonest
 
     def _can_afford_polls(self, leaf: Leaf) -> bool:

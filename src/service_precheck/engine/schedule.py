@@ -44,23 +44,24 @@ def ceiling(waited: float) -> float:
 
 
 def next_wait(
-    waited: float, attempts: int, floor: float, draw: float, interval: float | None = None
+    waited: float, attempts: int, min_interval: float, draw: float, interval: float | None = None
 ) -> float:
     """Return the seconds from the end of an attempt to the next one.
 
-    `waited` is the time since the gate began, and `attempts` the number of attempts so far. `floor`
-    is the scheme's shortest delay, `interval` replaces the longest one, and `draw` is a random
-    number in [0, 1).
+    `waited` is the time since the gate began, and `attempts` the number of attempts so far.
+    `min_interval` is the scheme's shortest delay, `interval` replaces the longest one, and `draw`
+    is a random number in [0, 1).
 
-    The first delay is random, between `floor` and twice `floor`. This is enough to keep apart gates
-    that started together, because each later delay is the same share of the time waited.
+    The first delay is random, between `min_interval` and twice `min_interval`. This is enough to
+    keep apart gates that started together, because each later delay is the same share of the time
+    waited.
     """
-    floor = max(floor, MIN_DELAY_SECONDS)
+    min_interval = max(min_interval, MIN_DELAY_SECONDS)
     if attempts == 1:
-        return floor * (1 + draw)
+        return min_interval * (1 + draw)
     longest = ceiling(waited) if interval is None else interval
     wait = min(DELAY_RATIO * waited, longest)
-    return max(floor, wait * (1 - JITTER * draw))
+    return max(min_interval, wait * (1 - JITTER * draw))
 
 
 def poll_interval(waited: float) -> float:

@@ -124,6 +124,6 @@ SCHEMES = (
         gone=(Cause.NOT_READY,),
         options=_OPTIONS,
         check=check,
-        floor=0.25,
+        min_interval=0.25,
     ),
 )

@@ -77,6 +77,6 @@ SCHEMES = (
         causes=(Cause.UNSUPPORTED, Cause.OVERLOADED, Cause.NOT_READY),
         options=(security.TLS, *security.TLS_OPTIONS),
         port=default_port("memcached"),
-        floor=0.05,
+        min_interval=0.05,
     ),
 )

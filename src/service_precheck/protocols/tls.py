@@ -64,6 +64,6 @@ SCHEMES = (
         options=(*TLS_OPTIONS, Option("starttls", choice("smtp"), "the protocol that starts TLS")),
         notes=_notes,
         port=default_port("tls"),
-        floor=0.1,
+        min_interval=0.1,
     ),
 )

@@ -156,19 +156,21 @@ def _default(option: Option, target: Target) -> str:
 
 
 def _schedule(target: Target) -> Iterator[str]:
-    floor = target.scheme.floor
+    min_interval = target.scheme.min_interval
     interval = target.number("interval")
-    first = schedule.next_wait(0.0, 1, floor, 0.0, interval)
-    latest = schedule.next_wait(0.0, 1, floor, 1.0, interval)
+    first = schedule.next_wait(0.0, 1, min_interval, 0.0, interval)
+    latest = schedule.next_wait(0.0, 1, min_interval, 1.0, interval)
     delays = ", ".join(
-        f"{_time(schedule.next_wait(moment, 2, floor, 0.0, interval))} after {_time(moment)}"
+        f"{_time(schedule.next_wait(moment, 2, min_interval, 0.0, interval))} after {_time(moment)}"
         for moment in SAMPLE_SECONDS
     )
     if target.scheme.watch is not None:
         yield _line("watch", "the server reports changes; without a watch, the schedule applies")
     yield _line("schedule", f"at once, and again after {_time(first)} to {_time(latest)}")
     yield _line("", f"then with increasing delays: {delays}")
-    in_five_minutes, in_an_hour = (attempts(floor, interval, span) for span in (300.0, 3600.0))
+    in_five_minutes, in_an_hour = (
+        attempts(min_interval, interval, span) for span in (300.0, 3600.0)
+    )
     yield _line("", f"about {in_five_minutes} attempts in five minutes, {in_an_hour} in an hour")
 
 
@@ -176,12 +178,12 @@ def _time(duration: float) -> str:
     return f"{duration * 1000:g} ms" if duration < 1 else seconds(duration)
 
 
-def attempts(floor: float, interval: float | None, span: float) -> int:
+def attempts(min_interval: float, interval: float | None, span: float) -> int:
     """Return the number of attempts in `span` seconds if each of them ends at once."""
     now, count = 0.0, 0
     while now < span:
         count += 1
-        now += schedule.next_wait(now, count, floor, 0.5, interval)
+        now += schedule.next_wait(now, count, min_interval, 0.5, interval)
     return count
 
 

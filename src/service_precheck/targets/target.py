@@ -160,7 +160,8 @@ class Scheme:
     proves: what "ready" means.
     not_proves: completes the sentence "It does not prove ...".
     cost: what an attempt costs the server.
-    floor: the shortest delay after an attempt that reached the server, in seconds. The higher the
+    minimum interval: the shortest delay after an attempt that reached the server, in seconds. The
+    higher the
         `cost`, the longer it is.
     port: the default port. Without one, a target must have a port. With 0, a driver finds the
         server: the port and the host are optional, and the host may name an instance.
@@ -202,7 +203,7 @@ class Scheme:
     query: tuple[str, ...] = ()
     options: tuple[Option, ...] = ()
     port: int | None = None
-    floor: float = 0.025
+    min_interval: float = 0.025
     attempt_timeout: float = 5.0
     check: Callable[[Target], tuple[str, ...]] | None = None
     notes: Callable[[Target], tuple[str, ...]] | None = None
@@ -243,7 +244,7 @@ class Scheme:
             "proves": f"the server has a trusted TLS certificate; {self.proves}",
             "options": tuple(unique.values()),
             "plain": self.name,
-            "floor": 0.1,
+            "min_interval": 0.1,
         }
         return replace(self, name=name, example=example, **(fields | changes))
 

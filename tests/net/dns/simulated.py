@@ -115,7 +115,7 @@ def wait(
     *,
     rtypes: tuple[int, ...] = (message.A, message.AAAA),
     draw: float = 0.0,
-    floor: float = 0.025,
+    min_interval: float = 0.025,
     limit: float = 2.0,
 ) -> Wait:
     """Look up a name repeatedly, as the gate does, until it resolves or `duration` has passed."""
@@ -129,7 +129,7 @@ def wait(
             result.verdicts.append(error.verdict)
         else:
             return result
-        pause = schedule.next_wait(clock.now - begun, len(result.polls), floor, draw)
+        pause = schedule.next_wait(clock.now - begun, len(result.polls), min_interval, draw)
         clock.now += max(pause, result.verdicts[-1].retry_after or 0.0)
     return result
 

@@ -287,7 +287,7 @@ SCHEMES = (
         options=_OPTIONS,
         port=default_port("cassandra"),
         databases=True,
-        floor=0.25,
+        min_interval=0.25,
         check=_check,
     ),
 )

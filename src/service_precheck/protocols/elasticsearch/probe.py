@@ -105,7 +105,7 @@ SCHEMES = (
         objects=("index",),
         options=OPTIONS,
         port=default_port("elasticsearch"),
-        floor=0.1,
+        min_interval=0.1,
         check=check,
     ),
 )

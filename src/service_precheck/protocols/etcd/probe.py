@@ -204,7 +204,7 @@ SCHEMES = (
         objects=("key",),
         options=_OPTIONS,
         port=default_port("etcd"),
-        floor=0.1,
+        min_interval=0.1,
         check=_check,
     ),
 )

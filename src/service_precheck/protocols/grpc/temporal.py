@@ -96,7 +96,7 @@ SCHEMES = (
         looks_inside=lambda target: bool(target.path[1:]),
         options=(*(row for row in options.OPTIONS if row.name != "service"), TLS, *TLS_OPTIONS),
         port=default_port("temporal"),
-        floor=0.05,
+        min_interval=0.05,
         check=check,
     ),
 )

@@ -160,7 +160,7 @@ SCHEMES = (
             *security.TLS_OPTIONS,
         ),
         port=default_port("clickhouse"),
-        floor=0.1,
+        min_interval=0.1,
         check=check,
         databases=True,
         token_as_user=False,

@@ -124,7 +124,7 @@ SCHEMES = (
             *security.TLS_OPTIONS,
         ),
         port=default_port("influxdb"),
-        floor=0.05,
+        min_interval=0.05,
         check=check,
     ),
 )

@@ -204,7 +204,7 @@ _HTTP = Scheme(
     looks_inside=lambda target: any(map(target.values, (*BODY_CHECKS, "expect-header"))),
     options=OPTIONS,
     port=default_port("http"),
-    floor=0.05,
+    min_interval=0.05,
     check=check,
 )
 SCHEMES = (

@@ -257,7 +257,7 @@ SCHEMES = (
         objects=("topic",),
         options=OPTIONS,
         port=default_port("kafka"),
-        floor=0.1,
+        min_interval=0.1,
         check=check,
         common_name=True,
     ),

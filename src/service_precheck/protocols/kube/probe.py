@@ -240,7 +240,7 @@ SCHEMES = (
         # a service.
         not_implies="exists",
         options=OPTIONS,
-        floor=1.0,
+        min_interval=1.0,
         check=check,
         requires=lambda target: requirements(target.text("kubeconfig")),
         watch=watch,

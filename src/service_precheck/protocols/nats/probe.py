@@ -123,7 +123,7 @@ SCHEMES = (
             *security.TLS_OPTIONS,
         ),
         port=default_port("nats"),
-        floor=0.05,
+        min_interval=0.05,
         attempt_timeout=3.0,
         check=_check,
         requires=lambda target: (CRYPTO,) if target.text("creds-file") else (),

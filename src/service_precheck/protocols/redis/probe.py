@@ -191,7 +191,7 @@ _REDIS = Scheme(
     options=OPTIONS,
     port=default_port("redis"),
     databases=True,
-    floor=0.05,
+    min_interval=0.05,
     check=check,
     common_name=True,
 )

@@ -234,7 +234,7 @@ SCHEMES = (
         looks_inside=lambda target: bool(znode(target)),
         options=_OPTIONS,
         port=default_port("zookeeper"),
-        floor=0.1,
+        min_interval=0.1,
         check=_check,
         common_name=True,
     ),
