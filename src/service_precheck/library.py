@@ -79,13 +79,15 @@ def wait(
 
     `timeout` is the time limit in seconds (default: none). `interval` is the longest pause between
     two attempts, in seconds. With `keep_waiting`, the call keeps waiting after a dependency has
-    failed. If `#on-timeout=start` has excused a target, the call logs a warning, and lists the
+    failed. If `#on-timeout=start` has skipped a target, the call logs a warning, and lists the
     target in `outcome.started_without`.
 
     Raises `OperatorError` for a mistake in the arguments, `WaitTimeout` when time runs out, and
     `DependencyFailed` when a dependency has failed.
     """
-    return wait_for(parsed(targets, excuses=True), _settings(timeout, interval, keep_waiting))
+    return wait_for(
+        parsed(targets, allows_skipping=True), _settings(timeout, interval, keep_waiting)
+    )
 
 
 def wait_for(root: Group, settings: Settings) -> Outcome:
@@ -124,7 +126,7 @@ async def wait_async(
     import asyncio  # noqa: PLC0415 it is large, and only this function needs it
 
     workers = Workers()
-    root = parsed(targets, excuses=True)
+    root = parsed(targets, allows_skipping=True)
     gate = Gate(root, _settings(timeout, interval, keep_waiting), _Silent(), workers=workers)
     outcome: Future[Outcome] = Future()
 
@@ -187,7 +189,7 @@ def _is_positive(name: str, seconds: float) -> bool:
         raise TypeError(f"{name} must be a number of seconds, not {seconds!r}") from None
 
 
-def parsed(targets: tuple[object, ...], *, excuses: bool = False) -> Group:
+def parsed(targets: tuple[object, ...], *, allows_skipping: bool = False) -> Group:
     """Return the group of all targets, and log their notes. Raises OperatorError for mistakes."""
     if not targets:
         raise OperatorError((Mistake("", "no target was given", 'write wait("db:5432", ...)'),))
@@ -202,7 +204,7 @@ def parsed(targets: tuple[object, ...], *, excuses: bool = False) -> Group:
                 advice = "write url.render_as_string(hide_password=False)"
             raise TypeError(f"a target must be a str, not {type(target).__name__}; {advice}")
         texts.append((target, f"target {place}"))
-    root = parse_all(texts, os.environ, excuses=excuses)
+    root = parse_all(texts, os.environ, allows_skipping=allows_skipping)
     log_notes(root)
     return root
 

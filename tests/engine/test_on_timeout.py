@@ -45,13 +45,13 @@ def sim() -> Iterator[Simulation]:
         (f"x://until3{START} & x://at20", 20, "x://until3"),
         (f"all(x://at5#timeout=1s, x://up){START} & x://at20", 20, ""),
         (f"all(x://until3, x://up){START} & x://at20", 20, "x://until3"),
-        # A failure excuses only its own target.
+        # A failure skips only its own target.
         (f"x://job{START}", 0, "x://job"),
         (f"all(x://job, x://at5){START}", 5, "x://job"),
         (f"all(x://down#timeout=1s, x://at5){START}", 5, "x://down"),
         (f"all(any(x://down)#timeout=1s, x://at5){START}", 5, "x://down"),
         (f"w://replaced{START} & x://at5", 8, ""),
-        # An excused member never counts as ready.
+        # A skipped member never counts as ready.
         (f"any(x://down, x://off)#name=cache{START}", 10, "cache"),
         (f"any(x://down{START}, x://at20)", 20, ""),
         (f"any(x://job{START}, x://at20)", 20, ""),
@@ -104,13 +104,13 @@ def test_keep_waiting(sim: Simulation) -> None:
 
 
 def test_attempt_that_hangs(sim: Simulation) -> None:
-    """The gate does not need a verdict to excuse a target and to report that."""
+    """The gate does not need a verdict to skip a target and to report that."""
     sim.takes = 1000.0
     outcome = sim.run(f"x://up#attempt-timeout=1h{START}")
     assert (outcome.status, round(outcome.waited)) == (ExitStatus.OPEN, 10)
-    assert [change.state.excused for change in sim.record.changes] == [True]
+    assert [change.state.skipped for change in sim.record.changes] == [True]
 
 
 def test_check_ignores_the_option(sim: Simulation) -> None:
-    """A single look excuses nothing."""
+    """A single look skips nothing."""
     assert sim.run(f"x://job{START}", once=True).status == ExitStatus.FAILED

@@ -107,7 +107,7 @@ print(*seen, *results, health.status(), health["cache"])
     assert done.stdout == "SELECT 2 ok ok ignored pass True\n", done.stderr
 
 
-def test_excused_targets(tmp_path: Path) -> None:
+def test_skipped_targets(tmp_path: Path) -> None:
     """`on-timeout` works for a backend, and for a target whose variable is missing."""
     (tmp_path / "db.sqlite3").write_text("garbage" * 100)
     config = {

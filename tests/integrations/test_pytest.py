@@ -295,7 +295,7 @@ def test_a_test_removes_a_variable(run: Run, pages: ScriptedHTTP) -> None:
     assert "2 passed" in run(tests, "-o", f"precheck_targets={target}").stdout
 
 
-def test_excused_targets(run: Run) -> None:
+def test_skipped_targets(run: Run) -> None:
     """With `#on-timeout=start`, the test runs without its targets."""
     tests = """
 import pytest

@@ -646,7 +646,7 @@ def test_listener_that_blocks_and_raises(capsys: pytest.CaptureFixture[str]) -> 
 
 
 def test_on_timeout_has_no_effect(sim: Simulation) -> None:
-    """The replica waits for a target that a gate would excuse."""
+    """The replica waits for a target that a gate would skip."""
     sim.up("a", 20.0)
     watched = Watched(sim, "x://a#timeout=1s#on-timeout=start")
     watched.run(30.0)

@@ -29,14 +29,14 @@ def test_plain_lines(tmp_path: Path) -> None:
 
 
 def test_unusable_targets_need_no_wait() -> None:
-    """A variable cannot change, so the gate excuses it at once, whatever the other options are."""
+    """A variable cannot change, so the gate skips it at once, whatever the other options are."""
     done = run(UNSET, f"not({UNSET})", "--keep-waiting")
     assert done.status == 0
     assert "warning: env(NO_SUCH_URL): the environment variable NO_SUCH_URL is not" in done.stderr
 
 
 def test_json() -> None:
-    """The events match the schema, and none calls an excused target ready."""
+    """The events match the schema, and none calls a skipped target ready."""
     *earlier, last = events(run(ABSENT, UNSET, "--output=json").stdout)
     assert not any(event.get("ready") for event in earlier)
     assert (last["result"], last["ready_count"], last["blocking"]) == ("open", 0, [])
@@ -77,7 +77,7 @@ def test_explain() -> None:
 
 
 def test_library(caplog: pytest.LogCaptureFixture) -> None:
-    """Both ways to wait return the excused targets, and log a warning."""
+    """Both ways to wait return the skipped targets, and log a warning."""
     outcome = service_precheck.wait(ABSENT, UNSET, "file:///")
     assert [state.name for state in outcome.started_without] == ["cache", "env(NO_SUCH_URL)"]
     assert "started without cache" in caplog.text

@@ -166,9 +166,11 @@ def test_an_unknown_keyword() -> None:
 
 
 @pytest.mark.parametrize("text", ["dotnet:mysql:env(A)", "env(A),ssl=true", f"{PG};Uid=env(A)"])
-def test_a_missing_variable_is_excused(text: str) -> None:
+def test_a_missing_variable_is_skipped(text: str) -> None:
     """`#on-timeout=start` works as it does for a URL."""
-    (target,) = leaves(parse_all([(f"{text}#timeout=1s#on-timeout=start", "")], excuses=True))
+    (target,) = leaves(
+        parse_all([(f"{text}#timeout=1s#on-timeout=start", "")], allows_skipping=True)
+    )
     assert target.unusable
 
 

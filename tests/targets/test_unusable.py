@@ -1,4 +1,4 @@
-"""`#on-timeout=start` excuses the value of a variable, but no mistake in the target's own text."""
+"""`#on-timeout=start` skips the value of a variable, but no mistake in the target's own text."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ START = "#timeout=2m#on-timeout=start"
 
 
 def read(text: str, **environment: str) -> Node:
-    return parse_all([(text, "")], environment, excuses=True).members[0]
+    return parse_all([(text, "")], environment, allows_skipping=True).members[0]
 
 
 def unusable(node: Node) -> list[bool]:

@@ -515,7 +515,7 @@ def test_a_value_is_only_an_address(text: str, value: str) -> None:
 def test_a_program_in_a_value_is_unusable() -> None:
     """With `#on-timeout=start`, such a value is unusable like any other invalid address."""
     texts = [("env(V)#timeout=1m#on-timeout=start", "")]
-    (target,) = leaves(parse_all(texts, {"V": "exec:///bin/true"}, excuses=True))
+    (target,) = leaves(parse_all(texts, {"V": "exec:///bin/true"}, allows_skipping=True))
     assert target.unusable is not None
     assert "contains a program" in target.unusable.wrong
 

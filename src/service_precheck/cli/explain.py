@@ -27,7 +27,7 @@ SYNTAX = Syntax("precheck explain", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Print what each target means."""
-    request = SYNTAX.read_targets(arguments, environment, excuses=True)
+    request = SYNTAX.read_targets(arguments, environment, allows_skipping=True)
     path = request.options["resolv-conf"]
     files = Files()
     if path:

@@ -67,7 +67,7 @@ schemes:
 {schemes}
 
 exit status:
-  0      every target is ready, optional, or excused by #on-timeout=start
+  0      every target is ready, optional, or skipped by #on-timeout=start
   1      a target has failed, so the gate stopped waiting
   2      a mistake in the input
   70     a defect in the gate itself
@@ -116,7 +116,9 @@ def run(arguments: list[str], environment: Mapping[str, str], program: str = GAT
     _note_misspelled_variables(environment)
     try:
         _check_first_word(program, parsed, environment)
-        request = read_request(GATE, arguments, parsed, environment, probed=True, excuses=True)
+        request = read_request(
+            GATE, arguments, parsed, environment, probed=True, allows_skipping=True
+        )
         return _wait_and_open(request, arguments)
     except OperatorError as error:
         return report_mistakes(error, parsed.options)
@@ -167,7 +169,7 @@ def report_mistakes(error: OperatorError, options: Mapping[str, Any]) -> ExitSta
 def understand(arguments: list[str], environment: Mapping[str, str]) -> Request:
     """Read a command line of the gate without running it. Raises OperatorError."""
     parsed = read_gate_arguments(arguments, environment)
-    return read_request(GATE, arguments, parsed, environment, probed=False, excuses=True)
+    return read_request(GATE, arguments, parsed, environment, probed=False, allows_skipping=True)
 
 
 def help_text(program: str) -> str:

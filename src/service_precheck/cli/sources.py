@@ -42,12 +42,12 @@ def read_request(
     environment: Mapping[str, str],
     *,
     probed: bool,
-    excuses: bool,
+    allows_skipping: bool,
 ) -> Request:
     """Parse the targets of a command line. Raises OperatorError with all mistakes in the input.
 
-    Raises TimeoutError if reading a file takes longer than `--timeout`. `probed` and `excuses` are
-    as in `parse_all`.
+    Raises TimeoutError if reading a file takes longer than `--timeout`. `probed` and
+    `allows_skipping` are as in `parse_all`.
     """
     texts, mistakes = list(parsed.operands), list(parsed.mistakes)
     for path in parsed.options["from"]:
@@ -58,7 +58,11 @@ def read_request(
     root = None
     try:
         root = parse_all(
-            texts, environment, probed=probed, excuses=excuses, allows_exec=not annotation
+            texts,
+            environment,
+            probed=probed,
+            allows_skipping=allows_skipping,
+            allows_exec=not annotation,
         )
     except OperatorError as error:
         mistakes += error.mistakes

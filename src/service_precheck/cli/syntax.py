@@ -52,16 +52,16 @@ class Syntax(NamedTuple):
         environment: Mapping[str, str],
         *,
         probed: bool = False,
-        excuses: bool = False,
+        allows_skipping: bool = False,
     ) -> Request:
         """Like `read`, for a subcommand that takes targets from the same places as the gate.
 
         The gate's other variables have no effect. If the targets will be `probed`, the variables
-        for their passwords must be set. `excuses` is as in `parse_all`.
+        for their passwords must be set. `allows_skipping` is as in `parse_all`.
         """
         parsed = self._parse(arguments, {variable(FROM): environment.get(variable(FROM), "")})
         request = read_request(
-            self.program, arguments, parsed, environment, probed=probed, excuses=excuses
+            self.program, arguments, parsed, environment, probed=probed, allows_skipping=skips
         )
         for target in leaves(request.root):
             for note in target.notes:

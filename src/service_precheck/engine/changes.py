@@ -27,19 +27,19 @@ class _NodeHistory:
     def __init__(self) -> None:
         self.ready = False
         self.failed = False
-        self.excused = False
+        self.skipped = False
         self.reason: Reason | None = None
         # When the node last had each reason, since its status last changed.
         self.times: dict[Reason, float] = {}
         # The causes that have lasted, since its status last changed.
         self.lasted: set[Cause | None] = set()
 
-    def set_status(self, *, ready: bool, failed: bool, excused: bool) -> None:
-        if (ready, failed, excused) == (self.ready, self.failed, self.excused):
+    def set_status(self, *, ready: bool, failed: bool, skipped: bool) -> None:
+        if (ready, failed, skipped) == (self.ready, self.failed, self.skipped):
             return
         self.ready = ready
         self.failed = failed
-        self.excused = excused
+        self.skipped = skipped
         self.reason = None
         self.times.clear()
         self.lasted.clear()
@@ -81,7 +81,7 @@ class ChangeFilter:
                 continue
             history = self._histories[node]
             history.set_status(
-                ready=node.ready, failed=self._tree.has_failed(node), excused=node.excused
+                ready=node.ready, failed=self._tree.has_failed(node), skipped=node.skipped
             )
             reason = _reason(node)
             last_time = history.times.get(reason, -math.inf)
@@ -96,7 +96,7 @@ class ChangeFilter:
             self._lasting_at.pop(node, None)
             self._lasting_at[node] = now + LASTING_SECONDS
             state = self._tree.state(node)
-            if state.verdict is not None or state.failed or state.excused:
+            if state.verdict is not None or state.failed or state.skipped:
                 yield state
 
 

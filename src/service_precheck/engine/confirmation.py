@@ -19,7 +19,7 @@ class Confirmation:
         self._tree = tree
         self._interval = interval
         self._once = once
-        # True while everything is ready or excused.
+        # True while everything is ready or skipped.
         self.is_active = False
         # The leaves of this round that have no new verdict yet.
         self.pending: set[Leaf] = set()

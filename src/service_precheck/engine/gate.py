@@ -67,7 +67,7 @@ class Gate:
         self.settings = settings
         self.begun = clock.monotonic()
         self._report = report
-        self._tree = Tree(root, self.begun, once=settings.once, excuses=not settings.once)
+        self._tree = Tree(root, self.begun, once=settings.once, allows_skipping=not settings.once)
         self._changes = ChangeFilter(self._tree)
         self._prober = Prober(
             self._tree,
@@ -274,7 +274,7 @@ class Deadlines:
         self.end = end
         self._tree = tree
         # Sorted so that the next deadline is last. With equal deadlines, members pass before their
-        # group, because their excuse may save it.
+        # group, because their skip may save it.
         self._pending = [node for node in tree.nodes() if node.deadline is not None]
         self._pending.reverse()
         self._pending.sort(key=_deadline, reverse=True)

@@ -21,7 +21,7 @@ class NodePlan:
     """The place of a target or a group in the tree."""
 
     def __init__(
-        self, node: Target | Group, goal: Value, *, optional: bool = False, excusable: bool = False
+        self, node: Target | Group, goal: Value, *, optional: bool = False, skippable: bool = False
     ) -> None:
         # Build these texts only once, because every report of a change uses them.
         self.name: Final = node.name
@@ -31,7 +31,7 @@ class NodePlan:
         # True if nothing waits for this node, or for the group around it.
         self.optional: Final = optional
         # True if `#on-timeout=start` applies to this node, or to a group around it.
-        self.excusable: Final = excusable
+        self.skippable: Final = skippable
         timeout = node.option("timeout")
         self.timeout: Final = timeout if isinstance(timeout, int | float) else None
 
@@ -50,10 +50,10 @@ class LeafPlan(NodePlan):
         goal: Value,
         *,
         optional: bool = False,
-        excusable: bool = False,
+        skippable: bool = False,
         once: bool = False,
     ) -> None:
-        super().__init__(target, goal, optional=optional, excusable=excusable)
+        super().__init__(target, goal, optional=optional, skippable=skippable)
         self.target: Final = target
         self.host: Final = target.where()
         self.needed_successes: Final = 1 if once else int(target.number("successes") or 1)

@@ -54,7 +54,7 @@ class State:
     the start of the wait to that verdict, in seconds. `retry_in` is the time until the next
     attempt, in seconds. It is None during an attempt, and if no attempt is planned. `failed` is
     True if the gate has given up on the dependency. `optional` is True if nothing waits for it.
-    `excused` is True if it is not ready, but `#on-timeout=start` has ended the wait for it.
+    `skipped` is True if it is not ready, but `#on-timeout=start` has ended the wait for it.
     `host` is the target's `HOST[:PORT]`, with commas between several. `ip` is the address to which
     the last attempt has resolved the first host in order to connect. Both may be empty.
     """
@@ -65,7 +65,7 @@ class State:
     ready: bool
     optional: bool = False
     failed: bool = False
-    excused: bool = False
+    skipped: bool = False
     verdict: Verdict | None = None
     waited: float = 0.0
     attempts: int = 0
@@ -95,23 +95,23 @@ class Outcome:
 
     @property
     def ready(self) -> bool:
-        """True if all dependencies are ready, except optional and excused ones."""
+        """True if all dependencies are ready, except optional and skipped ones."""
         return self.status == ExitStatus.OPEN
 
     @property
     def started_without(self) -> tuple[State, ...]:
-        """The dependencies that `#on-timeout=start` has excused, if the gate has opened."""
+        """The dependencies that `#on-timeout=start` has skipped, if the gate has opened."""
         if not self.ready:
             return ()
-        return tuple(state for state in self.states if state.excused)
+        return tuple(state for state in self.states if state.skipped)
 
     def __bool__(self) -> bool:
         return self.ready
 
 
 def blocking(states: tuple[State, ...]) -> list[State]:
-    """Return the dependencies that are not ready, except optional and excused ones."""
-    return [state for state in states if not (state.ready or state.optional or state.excused)]
+    """Return the dependencies that are not ready, except optional and skipped ones."""
+    return [state for state in states if not (state.ready or state.optional or state.skipped)]
 
 
 def unready_optional(states: tuple[State, ...]) -> list[State]:

@@ -3,7 +3,7 @@
 It belongs to the loop of the gate or the monitor, and no probing thread sees it. Only `Tree.note`
 and `Tree.expire` change the values of its nodes.
 
-With `#on-timeout=start`, a node can be excused: the gate no longer waits for it. This never changes
+With `#on-timeout=start`, a node can be skipped: the gate no longer waits for it. This never changes
 its value, so it cannot make a group ready. The gate still probes it, and it may become ready later.
 """
 
@@ -68,12 +68,12 @@ class _BaseNode:
         self.parent: Branch | None = None
         self.value = Value.UNPROVEN
         self.deadline = None if plan.timeout is None else begun + plan.timeout
-        # True if the deadline passed before the node was settled. An excusable node never expires.
+        # True if the deadline passed before the node was settled. A skippable node never expires.
         self.expired = False
-        # True if the deadline of an excusable node has passed, here or in a group around it.
+        # True if the deadline of a skippable node has passed, here or in a group around it.
         self.overdue = False
         # True if the node is not settled, but the gate no longer waits for it.
-        self.excused = False
+        self.skipped = False
 
     @property
     def ready(self) -> bool:
@@ -87,8 +87,8 @@ class _BaseNode:
 
     @property
     def blocks(self) -> bool:
-        """True if the node is neither settled nor excused."""
-        return not self.settled and not self.excused
+        """True if the node is neither settled nor skipped."""
+        return not self.settled and not self.skipped
 
 
 class Leaf(_BaseNode):
@@ -140,9 +140,9 @@ class Leaf(_BaseNode):
             return Value.GONE
         return Value.UNPROVEN
 
-    def has_excuse(self) -> bool:
+    def can_be_skipped(self) -> bool:
         """Return True if `#on-timeout=start` applies, and time is up or waiting cannot help."""
-        if not self.plan.excusable:
+        if not self.plan.skippable:
             return False
         if self.overdue:
             return True
@@ -154,7 +154,7 @@ class Leaf(_BaseNode):
         """Return the values that this node can still get while the gate waits for it."""
         if self.verdict is not None and self.verdict.final:
             return Outlook(self.verdict.ready, not self.verdict.ready)
-        open_end = ignore_deadline or not (self.expired or self.excused)
+        open_end = ignore_deadline or not (self.expired or self.skipped)
         return Outlook(open_end, open_end)
 
     def shown(self) -> Verdict | None:
@@ -204,7 +204,7 @@ class Branch(_BaseNode):
             return Value.UNPROVEN
         return Value.GONE
 
-    def has_excuse(self) -> bool:
+    def can_be_skipped(self) -> bool:
         """Return True if the group has no member left to wait for."""
         return self.blocking_members == 0 and not self.expired
 
@@ -252,8 +252,8 @@ def upwards(node: Node) -> list[Node]:
 
 
 def can_pass(node: Node, *, ignore_deadline: bool = False) -> bool:
-    """Return True if a node can still become settled or excused."""
-    if node.plan.excusable:
+    """Return True if a node can still become settled or skipped."""
+    if node.plan.skippable:
         return True
     outlook = node.outlook(ignore_deadline)
     can_settle = outlook.can_be_ready if node.plan.must_be_ready else outlook.can_be_gone
@@ -269,15 +269,16 @@ class Tree:
 
     `members` are the dependencies in the order given. `root` is the group of those that are not
     optional. `unsettled` is the number of leaves that the gate still probes. `unchecked` is the
-    number of leaves without a verdict. Only with `excuses` does `#on-timeout=start` have an effect.
+    number of leaves without a verdict. Only with `allows_skipping` does `#on-timeout=start` have an
+    effect.
     """
 
     def __init__(
-        self, root: Group, begun: float, *, once: bool = False, excuses: bool = False
+        self, root: Group, begun: float, *, once: bool = False, allows_skipping: bool = False
     ) -> None:
         self._begun = begun
         self._once = once
-        self._excuses = excuses
+        self._allows_skipping = allows_skipping
         self.leaves: list[Leaf] = []
         self.members = tuple(
             self._grow(member, Value.READY, optional=member.option("optional") is True)
@@ -288,24 +289,24 @@ class Tree:
         group = Group(GroupKind.ALL, len(required), ())
         self.root = Branch(NodePlan(group, Value.READY), group, required, begun)
         self.unsettled = self.unchecked = len(self.leaves)
-        # The number of nodes that have failed, expired or been excused. While it is 0, every node
+        # The number of nodes that have failed, expired or been skipped. While it is 0, every node
         # can still become ready.
         self.failures = 0
 
     def _grow(
-        self, node: Target | Group, goal: Value, *, optional: bool, excusable: bool = False
+        self, node: Target | Group, goal: Value, *, optional: bool, skippable: bool = False
     ) -> Node:
-        if self._excuses and not optional and may_start_without(node):
-            excusable = True
+        if self._allows_skipping and not optional and may_start_without(node):
+            skippable = True
         if isinstance(node, Group):
             inside = _OPPOSITE[goal] if node.kind == GroupKind.NOT else goal
             members = tuple(
-                self._grow(member, inside, optional=optional, excusable=excusable)
+                self._grow(member, inside, optional=optional, skippable=skippable)
                 for member in node.members
             )
-            group_plan = NodePlan(node, goal, optional=optional, excusable=excusable)
+            group_plan = NodePlan(node, goal, optional=optional, skippable=skippable)
             return Branch(group_plan, node, members, self._begun)
-        plan = LeafPlan(node, goal, optional=optional, excusable=excusable, once=self._once)
+        plan = LeafPlan(node, goal, optional=optional, skippable=skippable, once=self._once)
         leaf = Leaf(plan, self._begun)
         self.leaves.append(leaf)
         return leaf
@@ -325,8 +326,8 @@ class Tree:
         self._update(leaf)
 
     def expire(self, node: Node) -> None:
-        """Record that the deadline of a node has passed. This excuses or fails the node."""
-        if node.plan.excusable:
+        """Record that the deadline of a node has passed. This skips or fails the node."""
+        if node.plan.skippable:
             for inner in walk(node):
                 inner.overdue = True
                 self._update(inner)
@@ -339,10 +340,10 @@ class Tree:
         before = node.value
         blocked = node.blocks
         node.value = node.evaluate()
-        node.excused = not node.settled and node.has_excuse()
+        node.skipped = not node.settled and node.can_be_skipped()
         if node.value is before and node.blocks == blocked:
             return
-        if node.excused:
+        if node.skipped:
             self.failures += 1
         if isinstance(node, Leaf):
             if node.settled:
@@ -359,7 +360,7 @@ class Tree:
             self._update(node.parent)
 
     def has_failed(self, node: Node) -> bool:
-        """Return True if a node can no longer become ready, and cannot be excused."""
+        """Return True if a node can no longer become ready, and cannot be skipped."""
         return self.failures > 0 and not can_pass(node)
 
     def states(self) -> tuple[State, ...]:
@@ -376,7 +377,7 @@ class Tree:
             ready=node.ready,
             optional=node.plan.optional,
             failed=self.has_failed(node),
-            excused=node.excused,
+            skipped=node.skipped,
             verdict=node.shown(),
             waited=node.checked - self._begun,
             attempts=node.attempts,
@@ -394,7 +395,7 @@ class Tree:
             ready=branch.ready,
             optional=branch.plan.optional,
             failed=self.has_failed(branch),
-            excused=branch.excused,
+            skipped=branch.skipped,
             verdict=group_verdict(branch.group, branch.ready, members),
             waited=max(member.waited for member in members),
             attempts=sum(member.attempts for member in members),

@@ -124,7 +124,7 @@ class RequestRecorder(Recorder):
         # No request can reach us. Count one for those that wait.
         return {0: (blocked_since, self.limits.slow_seconds)}
 
-    def _is_excused(self, began: float, ended: float) -> bool:  # noqa: ARG002
+    def _is_ignored(self, began: float, ended: float) -> bool:  # noqa: ARG002
         # A blocked loop is the application's own fault.
         return False
 

@@ -144,14 +144,14 @@ class Recorder:
     def _counts_as_failure(self, result: Result, began: float, ended: float, slow: float) -> bool:
         if result is Result.REJECTED:
             return True
-        if self._is_excused(began, ended):
+        if self._is_ignored(began, ended):
             return False
         if result is not Result.CANCELLED:
             return True
         has_hung = ended - began > HUNG_SHARE * slow
         return has_hung and not is_usual(began, ended, self._slow.copy(), self.limits)
 
-    def _is_excused(self, began: float, ended: float) -> bool:
+    def _is_ignored(self, began: float, ended: float) -> bool:
         """Return True if a blocked loop may have used up the time of a failed call."""
         return began < self.pulse.resumed and ended < self.pulse.resumed + BLOCKED_SECONDS
 

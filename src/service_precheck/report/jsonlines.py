@@ -157,7 +157,7 @@ def _brief(state: State) -> dict[str, object]:
         "ready": state.ready,
         "optional": state.optional,
         "failed": state.failed and not state.ready,
-        "excused": state.excused,
+        "skipped": state.skipped,
         "cause": state.cause,
         "seen": state.verdict and state.verdict.seen,
         **suffix.location(state),

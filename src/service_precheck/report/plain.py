@@ -74,9 +74,9 @@ class Plain:
             return
         # With `verbose`, `attempted` has already written a line about this verdict. But it writes
         # no line for a group or an expired time limit.
-        if not self.verbose or state.members or state.failed or state.excused:
+        if not self.verbose or state.members or state.failed or state.skipped:
             self._explain([f"{word(state)}: {log_line(state, brief=True)}"], [state])
-        if _urgent_hint(state) or state.cause in URGENT_CAUSES or state.excused:
+        if _urgent_hint(state) or state.cause in URGENT_CAUSES or state.skipped:
             self._lines(*self._hints([state]))
 
     def lasted(self, state: State) -> None:
@@ -105,7 +105,7 @@ class Plain:
             self._lines(f"everything is {passed(states)} {after}, and is checked once more")
             return
         named = blocked[:MAX_NAMED]
-        required = sum(1 for state in states if not (state.optional or state.excused))
+        required = sum(1 for state in states if not (state.optional or state.skipped))
         count = f", {len(blocked)} of {required} not ready" if required > 1 else ""
         lines = [f"still waiting {after}{count}:"]
         lines += [f"  {log_line(state)}" for state in named]

@@ -287,7 +287,7 @@ def _next(state: State) -> str:
     """Return the time until the next attempt in four columns, or `now` during an attempt."""
     if state.ready or state.failed:
         return ""
-    if state.excused and state.verdict is not None and state.verdict.final:
+    if state.skipped and state.verdict is not None and state.verdict.final:
         return ""
     if state.retry_in is None:
         return "now"

@@ -34,9 +34,9 @@ def word(state: State) -> str:
     """Return the state in one word: `ready`, `waiting`, or `failed` if the gate has given up.
 
     Nobody waits for an optional dependency. If it is not ready, the word is `optional`. For an
-    excused dependency, it is `warning`.
+    skipped dependency, it is `warning`.
     """
-    if state.excused:
+    if state.skipped:
         return "warning"
     if state.ready or state.optional:
         return "ready" if state.ready else "optional"
@@ -53,14 +53,14 @@ def reason(state: State) -> str:
     """Return the text of the last verdict. Add the cause if the dependency is not ready."""
     verdict, expired = state.verdict, has_expired(state)
     if verdict is None:
-        return "no answer within its time limit" if expired or state.excused else NO_ANSWER
+        return "no answer within its time limit" if expired or state.skipped else NO_ANSWER
     if state.ready or verdict.cause is None:
         return verdict.seen
     return f"{verdict.seen}{_consequence(state)} [{verdict.cause}]"
 
 
 def _consequence(state: State) -> str:
-    if state.excused:
+    if state.skipped:
         return "; the gate no longer waits for it"
     if has_expired(state):
         return ", and its time limit has passed"
@@ -129,7 +129,7 @@ def sentence(outcome: Outcome) -> str:
     if not outcome.states:
         return "open: no target was given"
     if outcome.started_without:
-        return f"open {took}: {_result_with_excuses(outcome)}"
+        return f"open {took}: {_result_with_skips(outcome)}"
     if outcome.ready:
         return f"open {took}: {_result(outcome.states)}"
     blocked = blocking(outcome.states)
@@ -145,10 +145,10 @@ def sentence(outcome: Outcome) -> str:
 
 def passed(states: tuple[State, ...]) -> str:
     """Return the words for dependencies of which none blocks."""
-    return "ready or excused" if any(state.excused for state in states) else "ready"
+    return "ready or skipped" if any(state.skipped for state in states) else "ready"
 
 
-def _result_with_excuses(outcome: Outcome) -> str:
+def _result_with_skips(outcome: Outcome) -> str:
     """Name the missing dependencies. Of a group that is partly there, name the missing members."""
     missing = []
     for state in outcome.started_without:

@@ -107,13 +107,13 @@ def leaves(node: Node) -> Iterator[Target]:
             yield from leaves(member)
 
 
-def excusable_leaves(node: Node) -> Iterator[Target]:
+def skippable_leaves(node: Node) -> Iterator[Target]:
     """Yield the targets that have `#on-timeout=start`, or are in a group that has it."""
     if may_start_without(node):
         yield from leaves(node)
     elif isinstance(node, Group):
         for member in node.members:
-            yield from excusable_leaves(member)
+            yield from skippable_leaves(member)
 
 
 def map_leaves(node: Node, change: Callable[[Target], Target]) -> Node:

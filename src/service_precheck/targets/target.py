@@ -278,7 +278,7 @@ class Target:
     apart: the options that distinguish this target from others with the same address.
     secrets: the secrets in the target's text. Those in its login and query are added.
     notes: sentences for the start of the log.
-    unusable: the problem with a variable, if `#on-timeout=start` excuses it. Such a target has no
+    unusable: the problem with a variable, if `#on-timeout=start` skips it. Such a target has no
         address, and its probe only reports this problem.
     """
 

@@ -79,16 +79,16 @@ class Project:
         return Group(GroupKind.ALL, len(self.targets), tuple(self.targets))
 
 
-def read_project(*, excuses: bool = False) -> Project:
+def read_project(*, allows_skipping: bool = False) -> Project:
     """Read the settings, without using the network. Raises OperatorError.
 
-    `excuses` is as in `parse_all`, for the targets that the user has written.
+    `allows_skipping` is as in `parse_all`, for the targets that the user has written.
     """
     project = Project(config := _read_config())
     listed = enumerate(config.get("targets", ()))
     texts = [(text, f'PRECHECK["targets"][{index}]') for index, text in listed]
     texts += lines(os.environ.get(TARGETS_VARIABLE, ""), TARGETS_VARIABLE)
-    own = parse_all(texts, os.environ, excuses=excuses)
+    own = parse_all(texts, os.environ, allows_skipping=allows_skipping)
     replaced = {target.name for target in own.members}
     backends = [backend for backend in _backends() if backend.name not in replaced]
     for key in ("options", "skip"):

@@ -47,7 +47,7 @@ def wait_once(
     places = {text: f"target {number} of {source}" for number, text in enumerate(texts, 1)}
     try:
         seconds = cast("float", DURATION.read(timeout))
-        nodes = parse_all(places.items(), os.environ, excuses=True).members
+        nodes = parse_all(places.items(), os.environ, allows_skipping=True).members
     except OperatorError as error:
         raise UsageError(str(error)) from None
     except Wrong as error:

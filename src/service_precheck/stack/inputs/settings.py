@@ -176,7 +176,7 @@ class _Reader:
                 parse_all([(f"host:1{timeout}{option}", source)], probed=False)
             # With these options, the parser reports only the errors that no value can correct.
             checked = f"{_TIMEOUT_OPTION.sub('', text)}#timeout=1#on-timeout=start"
-        root = parse_all([(checked, source)], probed=False, excuses=True)
+        root = parse_all([(checked, source)], probed=False, allows_skipping=True)
         hosts = frozenset(leaf.host for leaf in leaves(root) if leaf.port)
         return WrittenTarget(text, hosts, source)
 

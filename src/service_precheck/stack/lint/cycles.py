@@ -15,7 +15,7 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import PROBES, Where, Workload
 from service_precheck.stack.model.routing.localhost import late_listener
 from service_precheck.stack.model.start.startup import Link, Startup
-from service_precheck.targets.groups import excusable_leaves
+from service_precheck.targets.groups import skippable_leaves
 
 from .findings import Finding, Level, Rule, short_form
 
@@ -35,7 +35,7 @@ def check_local(workload: Workload, stack: Stack) -> Iterator[Finding]:
         if target.host not in LOCAL or target.flag("optional"):
             continue
         if late := late_listener(workload, wait.container, target.port):
-            is_deadlock = late.is_known and target not in excusable_leaves(wait.node)
+            is_deadlock = late.is_known and target not in skippable_leaves(wait.node)
             level = Level.ERROR if is_deadlock else Level.WARNING
             yield Finding(level, Rule.CYCLE, workload, late.problem, late.remedy)
 

@@ -39,7 +39,7 @@ def parse_all(
     *,
     probed: bool = True,
     elsewhere: bool = False,
-    excuses: bool = False,
+    allows_skipping: bool = False,
     allows_exec: bool = True,
 ) -> Group:
     """Return `all(...)` of the targets in `texts`. Raises OperatorError for all invalid texts.
@@ -49,10 +49,10 @@ def parse_all(
     with their passwords must be set there, too, and libpq's variables apply. The files that
     options name must then be valid, unless the probes run `elsewhere`.
 
-    With `excuses`, a missing or unusable value is not a mistake under `#on-timeout=start`. See
-    `Target.unusable`. Without `allows_exec`, no target may run a program.
+    With `allows_skipping`, a missing or unusable value is not a mistake under `#on-timeout=start`.
+    See `Target.unusable`. Without `allows_exec`, no target may run a program.
     """
-    read = _read_with_excuses if excuses else _read_argument
+    read = _read_with_skips if allows_skipping else _read_argument
     members: list[Node] = []
     mistakes: list[Mistake] = []
     for text, place in texts:
@@ -77,8 +77,8 @@ def parse_all(
     return Group(GroupKind.ALL, len(members), _with_distinct_names(members))
 
 
-def _read_with_excuses(argument: str, environment: Mapping[str, str], *, probed: bool) -> Node:
-    """Like `_read_argument`, but let `#on-timeout=start` excuse the values of variables."""
+def _read_with_skips(argument: str, environment: Mapping[str, str], *, probed: bool) -> Node:
+    """Like `_read_argument`, but let `#on-timeout=start` skip the values of variables."""
     read = partial(_read_argument, probed=probed)
     try:
         return read(argument, environment)
@@ -89,9 +89,9 @@ def _read_with_excuses(argument: str, environment: Mapping[str, str], *, probed:
             raise
         if not argument.strip().isprintable():
             raise
-    from .unusable import ExcusingReader  # noqa: PLC0415 valid targets do not need it
+    from .unusable import SkippingReader  # noqa: PLC0415 valid targets do not need it
 
-    reader = ExcusingReader(environment, read, partial(_read_argument, probed=False))
+    reader = SkippingReader(environment, read, partial(_read_argument, probed=False))
     return reader.read(argument.strip())
 
 

@@ -16,8 +16,8 @@ from service_precheck.targets.groups import (
     GROUP_OPTIONS,
     GROUP_START,
     Node,
-    excusable_leaves,
     leaves,
+    skippable_leaves,
 )
 from service_precheck.targets.masking import mask
 from service_precheck.targets.problems import Problem, Rejected
@@ -41,7 +41,7 @@ def _fail(target: Target, _: Attempt) -> Verdict:
 _SCHEME = Scheme("unusable", Form.OBJECT, _fail, proves="", not_proves="", example="", gone=NOBODY)
 
 
-class ExcusingReader:
+class SkippingReader:
     """Reads one text that `read` has rejected. `read_unprobed` needs no passwords."""
 
     def __init__(self, environment: Mapping[str, str], read: Read, read_unprobed: Read) -> None:
@@ -52,14 +52,14 @@ class ExcusingReader:
         self._rejections: dict[str, Rejected] = {}
 
     def read(self, text: str) -> Node:
-        """Return the tree of a text. Raises Rejected for a mistake that is not excused."""
+        """Return the tree of a text. Raises Rejected for a mistake that is not skipped."""
         if GROUP_START.match(text):
             node = GroupReader(text, self._read_target, self._expand).read()
         else:
             node = self._read_target(text)
-        excusable = list(excusable_leaves(node))
+        skippable = list(skippable_leaves(node))
         for target in leaves(node):
-            if target.unusable and target not in excusable:
+            if target.unusable and target not in skippable:
                 raise self._rejections[target.path]
         return node
 

@@ -144,17 +144,17 @@ def test_other_programs() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("option", ["--output=plain", "-v", "--output=json"])
-def test_excused_target(option: str) -> None:
-    """An excused target no longer blocks, but `why` does not call it ready."""
+def test_skipped_target(option: str) -> None:
+    """A skipped target no longer blocks, but `why` does not call it ready."""
     done = run(f"127.0.0.1:{free_port()}#name=api:80#timeout=200ms#on-timeout=start", option)
     log = done.stdout + done.stderr
-    assert gate_log.read(log) == [GateLine("api:80", is_excused=True)]
+    assert gate_log.read(log) == [GateLine("api:80", is_skipped=True)]
     found = ask(with_log(waiting_for_api("api:80: no [refused]"), "web", log), "web")
     assert "starts without api:80" in found.steps
 
 
-def test_excused_member() -> None:
-    """An excused member does not satisfy `any(...)`, so `why` follows the other one."""
+def test_skipped_member() -> None:
+    """A skipped member does not satisfy `any(...)`, so `why` follows the other one."""
     snapshot = waiting_for_api("any(old:80#timeout=1s#on-timeout=start, api:80): no [too-few]")
     log = f"{TIME} waiting: api:80: no [refused]\n{TIME} warning: old:80: no [refused]\n"
     expect(with_log(snapshot, "web", log), "web", API_REFUSES)

@@ -36,7 +36,7 @@ def _rejections(found: GateCall, workload: Workload) -> Iterator[Finding]:
         if mistake.given:
             problem += f" ({mistake.given!r})"
         yield Finding(Level.ERROR, Rule.TARGET, workload, problem, mistake.right)
-    for mistake in found.excused:
+    for mistake in found.skipped:
         problem = f"the gate will start without a target: {mistake.wrong}"
         yield Finding(Level.WARNING, Rule.TARGET, workload, problem, mistake.right)
 

@@ -12,7 +12,7 @@ from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.needs.waits import targets_of
 from service_precheck.stack.shell.script import SHELLS
 from service_precheck.system.extras import FULL_IMAGE, Images
-from service_precheck.targets.groups import excusable_leaves
+from service_precheck.targets.groups import skippable_leaves
 
 # Another name, or a tag such as `1.0-psql`, may belong to an image with more programs.
 _OWN_IMAGE = re.compile(
@@ -69,7 +69,7 @@ def _needed_programs(found: GateCall, words: list[str]) -> Iterator[str]:
         if node.option("optional"):
             continue
         for target in targets_of(node):
-            if target.scheme.name == "exec" and target not in excusable_leaves(node):
+            if target.scheme.name == "exec" and target not in skippable_leaves(node):
                 yield target.path
     # If the arguments are those of another tool, the word after `--` may be a second waiter.
     if "--" in words[:-1] and not found.mistakes:

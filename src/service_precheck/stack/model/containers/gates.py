@@ -53,7 +53,7 @@ class GateCall:
 
     `unknown` contains the variables in its targets that may be set, but whose values are unknown.
     `partial` contains the targets with such variables whose hosts and ports are known anyway.
-    `excused` contains the problems with variables that `#on-timeout=start` turns into warnings.
+    `skipped` contains the problems with variables that `#on-timeout=start` turns into warnings.
     `hidden_urls` contains each target like `env(URL)#column=...` whose variable is unknown, after
     the name of this variable. Only its options are real.
     """
@@ -63,7 +63,7 @@ class GateCall:
     mistakes: tuple[Mistake, ...]
     unknown: tuple[str, ...]
     partial: tuple[Node, ...]
-    excused: tuple[Mistake, ...] = ()
+    skipped: tuple[Mistake, ...] = ()
     hidden_urls: tuple[tuple[str, Target], ...] = ()
 
     @property
@@ -226,15 +226,15 @@ class _Reader:
         mistakes += rejections
         made_up = self._with_made_up_values(unknown)
         mistakes += [found for found in self._unset_variables(made_up) if found not in mistakes]
-        excused = tuple(found for found in mistakes if self._is_excused(found, made_up))
-        mistakes = [found for found in mistakes if found not in excused]
+        skipped = tuple(found for found in mistakes if self._is_skipped(found, made_up))
+        mistakes = [found for found in mistakes if found not in skipped]
         shown = self._with_common_cause(mistakes)
         if shown != mistakes:
             return GateCall(options, (), tuple(shown), unknown, ())
         if rejections:
             targets = _valid(known, self._values)
         urls = tuple(self._hidden_urls(unknown, made_up))
-        return GateCall(options, targets, tuple(mistakes), unknown, tuple(partial), excused, urls)
+        return GateCall(options, targets, tuple(mistakes), unknown, tuple(partial), skipped, urls)
 
     def _hidden_urls(
         self, unknown: tuple[str, ...], made_up: dict[str, str]
@@ -271,10 +271,10 @@ class _Reader:
             made_up["HOME"] = os.devnull
         return made_up
 
-    def _is_excused(self, mistake: Mistake, made_up: dict[str, str]) -> bool:
+    def _is_skipped(self, mistake: Mistake, made_up: dict[str, str]) -> bool:
         """Return True if the gate would accept the target with this mistake, and only warn."""
         entries = [(text, place) for text, place in self._entries if place == mistake.place]
-        targets, _ = _parse(entries, made_up, probed=True, excuses=True)
+        targets, _ = _parse(entries, made_up, probed=True, allows_skipping=True)
         return any(leaf.unusable for node in targets for leaf in leaves(node))
 
     def _unset_variables(self, made_up: dict[str, str]) -> list[Mistake]:
@@ -319,13 +319,18 @@ def _parse(
     values: Mapping[str, str] | None,
     *,
     probed: bool = False,
-    excuses: bool = False,
+    allows_skipping: bool = False,
     allows_exec: bool = True,
 ) -> tuple[tuple[Node, ...], tuple[Mistake, ...]]:
     """Return either the targets, or the mistakes in them."""
     try:
         root = parse_all(
-            entries, values, probed=probed, elsewhere=True, excuses=excuses, allows_exec=allows_exec
+            entries,
+            values,
+            probed=probed,
+            elsewhere=True,
+            allows_skipping=allows_skipping,
+            allows_exec=allows_exec,
         )
     except OperatorError as error:
         return (), error.mistakes

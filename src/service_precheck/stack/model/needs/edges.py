@@ -14,7 +14,7 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.targets.groups import excusable_leaves
+from service_precheck.targets.groups import skippable_leaves
 from service_precheck.targets.target import Target
 
 from .addresses import addresses
@@ -79,7 +79,7 @@ def wait_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
     """Yield the targets of a workload's gates, wait loops and probes, also the optional ones."""
     for wait in waits(workload, stack):
         without_alternative = set(targets_of(wait.node))
-        limited = set(excusable_leaves(wait.node))
+        limited = set(skippable_leaves(wait.node))
         for target, is_required in wanted_targets(wait.node):
             if target.scheme.name == "kube":
                 address = target.address().removeprefix("kube://")

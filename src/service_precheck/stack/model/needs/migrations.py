@@ -16,7 +16,7 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.targets.groups import Node, excusable_leaves
+from service_precheck.targets.groups import Node, skippable_leaves
 from service_precheck.targets.target import Target
 
 from .edges import address_edges
@@ -90,7 +90,7 @@ def _schema_waits(client: Workload, stack: Stack) -> Iterator[tuple[ContainerWai
 def _blocks_until_migrated(target: Target, group: Node) -> bool:
     if target.flag("optional") or group.option("optional"):
         return False
-    return waits_for_schema(target) and target not in excusable_leaves(group)
+    return waits_for_schema(target) and target not in skippable_leaves(group)
 
 
 def _database_in(variable: str, container: ResolvedContainer) -> _Database:

@@ -31,7 +31,7 @@ from service_precheck.stack.model.producers.creators import may_appear
 from service_precheck.stack.model.routing.faults import NoSuchPod, OtherServiceName, ServiceFault
 from service_precheck.stack.model.routing.route import Outside, Route, route
 from service_precheck.stack.model.routing.selectors import ALL_NAMESPACES, selected, servers
-from service_precheck.targets.groups import Node, excusable_leaves, may_start_without
+from service_precheck.targets.groups import Node, may_start_without, skippable_leaves
 from service_precheck.targets.target import Target
 
 from .membership import health_checks, release_of
@@ -232,11 +232,11 @@ class Startup:
                     self._needs[address].append(Need([earlier], reason=order))
 
     def _to_pass(self, node: Node, wait: ContainerWait, workload: Workload) -> Need:
-        """Return what a target or a group needs to be ready, or excused by `#on-timeout=start`."""
+        """Return what a target or a group needs to be ready, or skipped by `#on-timeout=start`."""
         if may_start_without(node):
             return _MET
         ready = self._of_node(node, wait, workload)
-        if isinstance(node, Target) or not any(excusable_leaves(node)):
+        if isinstance(node, Target) or not any(skippable_leaves(node)):
             return ready
         members = [self._to_pass(member, wait, workload) for member in node.members]
         return Need([Need(members, len(members)), ready])

@@ -1,7 +1,7 @@
 """Write targets for the addresses that only the running pod knows.
 
 They are in encrypted or external Secrets, or contain variables of Flux. The gate gets the same
-variable. If its value turns out to be unusable, `#on-timeout=start` excuses the target at once.
+variable. If its value turns out to be unusable, `#on-timeout=start` skips the target at once.
 
 | module | what it knows |
 |---|---|

@@ -149,10 +149,10 @@ def _suggestion(address: HiddenAddress, decisions: Decisions) -> Suggestion:
         suggestion.reason = checks
         return suggestion
     if suggestion.decision.is_wanted and address.meaning is Meaning.ADDRESS and len(checks) > 1:
-        # Only a timeout excuses the alternatives that do not fit the value.
+        # Only a timeout skips the alternatives that do not fit the value.
         suggestion.reason = Reason.UNKNOWN_FORM
         return suggestion
-    suggestion.checks = {check.target: check for check in checks if _is_excusable(check.target)}
+    suggestion.checks = {check.target: check for check in checks if _is_skippable(check.target)}
     if not suggestion.checks:
         suggestion.reason = Reason.UNKNOWN_ADDRESS
     return suggestion
@@ -173,10 +173,12 @@ def _checks(address: HiddenAddress, server: Server) -> list[TargetCheck] | Reaso
     return [check]
 
 
-def _is_excusable(target: str) -> bool:
+def _is_skippable(target: str) -> bool:
     """Return False if the gate would reject a target's own text, such as the name of a variable."""
     try:
-        parse_all([(f"{target}#timeout=1#on-timeout=start", "")], probed=False, excuses=True)
+        parse_all(
+            [(f"{target}#timeout=1#on-timeout=start", "")], probed=False, allows_skipping=True
+        )
     except OperatorError:
         return False
     return True

@@ -22,7 +22,7 @@ _TIME = r"\d{4}-\d\d-\d\dT[\d:]{8}Z "
 # Reminders and the last message indent their lines.
 _BLOCKING = re.compile(rf"{_TIME}(?:waiting: |failed: |  +)(.+)")
 _NOT_BLOCKING = re.compile(rf"{_TIME}(?:ready|optional): (.+)")
-_EXCUSED = re.compile(rf"{_TIME}warning: (.+)")
+_SKIPPED = re.compile(rf"{_TIME}warning: (.+)")
 _DOWN = re.compile(rf"{_TIME}down: (.+)")
 _NOT_DOWN = re.compile(rf"{_TIME}(?:up|doubtful|degraded|unknown): (.+)")
 # Only version 0.2.0 writes a whole reminder in one line, so these words can no longer change.
@@ -39,7 +39,7 @@ class GateLine:
     quote: the gate's sentence. Never decide anything on it, because any release may reword it.
     host: `HOST[:PORT]`, with commas between several; "" if there is none; None without the field.
     ip: the address to which the gate has resolved the first host, or "" if it is unknown.
-    is_excused: True if the dependency is not ready, but `#on-timeout=start` has ended the wait.
+    is_skipped: True if the dependency is not ready, but `#on-timeout=start` has ended the wait.
     """
 
     name: str
@@ -47,7 +47,7 @@ class GateLine:
     quote: str = ""
     host: str | None = None
     ip: str = ""
-    is_excused: bool = False
+    is_skipped: bool = False
 
     @property
     def has_unknown_cause(self) -> bool:
@@ -84,7 +84,7 @@ class _JsonState(Fields, frozen=True):
     name: str = ""
     ready: bool | None = None
     optional: bool = False
-    excused: bool = False
+    skipped: bool = False
     cause: str = ""
     seen: str = ""
     host: str | None = None
@@ -135,8 +135,8 @@ def _of_gate(row: str) -> Iterator[GateLine]:
         yield from _blocking(found[1])
     elif found := _NOT_BLOCKING.match(row):
         yield _not_blocking(found[1])
-    elif found := _EXCUSED.match(row):
-        yield replace(_not_blocking(found[1]), is_excused=True)
+    elif found := _SKIPPED.match(row):
+        yield replace(_not_blocking(found[1]), is_skipped=True)
     elif found := _OLD_REMINDER.match(row):
         for words in _OLD_SEPARATOR.split(found[1]):
             yield from _blocking(words)
@@ -197,7 +197,7 @@ def _of_event(row: str) -> Iterator[GateLine]:
 
 
 def _of_state(state: _JsonState) -> Iterator[GateLine]:
-    if state.ready or state.optional or state.excused:
-        yield GateLine(state.name, is_excused=state.excused)
+    if state.ready or state.optional or state.skipped:
+        yield GateLine(state.name, is_skipped=state.skipped)
     elif re.fullmatch(suffix.WORD, state.cause):
         yield GateLine(state.name, state.cause, state.seen, state.host, state.ip)

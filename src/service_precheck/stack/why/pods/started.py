@@ -186,14 +186,14 @@ class StartedContainer(ContainerExplainer):
         cause = self._cause(Trouble.STARTING, sentence, command=f"{self._logs} --follow")
         return self._step(f"has run for {duration(self._runs)}{self._which}", cause)
 
-    def opened(self, excused: list[str]) -> Step:
+    def opened(self, skipped: list[str]) -> Step:
         """Explain that a gate has opened, perhaps without some targets, but still seems to run."""
         command = self._kubectl("get pods --watch")
         cause = self._cause(
             Trouble.STARTING, f"the gate of {self._name} is opening", command=command
         )
-        if excused:
-            return self._step(f"starts without {first_few(excused)}{self._which}", cause)
+        if skipped:
+            return self._step(f"starts without {first_few(skipped)}{self._which}", cause)
         return self._step(f"has found its dependencies ready{self._which}", cause)
 
     def mistakes(self, lines: list[str]) -> Step:

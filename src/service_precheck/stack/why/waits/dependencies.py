@@ -131,8 +131,8 @@ class Dependencies:
     def _group(self, group: Group, line: GateLine | None) -> list[Step]:
         if group.kind == "not":
             return self.reported(line)
-        # An excused member neither blocks the group, nor counts as ready.
-        awaited = [member for member in group.members if not self._is_excused(member)]
+        # A skipped member neither blocks the group, nor counts as ready.
+        awaited = [member for member in group.members if not self._is_skipped(member)]
         steps_by_member = [self.follow(member) for member in awaited]
         unblocked = steps_by_member.count([])
         if unblocked >= min(group.need, len(awaited)):
@@ -142,9 +142,9 @@ class Dependencies:
             return steps
         return [self._as_choice_in(group, step) for step in steps]
 
-    def _is_excused(self, node: Node) -> bool:
+    def _is_skipped(self, node: Node) -> bool:
         line = self._line_about(node.name)
-        return line is not None and line.is_excused
+        return line is not None and line.is_skipped
 
     def _as_choice_in(self, group: Group, step: Step) -> Step:
         text = self._words.format(f"{step.target} in {group.kind}(...)")

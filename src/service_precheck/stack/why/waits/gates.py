@@ -111,8 +111,8 @@ def _without_blockers(
     if _has_command(container):
         return []
     # The status of the pod is a few seconds older than the log.
-    excused = [line for line in lines if line.is_excused]
-    return [started.opened([without_values(line.name) for line in excused])]
+    skipped = [line for line in lines if line.is_skipped]
+    return [started.opened([without_values(line.name) for line in skipped])]
 
 
 def _has_command(container: LiveContainer) -> bool:

@@ -67,7 +67,7 @@ def _wait(options: Mapping[str, Any]) -> ExitStatus:
         if parsed.mistakes:
             raise OperatorError(tuple(parsed.mistakes))
         require_known([options["database"]], list(connections), "--database")
-        project = read_project(excuses=True)
+        project = read_project(allows_skipping=True)
     except OperatorError as error:
         return gate.report_mistakes(error, parsed.options)
     for note in project.notes:
