@@ -88,7 +88,7 @@ def test_the_gate_opens_when_the_webhook_admits(
         certificate = authority.issue("127.0.0.1")
         words = map(str, (webhook.__file__, port, certificate.chain, certificate.key, loaded))
         with Daemon(*namespace.cluster.inside(sys.executable, *words)):
-            # An attempt after the first denial shows that the gate is still closed.
+            # An attempt after the first negative answer shows that the gate is still closed.
             until(lambda: log().count("returned 409") > 2, "further attempts")
             loaded.touch()
             namespace.kubectl("wait", "pod/gate", SUCCEEDED, "--timeout=120s")

@@ -20,7 +20,7 @@ from service_precheck.net.dns.message import Answer
 from service_precheck.system import clock
 from service_precheck.targets.target import Target
 from tests.engine.simulated import Simulation
-from tests.net.dns.simulated import ROUND_TRIP, Clock, Zone, denial, found, make_resolver
+from tests.net.dns.simulated import ROUND_TRIP, Clock, Zone, found, make_resolver, negative_answer
 
 # The pause between two queries for the same name.
 SPACING = 0.025
@@ -51,7 +51,7 @@ class Names(Simulation):
         self.now += duration
 
     def _answer(self, name: str, _rtype: int, now: float) -> Answer:
-        return found(name) if now - self.begun >= self.appears else denial(None)
+        return found(name) if now - self.begun >= self.appears else negative_answer(None)
 
     def _probe(self, target: Target, attempt: Attempt) -> Verdict:
         types = (message.A, message.AAAA)
@@ -72,7 +72,7 @@ def wait(monkeypatch: pytest.MonkeyPatch, appears: float, seed: int, *targets: s
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("appears", [0.7, 3.0, 20.0, 120.0])
-def test_targets_with_the_same_name_share_denials(
+def test_targets_with_the_same_name_share_negative_answers(
     monkeypatch: pytest.MonkeyPatch, appears: float, seed: int
 ) -> None:
     """Three targets with the same name need hardly more queries than one.
@@ -92,7 +92,7 @@ def test_targets_with_the_same_name_share_denials(
 
 
 def test_only_a_new_look_up_proves_that_a_target_is_gone() -> None:
-    """Below `not`, an attempt uses no earlier look-up, neither a denial nor an address."""
+    """Below `not`, an attempt uses no earlier look-up, neither a negative answer nor an address."""
     allowed: dict[str, list[bool]] = {}
 
     class Fields(Simulation):

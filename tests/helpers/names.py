@@ -37,10 +37,10 @@ the server uses the most specific one.
 
 If a script has several replies, each query gets the next one. The last one repeats.
 
-The server can also act like a cache. With `dns.caches = 1`, it remembers each denial for
+The server can also act like a cache. With `dns.caches = 1`, it remembers each negative answer for
 `dns.negative_ttl` seconds, and counts the TTL down in whole seconds. If you add the missing record,
-the server hides it until the denial expires. With `dns.caches = 3`, there are three caches behind
-one address, and queries reach them in turn.
+the server hides it until the negative answer expires. With `dns.caches = 3`, there are three caches
+behind one address, and queries reach them in turn.
 
 `dns.queries` lists every `Query` in order. `dns.malformed` lists every packet that is not a query.
 """

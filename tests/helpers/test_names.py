@@ -185,9 +185,9 @@ def test_closing_a_tcp_connection(names: ScriptedDNS) -> None:
 
 
 def test_one_cache(names: ScriptedDNS) -> None:
-    """When the server acts as one cache, it hides a new record until the cached denial expires.
+    """When the server acts as one cache, it hides a new record until the cached negative answer expires.
 
-    Until then, the denial's TTL counts down.
+    Until then, the negative answer's TTL counts down.
     """
     names.caches = 1
     names.negative_ttl = 1
@@ -205,7 +205,7 @@ def test_one_cache(names: ScriptedDNS) -> None:
 def test_several_caches(names: ScriptedDNS) -> None:
     """When the server acts as two caches, they answer queries in turn.
 
-    Each cache has its own TTL for a denial.
+    Each cache has its own TTL for a negative answer.
     """
     names.caches = 2
     names.negative_ttl = 100

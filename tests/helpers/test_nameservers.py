@@ -48,7 +48,7 @@ def test_an_authoritative_server(enter: Enter, kind: type[Authoritative]) -> Non
 
 
 def test_dnsmasq(enter: Enter) -> None:
-    """dnsmasq sends denials without an SOA record, and reads new names from its hosts file."""
+    """dnsmasq sends negative answers without an SOA record, and reads new names from its hosts file."""
     server = enter(Dnsmasq("example"))
     missing = server.ask("db.example")
     assert (missing.rcode(), missing.authority) == (dns.rcode.NXDOMAIN, [])
@@ -79,8 +79,8 @@ def test_knot_counts_types(enter: Enter) -> None:
     assert (server.count_type("A"), server.count_type("AAAA")) == (2, 1)
 
 
-def test_unbound_caches_denials(enter: Enter, names: ScriptedDNS) -> None:
-    """Unbound repeats a cached denial and counts its TTL down.
+def test_unbound_caches_negative_answers(enter: Enter, names: ScriptedDNS) -> None:
+    """Unbound repeats a cached negative answer and counts its TTL down.
 
     When the TTL has passed, it sends the next query to its upstream server.
     """
@@ -110,8 +110,8 @@ def test_dnsmasq_forwards_and_caches(enter: Enter, names: ScriptedDNS) -> None:
     assert names.count("x.example") == 0
 
 
-def test_coredns_caches_denials(enter: Enter) -> None:
-    """CoreDNS keeps denying a new name until the cached denial expires."""
+def test_coredns_caches_negative_answers(enter: Enter) -> None:
+    """CoreDNS keeps denying a new name until the cached negative answer expires."""
     server = enter(CoreDNS("example", cache=30, negative_ttl=30))
     assert server.ask("a.example").rcode() == dns.rcode.NXDOMAIN
     server.add("a.example", "A", "192.0.2.1")

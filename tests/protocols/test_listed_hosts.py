@@ -19,7 +19,7 @@ from tests.helpers.fixtures import Enter
 from tests.helpers.names import Reply, ScriptedDNS
 from tests.helpers.process import Gate
 from tests.helpers.sockets import Behaviour, Server, answer, hang
-from tests.net.dns.simulated import Clock, Set, Zone, denial, make_resolver
+from tests.net.dns.simulated import Clock, Set, Zone, make_resolver, negative_answer
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")
 
@@ -107,7 +107,7 @@ def test_listed_names_do_not_fill_the_memory(monkeypatch: pytest.MonkeyPatch) ->
     The resolver remembers only the last ones, but never forgets the names in the targets.
     """
     clock = Clock(monkeypatch)
-    zone = Zone(clock, lambda *_: denial(None))
+    zone = Zone(clock, lambda *_: negative_answer(None))
     resolver = make_resolver(zone, *SEARCH)
 
     def look_up(name: str, listed: bool) -> None:

@@ -109,7 +109,8 @@ class Attempt:
     def share(self, left: int) -> Attempt:
         """Divide the remaining time by `left`, and return a new attempt with this time limit.
 
-        It has no `since`, because a verdict on several hosts does not show how old each denial is.
+        It has no `since`, because a verdict on several hosts does not show how old each negative
+        answer is.
         """
         now = clock.monotonic()
         return Attempt(

@@ -2,8 +2,8 @@
 
 `Clock` replaces `net.monotonic` and `net.sleep`. `Zone` replaces the DNS servers: it records each
 query, and a function of the test returns the answer. `wait` polls a name as the gate does. `Cache`
-remembers a denial like a caching DNS server. Real servers round the remaining lifetime in different
-ways, and `Cache` can imitate each of them.
+remembers a negative answer like a caching DNS server. Real servers round the remaining lifetime in
+different ways, and `Cache` can imitate each of them.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ class Set(Files):
         return self.set
 
 
-def denial(ttl: int | None, rcode: int = message.NXDOMAIN) -> Answer:
+def negative_answer(ttl: int | None, rcode: int = message.NXDOMAIN) -> Answer:
     soa = () if ttl is None else (Record("example", message.SOA, ttl, "", 1 << 30),)
     return Answer(rcode, False, (), soa)
 
@@ -135,7 +135,7 @@ def wait(
 
 
 class Cache:
-    """A DNS cache that can store one denial. `style` selects how it rounds the denial's remaining
+    """A DNS cache that can store one negative answer. `style` selects how it rounds the negative answer's remaining
     lifetime. `phase` shifts the moments at which its clock ticks."""
 
     def __init__(
@@ -154,7 +154,7 @@ class Cache:
         return math.floor(at + self.phase)
 
     def expires(self) -> float:
-        """Return the time at which the cache drops its denial."""
+        """Return the time at which the cache drops its negative answer."""
         assert self.stored is not None
         if self.style == "seconds":
             return self._second(self.stored) + self.ttl - self.phase
@@ -163,7 +163,7 @@ class Cache:
         return self.stored + self.ttl
 
     def left(self, now: float) -> int:
-        """Return the denial's remaining lifetime, as the cache reports it."""
+        """Return the negative answer's remaining lifetime, as the cache reports it."""
         assert self.stored is not None
         if self.style in ("seconds", "seconds and one"):
             return self._second(self.stored) + self.ttl - self._second(now)
@@ -177,6 +177,6 @@ class Cache:
             if self.authority(now):
                 return found(name)
             self.stored = now
-        return denial(self.left(now))
+        return negative_answer(self.left(now))
 
     STYLES = ("down", "up", "nearest", "seconds", "seconds and one")

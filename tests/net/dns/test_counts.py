@@ -11,17 +11,17 @@ import pytest
 
 from service_precheck.net.dns import message
 from service_precheck.net.dns.message import Answer
-from tests.net.dns.simulated import Clock, Wait, Zone, denial, found, make_resolver, wait
+from tests.net.dns.simulated import Clock, Wait, Zone, found, make_resolver, negative_answer, wait
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local", "corp.example")
 
 
 def missing(_name: str, _rtype: int, _now: float) -> Answer:
-    """Return a denial with a constant lifetime.
+    """Return a negative answer with a constant lifetime.
 
-    Authoritative servers send such denials, and so does CoreDNS without its cache.
+    Authoritative servers send such negative answers, and so does CoreDNS without its cache.
     """
-    return denial(30)
+    return negative_answer(30)
 
 
 def per_poll(result: Wait, zone: Zone) -> float:
@@ -39,7 +39,7 @@ def test_a_missing_name_costs_one_or_two_queries_per_poll(
     search domains. All queries are for IPv4 addresses: a name that does not exist has no IPv6
     addresses either."""
     clock = Clock(monkeypatch)
-    zone = Zone(clock, lambda *_: denial(ttl))
+    zone = Zone(clock, lambda *_: negative_answer(ttl))
     result = wait(clock, make_resolver(zone, *SEARCH), name, 60, draw=draw)
     assert len(result.polls) > 150
     assert per_poll(result, zone) <= limit
@@ -51,7 +51,7 @@ def test_there_is_a_pause_between_queries(monkeypatch: pytest.MonkeyPatch, name:
     """Two queries for the same target are at least 25 ms apart, even when one poll tries all
     names."""
     clock = Clock(monkeypatch)
-    zone = Zone(clock, lambda *_: denial(None, message.NOERROR))
+    zone = Zone(clock, lambda *_: negative_answer(None, message.NOERROR))
     wait(clock, make_resolver(zone, *SEARCH), name, 40)
     times = [query.at for query in zone.queries]
     assert min(b - a for a, b in itertools.pairwise(times)) >= 0.025 - 1e-9
@@ -64,7 +64,7 @@ def test_only_some_polls_try_all_names(monkeypatch: pytest.MonkeyPatch) -> None:
     After 30 s, a poll tries the other names again.
     """
     clock = Clock(monkeypatch)
-    zone = Zone(clock, lambda *_: denial(None))
+    zone = Zone(clock, lambda *_: negative_answer(None))
     resolver = make_resolver(zone, *SEARCH)
     wait(clock, resolver, "db-0.db.shop", 0.001)
     likely = "db-0.db.shop.svc.cluster.local"
@@ -87,7 +87,7 @@ def test_only_some_polls_try_all_names(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_name_without_ipv4_addresses_costs_two_queries(monkeypatch: pytest.MonkeyPatch) -> None:
     """If a name has no IPv4 addresses, the resolver sends a second query for IPv6 addresses."""
     clock = Clock(monkeypatch)
-    zone = Zone(clock, lambda *_: denial(None, message.NOERROR))
+    zone = Zone(clock, lambda *_: negative_answer(None, message.NOERROR))
     wait(clock, make_resolver(zone), "db.", 0.001)
     assert [(query.name, query.rtype) for query in zone.queries] == [("db", "A"), ("db", "AAAA")]
 
@@ -99,7 +99,7 @@ def test_a_name_that_resolves_costs_one_query(monkeypatch: pytest.MonkeyPatch) -
         clock = Clock(monkeypatch)
 
         def answer(name: str, rtype: int, now: float, real: str = real) -> Answer:
-            return found(name) if name == real and rtype == message.A else denial(30)
+            return found(name) if name == real and rtype == message.A else negative_answer(30)
 
         zone = Zone(clock, answer)
         resolver = make_resolver(zone, *SEARCH)
@@ -117,7 +117,7 @@ def test_the_loss_of_a_name_starts_a_sweep(monkeypatch: pytest.MonkeyPatch) -> N
     in the same poll."""
     clock = Clock(monkeypatch)
     real = "db.svc.cluster.local"
-    zone = Zone(clock, lambda name, *_: found(name) if name == real else denial(None))
+    zone = Zone(clock, lambda name, *_: found(name) if name == real else negative_answer(None))
     resolver = make_resolver(zone, *SEARCH)
     assert wait(clock, resolver, "db", 1).found is not None
     real = "db.cluster.local"
@@ -128,23 +128,23 @@ def test_the_loss_of_a_name_starts_a_sweep(monkeypatch: pytest.MonkeyPatch) -> N
     assert zone.names()[-1] == "db.cluster.local"
 
 
-def test_an_external_name_is_found_while_other_denials_are_cached(
+def test_an_external_name_is_found_while_other_negative_answers_are_cached(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A name with three labels probably belongs to the cluster.
 
-    But while the denials of the cluster's names are cached, every poll tries the name as written,
-    not only every fourth one.
+    But while the negative answers of the cluster's names are cached, every poll tries the name as
+    written, not only every fourth one.
     """
     clock = Clock(monkeypatch)
     ends = {"at": 1000.0}
 
     def answer(name: str, rtype: int, now: float) -> Answer:
         if name == "db.example.com":
-            return found(name) if now >= 1047.3 else denial(None)
+            return found(name) if now >= 1047.3 else negative_answer(None)
         if now >= ends["at"]:
             ends["at"] = now + 30
-        return denial(int(ends["at"] - now))
+        return negative_answer(int(ends["at"] - now))
 
     zone = Zone(clock, answer)
     result = wait(clock, make_resolver(zone, *SEARCH), "db.example.com", 100)
@@ -153,8 +153,10 @@ def test_an_external_name_is_found_while_other_denials_are_cached(
     assert per_poll(result, zone) <= 1.3
 
 
-def test_no_query_is_sent_while_all_denials_are_cached(monkeypatch: pytest.MonkeyPatch) -> None:
-    """While DNS caches contain denials for all names, new queries are useless. The verdict says how
+def test_no_query_is_sent_while_all_negative_answers_are_cached(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """While DNS caches contain negative answers for all names, new queries are useless. The verdict says how
     long the gate should wait."""
     clock = Clock(monkeypatch)
     ends: dict[str, float] = {}
@@ -162,7 +164,7 @@ def test_no_query_is_sent_while_all_denials_are_cached(monkeypatch: pytest.Monke
     def answer(name: str, rtype: int, now: float) -> Answer:
         if now >= ends.get(name, 0):
             ends[name] = now + 30
-        return denial(int(ends[name] - now))
+        return negative_answer(int(ends[name] - now))
 
     zone = Zone(clock, answer)
     result = wait(clock, make_resolver(zone, *SEARCH), "db-0.db.shop", 28)
@@ -174,8 +176,10 @@ def test_no_query_is_sent_while_all_denials_are_cached(monkeypatch: pytest.Monke
 
 
 @pytest.mark.parametrize("name", ["db", "db.shop", "db-0.db.shop"])
-def test_several_candidates_with_cached_denials(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
-    """If the denials of several names are cached, the resolver retries each name when its denial is
+def test_several_candidates_with_cached_negative_answers(
+    monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
+    """If the negative answers of several names are cached, the resolver retries each name when its negative answer is
     about to expire."""
     for suffix in ("shop.svc.cluster.local", "svc.cluster.local"):
         if (name, suffix) in (
@@ -200,7 +204,7 @@ def test_several_candidates_with_cached_denials(monkeypatch: pytest.MonkeyPatch,
                     seen.append(max(1010.0, ends[candidate]))
                     return found(candidate)
                 ends[candidate] = now + 20
-            return denial(int(ends[candidate] - now))
+            return negative_answer(int(ends[candidate] - now))
 
         zone = Zone(clock, answer)
         result = wait(clock, make_resolver(zone, *SEARCH), name, 100)
@@ -214,6 +218,6 @@ def test_no_query_is_sent_after_the_deadline(monkeypatch: pytest.MonkeyPatch) ->
     It tries the remaining names in the next poll.
     """
     clock = Clock(monkeypatch)
-    zone = Zone(clock, lambda *_: denial(None))
+    zone = Zone(clock, lambda *_: negative_answer(None))
     wait(clock, make_resolver(zone, *SEARCH), "db.shop", 0.001, limit=0.001)
     assert zone.names() == ["db.shop.shop.svc.cluster.local"]

@@ -94,14 +94,14 @@ def test_after_an_error_the_next_server_is_used(names: ScriptedDNS, second: Scri
     assert (names.count(), second.count()) == (1, 1)
 
 
-def test_a_denial_is_an_answer(names: ScriptedDNS, second: ScriptedDNS) -> None:
+def test_a_negative_answer_is_an_answer(names: ScriptedDNS, second: ScriptedDNS) -> None:
     """If the first DNS server replies that a name does not exist or has no addresses, the resolver
     does not query the second server."""
     assert ask(names.address, second.address).rcode == message.NXDOMAIN
     names.add(NAME, "TXT", '"here"')
     answer = ask(names.address, second.address)
     assert (answer.rcode, answer.answers) == (message.NOERROR, ())
-    assert answer.denial_ttl() == 30
+    assert answer.negative_ttl() == 30
     assert second.count() == 0
 
 
@@ -399,7 +399,7 @@ def test_a_missing_network_interface_is_local() -> None:
     assert "(on this machine)" in verdict.seen
 
 
-def test_a_referral_is_not_a_denial(names: ScriptedDNS) -> None:
+def test_a_referral_is_not_a_negative_answer(names: ScriptedDNS) -> None:
     """A server without recursion may only list other servers.
 
     This proves nothing about the name.

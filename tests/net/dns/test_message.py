@@ -400,7 +400,7 @@ def test_changed_responses_raise_only_bad_message(
     except BadMessage:
         return
     answer.values("x.example", message.A)
-    answer.denial_ttl()
+    answer.negative_ttl()
 
 
 def test_a_truncated_answer_has_no_records() -> None:
@@ -448,17 +448,17 @@ def test_a_loop_of_aliases_ends() -> None:
 @pytest.mark.parametrize(
     ("ttl", "minimum", "expected"), [(30, 5, 5), (5, 30, 5), (0, 30, 0), (2**31, 30, 0)]
 )
-def test_the_lifetime_of_a_denial(ttl: int, minimum: int, expected: int) -> None:
-    """A denial lasts as long as the smaller of the SOA's TTL and MINIMUM (RFC 2308 section 5).
+def test_the_lifetime_of_a_negative_answer(ttl: int, minimum: int, expected: int) -> None:
+    """A negative answer lasts as long as the smaller of the SOA's TTL and MINIMUM (RFC 2308 section 5).
 
     A TTL of 2^31 means 0.
     """
     soa = b"\0\0" + struct.pack("!IIIII", 1, 2, 3, 4, minimum)
     record = pointer(12) + struct.pack("!HHIH", message.SOA, 1, ttl, len(soa)) + soa
     answer = decode(with_question(record, (0, 1, 0), 0x8183), 7, "x.example", message.A)
-    assert answer.denial_ttl() == expected
+    assert answer.negative_ttl() == expected
 
 
-def test_a_denial_without_soa_has_no_lifetime() -> None:
-    """Without an SOA record, we cannot know how long caches keep a denial."""
-    assert decode(with_question(b"", (0, 0, 0), 0x8183), 7, "x.example", 1).denial_ttl() is None
+def test_a_negative_answer_without_soa_has_no_lifetime() -> None:
+    """Without an SOA record, we cannot know how long caches keep a negative answer."""
+    assert decode(with_question(b"", (0, 0, 0), 0x8183), 7, "x.example", 1).negative_ttl() is None

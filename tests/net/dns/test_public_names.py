@@ -226,7 +226,7 @@ def test_a_public_name_while_dns_fails(internet: ScriptedDNS, pod: Resolver, rep
     """The cluster denies every public name.
 
     While DNS fails outside the cluster, this does not prove that the server is gone, so `not(...)`
-    must not open. For a Service, the cluster's denial is a proof.
+    must not open. For a Service, the cluster's negative answer is a proof.
     """
     internet.script("*", reply)
     for name in ("api.example.com", "example.com"):

@@ -13,7 +13,7 @@ from service_precheck.net.dns import message
 from service_precheck.net.dns.message import Answer
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.net.dns.simulated import Cache, Clock, Zone, denial, found, make_resolver, wait
+from tests.net.dns.simulated import Cache, Clock, Zone, found, make_resolver, negative_answer, wait
 
 NAME = "db.example"
 APPEARS = 1010.0
@@ -24,8 +24,8 @@ APPEARS = 1010.0
 def test_a_name_counts_only_when_no_replica_denies_it(
     monkeypatch: pytest.MonkeyPatch, replicas: int, seed: int
 ) -> None:
-    """Somebody has asked one replica before the gate started, so its denial ends first. The name
-    is found within a second after the last denial has ended, and not before."""
+    """Somebody has asked one replica before the gate started, so its negative answer ends first. The name
+    is found within a second after the last negative answer has ended, and not before."""
     clock = Clock(monkeypatch)
     caches = [Cache("down", 30, 0.0, lambda now: now >= APPEARS) for _ in range(replicas)]
     caches[0].fill(clock.now - 12)
@@ -36,10 +36,10 @@ def test_a_name_counts_only_when_no_replica_denies_it(
 
 
 def test_a_name_that_was_never_denied_costs_one_query(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Only the first answer after a denial needs more queries."""
+    """Only the first answer after a negative answer needs more queries."""
     clock = Clock(monkeypatch)
     exists = True
-    zone = Zone(clock, lambda name, *_: found(name) if exists else denial(None))
+    zone = Zone(clock, lambda name, *_: found(name) if exists else negative_answer(None))
     resolver = make_resolver(zone)
     counts = []
     for exists in (True, False, True, True):  # noqa: B007 the zone reads it
@@ -55,7 +55,7 @@ def test_a_slow_server_does_not_keep_the_gate_closed(
 ) -> None:
     """If the queries that confirm a name are slow or get lost, they end after about 0.6 s."""
     clock = Clock(monkeypatch)
-    answers = iter([denial(None), found(NAME)])
+    answers = iter([negative_answer(None), found(NAME)])
 
     def answer(name: str, _rtype: int, _now: float) -> Answer:
         if (scripted := next(answers, None)) is not None:

@@ -16,8 +16,8 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.dns import message
 from service_precheck.net.dns.config import Files
-from service_precheck.net.dns.denials import LEARNING_PAUSES_SECONDS, NEAR_EXPIRY_SECONDS
 from service_precheck.net.dns.exchange import Server
+from service_precheck.net.dns.negative_answers import LEARNING_PAUSES_SECONDS, NEAR_EXPIRY_SECONDS
 from service_precheck.net.dns.replicas import CONFIRMATIONS
 from service_precheck.net.dns.resolver import Found, Resolver
 from service_precheck.system import clock
@@ -319,7 +319,11 @@ class Slow:
 
 @pytest.mark.parametrize(
     "answer",
-    [simulated.found("db"), simulated.denial(30), blocked(Cause.RESOLVER_FAILURE, "SERVFAIL")],
+    [
+        simulated.found("db"),
+        simulated.negative_answer(30),
+        blocked(Cause.RESOLVER_FAILURE, "SERVFAIL"),
+    ],
 )
 def test_threads_share_a_look_up(
     monkeypatch: pytest.MonkeyPatch, answer: message.Answer | NotReady
@@ -335,9 +339,9 @@ def test_threads_share_a_look_up(
 
 
 @pytest.mark.slow
-def test_threads_share_the_end_of_a_cached_denial(monkeypatch: pytest.MonkeyPatch) -> None:
-    """If two threads wait until a cached denial expires, only one of them then sends a query."""
-    servers = Slow(simulated.denial(30))
+def test_threads_share_the_end_of_a_cached_negative_answer(monkeypatch: pytest.MonkeyPatch) -> None:
+    """If two threads wait until a cached negative answer expires, only one of them then sends a query."""
+    servers = Slow(simulated.negative_answer(30))
     _note_waiting_threads(monkeypatch, servers)
     resolver = pod()
     resolver._servers = servers  # type: ignore[assignment]
@@ -413,7 +417,7 @@ def test_a_short_time_limit_counts_for_one_target(monkeypatch: pytest.MonkeyPatc
     full = "db.cluster.local"
 
     def answer(name: str, _rtype: int, _now: float) -> message.Answer:
-        return simulated.found(name) if name == full else simulated.denial(None)
+        return simulated.found(name) if name == full else simulated.negative_answer(None)
 
     resolver = simulated.make_resolver(simulated.Zone(clock, answer), *POD)
     began = clock.now
@@ -445,7 +449,7 @@ def test_a_wildcard_in_a_search_domain_does_not_count(names: ScriptedDNS) -> Non
     )
     assert find(resolver, "x.corp.example.").values == ("203.0.113.1",)
     names.add("db.shop.svc.cluster.local", "A", "10.0.0.9")
-    # The first resolver may still wait for a cached denial.
+    # The first resolver may still wait for a cached negative answer.
     assert find(pod(names, search=(*POD, "corp.example")), "db.shop").values == ("10.0.0.9",)
 
 
@@ -559,7 +563,7 @@ def test_a_closed_port(names: ScriptedDNS) -> None:
 @pytest.mark.slow
 def test_the_pace_of_queries_on_a_real_clock(names: ScriptedDNS) -> None:
     """If a name does not exist, the resolver waits longer before its second and third queries, to
-    see whether the denial's lifetime counts down. Any two queries are at least 25 ms apart."""
+    see whether the negative answer's lifetime counts down. Any two queries are at least 25 ms apart."""
     resolver = pod(names, search=())
     until = time.monotonic() + 1.6
     while time.monotonic() < until:

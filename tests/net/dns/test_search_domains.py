@@ -14,7 +14,7 @@ from tests.helpers.netns import Etc, resolv_conf
 from tests.helpers.ports import loopback_address
 from tests.helpers.process import need, run
 from tests.helpers.sockets import Server, hang
-from tests.net.dns.simulated import Clock, Zone, denial, found, make_resolver
+from tests.net.dns.simulated import Clock, Zone, found, make_resolver, negative_answer
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local", "corp.example")
 VENDOR, DB = "api.vendor.example", "db.shop.svc.cluster.local"
@@ -31,10 +31,12 @@ def warnings(
         if name in (VENDOR, DB):
             return found(name)
         if not name.endswith(".corp.example") or domain == "healthy":
-            return denial(30)
+            return negative_answer(30)
         if domain in Cause.__members__.values():
             raise blocked(Cause(domain), "no answer")
-        return denial(30, message.NOERROR) if domain == "empty" else found(name, value=domain)
+        return (
+            negative_answer(30, message.NOERROR) if domain == "empty" else found(name, value=domain)
+        )
 
     resolver = make_resolver(Zone(clock, answer), *SEARCH, ndots=ndots)
     log: list[str] = []

@@ -84,7 +84,7 @@ def test_all_types_of_records(enter: Enter, kind: type[Authoritative]) -> None:
 def test_missing_names_and_names_without_addresses(enter: Enter, kind: type[Authoritative]) -> None:
     """A missing name and a name without addresses have different causes.
 
-    Each denial has an SOA record with its lifetime.
+    Each negative answer has an SOA record with its lifetime.
     """
     server = enter(kind(negative_ttl=17))
     server.add("bare.example", "TXT", '"text"')
@@ -94,7 +94,7 @@ def test_missing_names_and_names_without_addresses(enter: Enter, kind: type[Auth
     answer = resolver._servers.ask(
         "none.example", message.A, (server.address,), clock.monotonic() + 20
     )
-    assert answer.denial_ttl() == 17
+    assert answer.negative_ttl() == 17
 
 
 @pytest.mark.parametrize("kind", SERVERS)
@@ -145,7 +145,7 @@ def test_a_loop_of_aliases(enter: Enter, kind: type[Authoritative]) -> None:
 
 
 def test_a_hosts_file_of_dnsmasq(enter: Enter) -> None:
-    """dnsmasq sends its denials without an SOA record, so their lifetime is unknown."""
+    """dnsmasq sends its negative answers without an SOA record, so their lifetime is unknown."""
     server = enter(Dnsmasq("example"))
     resolver = resolver_for(server)
     seen = verdict(resolver, NAME)
@@ -209,13 +209,13 @@ class Waited:
 
 
 @pytest.mark.parametrize("cached", [unbound, coredns, dnsmasq])
-def test_no_query_is_sent_while_a_real_cache_has_a_denial(
+def test_no_query_is_sent_while_a_real_cache_has_a_negative_answer(
     enter: Enter, cached: Callable[[Enter], tuple[Authoritative, NameServer]]
 ) -> None:
-    """After three queries, the resolver knows that the denial comes from a cache.
+    """After three queries, the resolver knows that the negative answer comes from a cache.
 
-    It sends the next queries in the last two seconds of the denial, and finds the name when the
-    denial ends.
+    It sends the next queries in the last two seconds of the negative answer, and finds the name
+    when the negative answer ends.
     """
     authority, cache = cached(enter)
     wait = Waited(
@@ -226,11 +226,11 @@ def test_no_query_is_sent_while_a_real_cache_has_a_denial(
     assert wait.learnt == 3
     assert wait.slept > TTL - 1.1 - 2.2
     assert wait.asleep == 0
-    # The resolver knows only to within two seconds when the denial ends. During these seconds, it
-    # sends ten queries per second.
+    # The resolver knows only to within two seconds when the negative answer ends. During these
+    # seconds, it sends ten queries per second.
     assert wait.asked <= 3 + 25 + CONFIRMATIONS
-    # The denial ends at most TTL seconds after the wait began. The limit is higher because the
-    # machine may be slow.
+    # The negative answer ends at most TTL seconds after the wait began. The limit is higher because
+    # the machine may be slow.
     assert wait.waited < TTL + 1.2 + 2
 
 
@@ -252,7 +252,7 @@ def test_an_authoritative_server_is_not_a_cache(enter: Enter, kind: type[Authori
 
 
 def test_two_replicas_of_coredns(enter: Enter) -> None:
-    """Two CoreDNS processes share an address, and their denials end at different times. When a
+    """Two CoreDNS processes share an address, and their negative answers end at different times. When a
     gate opens, its application can resolve the name through either of them."""
     names = [f"db-{number}.example" for number in range(12)]
     stale = enter(CoreDNS(negative_ttl=2 * TTL, cache=30))

@@ -57,8 +57,8 @@ class Answer(NamedTuple):
     answers: tuple[Record, ...]
     authority: tuple[Record, ...]
 
-    def denial_ttl(self) -> int | None:
-        """Return how many seconds a denial may be cached, or None if there is no SOA record.
+    def negative_ttl(self) -> int | None:
+        """Return how many seconds a negative answer may be cached, or None if there is no SOA record.
 
         This is the smaller of the SOA record's TTL and its MINIMUM field (RFC 2308 section 5).
         """

@@ -31,8 +31,8 @@ def is_outside(service: str, config: Config, ask: Ask) -> bool:
     """Return True if a name cannot be that of `service`, because its namespace does not exist.
 
     DNS has no records for a namespace, but denies only those that do not exist. If it also denies
-    the pod's own namespace, it does not know the cluster's namespaces, and the denial proves
-    nothing.
+    the pod's own namespace, it does not know the cluster's namespaces, and the negative answer
+    proves nothing.
     """
     namespace = service.split(".")[-2]
     if namespace == config.namespace:

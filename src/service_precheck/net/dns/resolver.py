@@ -1,7 +1,7 @@
 """Resolve names with as few queries as possible.
 
-Between polls, the resolver remembers how often it looked up a name, and when a cached denial
-expires (RFC 2308). All targets of a gate share what it learns:
+Between polls, the resolver remembers how often it looked up a name, and when a cached negative
+answer expires (RFC 2308). All targets of a gate share what it learns:
 
 - If several threads look up the same name at the same time, only one of them sends queries. If that
   takes long, the others no longer wait for it.
@@ -32,8 +32,8 @@ from service_precheck.system import clock, threads
 
 from . import message, public_names
 from .config import DNS_PORT, Config, Files
-from .denials import NEAR_EXPIRY_SECONDS, Denials
 from .exchange import HEDGE_SECONDS, Server, Servers, shown
+from .negative_answers import NEAR_EXPIRY_SECONDS, NegativeAnswers
 from .plan import Candidate, Frequency, plan
 from .replicas import confirmations
 from .search_domains import SearchDomains
@@ -96,7 +96,7 @@ class _Name:
         self.unconfirmed: set[str] = set()
         # The last values that did not come from a wildcard, and when to check this again.
         self.genuine: tuple[set[str], float] = (set(), 0.0)
-        self.denials: dict[tuple[str, int], Denials] = {}
+        self.negative_answers: dict[tuple[str, int], NegativeAnswers] = {}
 
 
 class Resolver:
@@ -248,7 +248,8 @@ class _Poll:
                 if isinstance(found, Found):
                     memory.result = found.at, found
                     return found
-                # If a cached denial is about to expire, wait for that instead of ending the poll.
+                # If a cached negative answer is about to expire, wait for that instead of ending
+                # the poll.
                 now = clock.monotonic()
                 soon = min(self._useful(candidate) for candidate in likely)
                 if not now < soon <= now + NEAR_EXPIRY_SECONDS or soon >= self.deadline:
@@ -316,7 +317,7 @@ class _Poll:
     def _may_be_outside(self, candidate: Candidate) -> bool:
         """Return True for a name as written, unless it contains a namespace that exists.
 
-        If DNS fails for such a name, the cluster's denials of that name prove nothing.
+        If DNS fails for such a name, the cluster's negative answers of that name prove nothing.
         """
         if not candidate.service:
             return not candidate.suffix
@@ -336,7 +337,8 @@ class _Poll:
         lost = bool(known) and not memory.answered
         sweep = lost or memory.polls == 0 or now - memory.swept >= SWEEP_INTERVAL_SECONDS
         due = self._with(Frequency.EACH)
-        # If all likely names have cached denials, this poll has time for the name as written.
+        # If all likely names have cached negative answers, this poll has time for the name as
+        # written.
         if lost or memory.polls % 4 == 0 or all(self._useful(likely) > now for likely in due):
             due += self._with(Frequency.FOURTH)
         memory.polls += 1
@@ -349,11 +351,11 @@ class _Poll:
         """Return the `monotonic()` time from which another query for a candidate is useful."""
         useful = []
         for rtype in self.rtypes:
-            denials = self.memory.denials.get((candidate.name, rtype))
-            if denials is None:
+            negative_answers = self.memory.negative_answers.get((candidate.name, rtype))
+            if negative_answers is None:
                 return 0.0
-            useful.append(denials.useful)
-            if denials.last[0] == message.NXDOMAIN:
+            useful.append(negative_answers.useful)
+            if negative_answers.last[0] == message.NXDOMAIN:
                 break
         return min(useful)
 
@@ -363,33 +365,42 @@ class _Poll:
         if candidate.when is not Frequency.EACH and candidate.name != self.memory.answered:
             limit = min(limit, clock.monotonic() + SIDE_QUERY_SECONDS)
         for rtype in self.rtypes:
-            denials = self.memory.denials.setdefault((candidate.name, rtype), Denials())
-            is_cached = denials.useful > clock.monotonic()
-            if not is_cached and (found := self._look_up_type(candidate, rtype, denials, limit)):
+            negative_answers = self.memory.negative_answers.setdefault(
+                (candidate.name, rtype), NegativeAnswers()
+            )
+            is_cached = negative_answers.useful > clock.monotonic()
+            if not is_cached and (
+                found := self._look_up_type(candidate, rtype, negative_answers, limit)
+            ):
                 return found
-            if denials.last[0] == message.NXDOMAIN:
+            if negative_answers.last[0] == message.NXDOMAIN:
                 raise blocked(Cause.NAME_NOT_FOUND, "no such name")
         names = (name for name, rtype in message.TYPES.items() if rtype in self.rtypes)
         wanted = "addresses" if rtype in (message.A, message.AAAA) else f"{next(names)} records"
         raise blocked(Cause.NO_ADDRESSES, f"{self._shown(candidate)} exists, but has no {wanted}")
 
     def _look_up_type(
-        self, candidate: Candidate, rtype: int, denials: Denials, limit: float
+        self, candidate: Candidate, rtype: int, negative_answers: NegativeAnswers, limit: float
     ) -> Found | None:
-        """Return a candidate's values of one type. If it has none, add the reply to `denials`."""
+        """Return a candidate's values of one type. If it has none, add the reply to `negative_answers`."""
         early = self.memory.last_query + QUERY_SPACING_SECONDS - clock.monotonic()
         if early > 0:
             clock.sleep(early)
         answer = self._query(candidate.name, rtype, limit)
         values, via = answer.values(candidate.name, rtype)
         is_new = values and candidate.name in self.memory.unconfirmed
-        if is_new and (denial := self._denial_of_a_replica(candidate.name, rtype)):
-            denials.last = (denial.rcode, denial.values(candidate.name, rtype)[1])
-            denials.note_disagreement(clock.monotonic(), denial.denial_ttl())
+        if is_new and (
+            negative_answer := self._negative_answer_of_a_replica(candidate.name, rtype)
+        ):
+            negative_answers.last = (
+                negative_answer.rcode,
+                negative_answer.values(candidate.name, rtype)[1],
+            )
+            negative_answers.note_disagreement(clock.monotonic(), negative_answer.negative_ttl())
             return None
         now = clock.monotonic()
         if values:
-            denials.clear()
+            negative_answers.clear()
             # With its plugin `autopath`, CoreDNS itself tries the rest of the search list. It then
             # returns an alias of another candidate, which can be outside the cluster.
             alias = answer.alias(candidate.name)
@@ -403,16 +414,16 @@ class _Poll:
         if (
             via != candidate.name
             and is_name(via)
-            and answer.denial_ttl() is None
+            and answer.negative_ttl() is None
             and self._query(via, rtype, limit).values(via, rtype)[0]
         ):
             missing = f"the DNS server returned no address for its alias {via}"
             raise blocked(Cause.RESOLVER_FAILURE, f"{candidate.name} exists, but {missing}")
-        denials.last = (answer.rcode, via)
-        denials.note(now, answer.denial_ttl())
+        negative_answers.last = (answer.rcode, via)
+        negative_answers.note(now, answer.negative_ttl())
         return None
 
-    def _denial_of_a_replica(self, name: str, rtype: int) -> message.Answer | None:
+    def _negative_answer_of_a_replica(self, name: str, rtype: int) -> message.Answer | None:
         """Repeat a query that has succeeded, and return the first answer without values."""
         for deadline in confirmations(self.deadline):
             with suppress(NotReady):
@@ -456,7 +467,7 @@ class _Poll:
 
     def _shown(self, candidate: Candidate) -> str:
         """Return the name of a denied candidate, and the name for which it is an alias."""
-        _, via = self.memory.denials[candidate.name, self.rtypes[0]].last
+        _, via = self.memory.negative_answers[candidate.name, self.rtypes[0]].last
         is_alias = via not in ("", candidate.name)
         return f"{candidate.name} (an alias for {via})" if is_alias else candidate.name
 

@@ -103,7 +103,7 @@ def test_other_workloads(version: str, kind: str) -> None:
     ],
 )
 def test_a_server_that_is_ready(message: str, kind: str, objects: list[str]) -> None:
-    """The error decides. Only a denial is the fault of the template."""
+    """The error decides. Only a negative answer is the fault of the template."""
     snapshot = rejected(message)
     start_server(snapshot, 600)
     assert cause_in(snapshot) == (kind, objects)
@@ -117,7 +117,7 @@ def test_a_server_that_has_recovered() -> None:
     assert cause_in(snapshot) == ("back-off", ["deployment/nursery"])
 
 
-def test_a_later_denial() -> None:
+def test_a_later_negative_answer() -> None:
     """The condition keeps the first error, so a newer event overrules it."""
     snapshot = rejected(REFUSED)
     add_event(snapshot, "Deployment", DENIED)

@@ -1,4 +1,4 @@
-"""Tests for denials that a DNS server has cached.
+"""Tests for negative answers that a DNS server has cached.
 
 The resolver waits until they expire, but only if it is sure that there is a cache.
 """
@@ -12,9 +12,18 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from service_precheck.net.dns import message
-from service_precheck.net.dns.denials import Denials
 from service_precheck.net.dns.message import Answer
-from tests.net.dns.simulated import Cache, Clock, Wait, Zone, denial, found, make_resolver, wait
+from service_precheck.net.dns.negative_answers import NegativeAnswers
+from tests.net.dns.simulated import (
+    Cache,
+    Clock,
+    Wait,
+    Zone,
+    found,
+    make_resolver,
+    negative_answer,
+    wait,
+)
 
 # The final dot disables the search list, so all queries are for this name.
 NAME = "db.example."
@@ -38,7 +47,7 @@ def poll(clock: Clock, zone: Zone, duration: float, draw: float = 0.0) -> Wait:
 @pytest.mark.slow
 @per_example
 @given(STYLES, st.integers(5, 59), PHASES, st.floats(0, 1), st.floats(3, 200), st.floats(0, 0.999))
-def test_no_query_is_sent_while_a_denial_is_cached(
+def test_no_query_is_sent_while_a_negative_answer_is_cached(
     monkeypatch: pytest.MonkeyPatch,
     style: str,
     ttl: int,
@@ -47,13 +56,14 @@ def test_no_query_is_sent_while_a_denial_is_cached(
     appears: float,
     draw: float,
 ) -> None:
-    """After three queries, the resolver knows that the denial comes from a cache. It sends the next
-    queries in the last two seconds of the denial, and finds the name within 150 ms after the denial
-    ends. The denial's age and the cache's way of rounding do not matter."""
+    """After three queries, the resolver knows that the negative answer comes from a cache. It sends the next
+    queries in the last two seconds of the negative answer, and finds the name within 150 ms after
+    the negative answer
+    ends. The negative answer's age and the cache's way of rounding do not matter."""
     clock = Clock(monkeypatch)
     cache = Cache(style, ttl, phase, lambda now: now >= 1000 + appears)
     if age:
-        # The denial lasts for at least four more seconds.
+        # The negative answer lasts for at least four more seconds.
         cache.fill(clock.now - age * (ttl - 4))
     ends: list[float] = []
 
@@ -66,7 +76,7 @@ def test_no_query_is_sent_while_a_denial_is_cached(
     zone = Zone(clock, answer)
     result = poll(clock, zone, appears + 2 * ttl + 5, draw)
     assert result.found is not None
-    # The cache hides a new name until its current denial ends.
+    # The cache hides a new name until its current negative answer ends.
     visible = min((end for end in ends if end >= 1000 + appears), default=1000 + appears)
     assert clock.now - visible <= 0.150
     times = [query.at for query in zone.queries]
@@ -82,10 +92,10 @@ def test_no_query_is_sent_while_a_denial_is_cached(
 @pytest.mark.slow
 @per_example
 @given(STYLES, st.integers(90, 3600), PHASES, st.floats(0, 300))
-def test_no_denial_is_trusted_for_more_than_a_minute(
+def test_no_negative_answer_is_trusted_for_more_than_a_minute(
     monkeypatch: pytest.MonkeyPatch, style: str, ttl: int, phase: float, flushed: float
 ) -> None:
-    """Somebody may flush the cache before a long denial ends.
+    """Somebody may flush the cache before a long negative answer ends.
 
     The resolver then sees the name within a minute.
     """
@@ -102,7 +112,7 @@ def test_no_denial_is_trusted_for_more_than_a_minute(
     assert result.found is not None
     assert clock.now - 1000 - flushed <= 60.2
     # The resolver sends three queries to recognise the cache, then one per minute. It sends more
-    # near the end of the denial.
+    # near the end of the negative answer.
     assert len([query for query in zone.queries if query.at < 1000 + ttl - 2]) <= 4 + flushed / 60
 
 
@@ -123,7 +133,7 @@ def test_several_caches_behind_one_address_are_recognised(
     ages: list[float],
     appears: float,
 ) -> None:
-    """If several caches answer queries in turn, the denial's lifetime jumps up and down.
+    """If several caches answer queries in turn, the negative answer's lifetime jumps up and down.
 
     The resolver then follows its normal schedule. It finds the name as soon as a query reaches a
     cache that has it.
@@ -156,7 +166,7 @@ def test_a_constant_lifetime_is_not_a_cache(monkeypatch: pytest.MonkeyPatch, ttl
     """An authoritative server always sends the same lifetime, and so does CoreDNS without its
     cache. After three queries, the resolver follows its normal schedule."""
     clock = Clock(monkeypatch)
-    zone = Zone(clock, lambda name, _, now: found(name) if now >= 1020 else denial(ttl))
+    zone = Zone(clock, lambda name, _, now: found(name) if now >= 1020 else negative_answer(ttl))
     result = poll(clock, zone, 60)
     times = [query.at - 1000 for query in zone.queries]
     assert times[1] == pytest.approx(0.3, abs=0.03)
@@ -168,13 +178,13 @@ def test_a_constant_lifetime_is_not_a_cache(monkeypatch: pytest.MonkeyPatch, ttl
 
 
 @pytest.mark.parametrize("ttl", [None, 0, 1, 2])
-def test_denials_with_a_short_or_unknown_lifetime_are_ignored(
+def test_negative_answers_with_a_short_or_unknown_lifetime_are_ignored(
     monkeypatch: pytest.MonkeyPatch, ttl: int | None
 ) -> None:
-    """If a denial lasts at most two seconds, or has no SOA record, the resolver follows its normal
-    schedule. Denials from dnsmasq never have an SOA record."""
+    """If a negative answer lasts at most two seconds, or has no SOA record, the resolver follows its normal
+    schedule. Negative answers from dnsmasq never have an SOA record."""
     clock = Clock(monkeypatch)
-    zone = Zone(clock, lambda name, _, now: found(name) if now >= 1001 else denial(ttl))
+    zone = Zone(clock, lambda name, _, now: found(name) if now >= 1001 else negative_answer(ttl))
     result = poll(clock, zone, 10)
     assert result.found is not None
     assert len(zone.queries) > 30
@@ -184,11 +194,11 @@ def test_denials_with_a_short_or_unknown_lifetime_are_ignored(
 @pytest.mark.slow
 @per_example
 @given(STYLES, st.integers(3, 60), PHASES, st.floats(0, 4), st.floats(0, 0.999))
-def test_a_denial_that_ends_during_the_first_queries(
+def test_a_negative_answer_that_ends_during_the_first_queries(
     monkeypatch: pytest.MonkeyPatch, style: str, ttl: int, phase: float, left: float, draw: float
 ) -> None:
-    """The cached denial may expire while the resolver is still finding out whether there is a
-    cache. The resolver then finds the name within 350 ms after the next denial ends."""
+    """The cached negative answer may expire while the resolver is still finding out whether there is a
+    cache. The resolver then finds the name within 350 ms after the next negative answer ends."""
     clock = Clock(monkeypatch)
     cache = Cache(style, ttl, phase, lambda now: now >= 1006)
     cache.fill(clock.now - ttl + min(left, ttl))
@@ -199,10 +209,10 @@ def test_a_denial_that_ends_during_the_first_queries(
     assert clock.now - max(1006, cache.expires()) <= 0.35
 
 
-def test_an_answer_ends_the_denial(monkeypatch: pytest.MonkeyPatch) -> None:
-    """When a name resolves, the resolver forgets everything about its denial.
+def test_an_answer_ends_the_negative_answer(monkeypatch: pytest.MonkeyPatch) -> None:
+    """When a name resolves, the resolver forgets everything about its negative answer.
 
-    If the name disappears again, the resolver examines the new denial from the start.
+    If the name disappears again, the resolver examines the new negative answer from the start.
     """
     clock = Clock(monkeypatch)
     cache = Cache("up", 30, 0.0, lambda _: False)
@@ -225,17 +235,17 @@ def test_an_answer_ends_the_denial(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.parametrize("style", Cache.STYLES)
 def test_two_targets_with_the_same_name_share_what_they_learn(style: str) -> None:
-    """If two targets have the same name, the resolver receives each denial twice, a moment apart.
+    """If two targets have the same name, the resolver receives each negative answer twice, a moment apart.
 
     It still recognises the cache.
     """
     cache = Cache(style, 30, 0.4, lambda _: False)
     cache.fill(1000.0)
-    denials = Denials()
+    negative_answers = NegativeAnswers()
     now = 1000.0
     for _ in range(3):
         for at in (now, now + 0.001):
-            denials.note(at, cache.left(at))
-        assert denials.useful > now + 0.2
-        now = denials.useful
+            negative_answers.note(at, cache.left(at))
+        assert negative_answers.useful > now + 0.2
+        now = negative_answers.useful
     assert now > 1025

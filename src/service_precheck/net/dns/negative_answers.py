@@ -1,40 +1,42 @@
-"""Find out when a cached denial expires, so that no query is sent in vain (RFC 2308 section 5).
+"""Find out when a cached negative answer expires, so that no query is sent in vain (RFC 2308 section 5).
 
-A denial is a reply which says that a name or a record does not exist. Its SOA record contains the
-remaining lifetime in whole seconds. Three queries within about a second show whether that lifetime
-counts down. If it does, a cache keeps the denial. No query can get a new answer before the last
-second of the lifetime. From then on, the resolver sends a query every 100 ms.
+A negative answer is a reply which says that a name or a record does not exist. Its SOA record
+contains the remaining lifetime in whole seconds. Three queries within about a second show whether
+that lifetime counts down. If it does, a cache keeps the negative answer. No query can get a new
+answer before the last second of the lifetime. From then on, the resolver sends a query every 100
+ms.
 """
 
 from . import message
 
-# Do not wait for the end of a shorter denial, but follow the normal schedule.
-SHORT_DENIAL_SECONDS = 3
+# Do not wait for the end of a shorter negative answer, but follow the normal schedule.
+SHORT_NEGATIVE_TTL_SECONDS = 3
 # The pauses between the three queries that show whether a lifetime counts down. They add up to more
 # than a second, because lifetimes are whole seconds.
 LEARNING_PAUSES_SECONDS = (0.3, 0.75)
-# Caches round lifetimes up or down, so we know the end of a denial only to the second.
+# Caches round lifetimes up or down, so we know the end of a negative answer only to the second.
 ROUNDING_SECONDS = 1.0
 TOLERANCE_SECONDS = ROUNDING_SECONDS + 0.1
-# Send the next query EARLY_SECONDS seconds before a denial should end, and then one every
-# NEAR_EXPIRY_SECONDS seconds. Some caches count whole seconds of the clock. If we saw the denial
-# begin, we know its end more precisely, and EARLY_WHEN_SEEN_SECONDS is enough.
+# Send the next query EARLY_SECONDS seconds before a negative answer should end, and then one every
+# NEAR_EXPIRY_SECONDS seconds. Some caches count whole seconds of the clock. If we saw the negative
+# answer begin, we know its end more precisely, and EARLY_WHEN_SEEN_SECONDS is enough.
 EARLY_SECONDS = 1.0
 EARLY_WHEN_SEEN_SECONDS = 0.5
 NEAR_EXPIRY_SECONDS = 0.1
-# The longest wait for the end of a denial, because somebody may flush the cache.
+# The longest wait for the end of a negative answer, because somebody may flush the cache.
 MAX_WAIT_SECONDS = 60.0
-# The longest wait after replicas have disagreed. The one with the denial may not have a cache.
+# The longest wait after replicas have disagreed. The one with the negative answer may not have a
+# cache.
 MAX_DISAGREEMENT_SECONDS = 5.0
 
 
-class Denials:
-    """The denials for one name and record type, and the time of the next useful query."""
+class NegativeAnswers:
+    """The negative answers for one name and record type, and the time of the next useful query."""
 
     def __init__(self) -> None:
         self._seen: list[tuple[float, int]] = []
         self._last_query = 0.0
-        # Each reply gives an estimate of when the current denial ends. `_end` is the first
+        # Each reply gives an estimate of when the current negative answer ends. `_end` is the first
         # estimate, and `_latest` is the one furthest in the future.
         self._end = 0.0
         self._latest = 0.0
@@ -43,17 +45,17 @@ class Denials:
         self._unpredictable = False
         # No query before this `monotonic()` time is useful.
         self.useful = 0.0
-        # The last denial: its response code, and the last name of its CNAME chain.
+        # The last negative answer: its response code, and the last name of its CNAME chain.
         self.last = (message.NXDOMAIN, "")
 
     def clear(self) -> None:
-        """Forget the current denial, because a query got another answer."""
+        """Forget the current negative answer, because a query got another answer."""
         self._seen.clear()
         self._cached = False
         self.useful = 0.0
 
     def note(self, now: float, ttl: int | None) -> None:
-        """Record a denial with a remaining lifetime of `ttl` seconds."""
+        """Record a negative answer with a remaining lifetime of `ttl` seconds."""
         if now < self.useful:
             # Another target has sent the same query at the same time.
             return
@@ -77,7 +79,7 @@ class Denials:
 
     def _begin(self, now: float, ttl: int) -> None:
         self._seen.clear()
-        if ttl >= SHORT_DENIAL_SECONDS:
+        if ttl >= SHORT_NEGATIVE_TTL_SECONDS:
             self._seen.append((now, ttl))
             self.useful = now + LEARNING_PAUSES_SECONDS[0]
 
@@ -86,7 +88,7 @@ class Denials:
         self._seen.append((now, ttl))
         ends = [time + left for time, left in self._seen]
         if ttl >= first_ttl and now - first > first_ttl - TOLERANCE_SECONDS:
-            # The first denial may have expired, so this one may be new.
+            # The first negative answer may have expired, so this one may be new.
             self._begin(now, ttl)
         elif max(ends) - min(ends) > TOLERANCE_SECONDS:
             # The lifetime jumps: there are several caches behind one address.
@@ -114,7 +116,8 @@ class Denials:
             saw_start = now - before <= 2 * NEAR_EXPIRY_SECONDS
             self._wait_for_end(now, EARLY_WHEN_SEEN_SECONDS if saw_start else EARLY_SECONDS)
         else:
-            # A single cache stores a new denial only after the old one, and with its full lifetime.
+            # A single cache stores a new negative answer only after the old one, and with its full
+            # lifetime.
             self._unpredictable = True
 
     def _wait_for_end(self, now: float, early: float) -> None:
