@@ -28,7 +28,7 @@ MAX_WORDS = 20
 
 def has_creator(kind: str, namespace: str, names: Iterable[str], stack: Stack) -> bool:
     """Return True if a custom object or a chart suggests one of some names or values of labels."""
-    runners, settings = _stems(stack)
+    runners, settings = _name_prefixes(stack)
     for name in names:
         for phrase in _phrases(name):
             if (namespace, phrase) in runners:
@@ -40,7 +40,7 @@ def has_creator(kind: str, namespace: str, names: Iterable[str], stack: Stack) -
 
 def creators_of(service: str, namespace: str, stack: Stack) -> list[Object]:
     """Return the custom objects and charts that match the longest part of a Service's name."""
-    runners, _ = _stems(stack)
+    runners, _ = _name_prefixes(stack)
     for phrase in sorted(_phrases(service), key=len, reverse=True):
         if (namespace, phrase) in runners:
             return runners[namespace, phrase]
@@ -58,7 +58,7 @@ def may_be_unseen(name: str, near: Iterable[str], stack: Stack) -> bool:
 
 
 @once_per_stack
-def _stems(stack: Stack) -> tuple[_Creators, _Creators]:
+def _name_prefixes(stack: Stack) -> tuple[_Creators, _Creators]:
     """Return creators by namespace and name: those that may run pods, and the others."""
     runners, settings = _Creators(list), _Creators(list)
     rendered = {item.chart.release for item in stack.objects if item.chart and item.chart.is_exact}
@@ -72,8 +72,8 @@ def _stems(stack: Stack) -> tuple[_Creators, _Creators]:
         # The pods of a rendered chart may still create Secrets.
         is_known = resource.reference in rendered or _SETTINGS.fullmatch(resource.kind)
         table = settings if is_known else runners
-        for stem in resource.stems:
-            table[resource.target_namespace, stem].append(resource)
+        for prefix in resource.name_prefixes:
+            table[resource.target_namespace, prefix].append(resource)
     return runners, settings
 
 

@@ -82,7 +82,7 @@ def _edit_claim(cluster: Cluster, claim: Claim, action: str) -> Edit:
     """Return advice to change the object whose manifest contains the spec of a claim."""
     for workload in cluster.stack.workloads:
         templates = workload.spec.volume_claim_templates
-        stems = (f"{template.metadata.name}-{workload.name}" for template in templates)
-        if workload.namespace == claim.namespace and claim.name.rpartition("-")[0] in stems:
+        name_prefixes = (f"{template.metadata.name}-{workload.name}" for template in templates)
+        if workload.namespace == claim.namespace and claim.name.rpartition("-")[0] in name_prefixes:
             return Edit(action, workload, " (create it and its claims again)")
     return Edit(action, claim, " (create it again)")

@@ -58,14 +58,16 @@ class CustomResource(Object):
         return self.namespace
 
     @property
-    def stems(self) -> list[str]:
+    def name_prefixes(self) -> list[str]:
         """The words after which it may name and label the objects that it creates."""
-        stems = [self.name, self._try_to_read(str, "spec", "target", "name")]
+        name_prefixes = [self.name, self._try_to_read(str, "spec", "target", "name")]
         if self.kind != "Service":
-            stems.append(self.kind.lower())
-        stems += self._try_to_read(ObjectMeta, "spec", "template", "metadata").labels.values()
-        stems += _overrides(part(self._document.manifest, "spec"))
-        return list(filter(None, stems))
+            name_prefixes.append(self.kind.lower())
+        name_prefixes += self._try_to_read(
+            ObjectMeta, "spec", "template", "metadata"
+        ).labels.values()
+        name_prefixes += _overrides(part(self._document.manifest, "spec"))
+        return list(filter(None, name_prefixes))
 
 
 def _overrides(fields: Json) -> Iterator[str]:
