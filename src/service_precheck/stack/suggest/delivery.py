@@ -67,13 +67,13 @@ def delivery_of(workload: Workload, stack: Stack) -> Delivery:
     if workload.chart and HOOK in workload.annotations:
         # Helm 3 does not pass hooks to a post-renderer, and they run in an order of their own.
         return Delivery.NONE
-    carrier = carrier_of(workload, stack)
-    if carrier is None:
+    patch_target = patch_target_of(workload, stack)
+    if patch_target is None:
         return Delivery.ANNOTATION
-    return Delivery.PATCH if carrier is workload else Delivery.POST_RENDERER
+    return Delivery.PATCH if patch_target is workload else Delivery.POST_RENDERER
 
 
-def carrier_of(resource: Object, stack: Stack) -> Object | None:
+def patch_target_of(resource: Object, stack: Stack) -> Object | None:
     """Return the object to patch in order to change another: itself, its HelmRelease, or None."""
     if isinstance(resource, Workload) and has_targets(resource.template):
         # A gate from a patch would make the policy ignore the annotation.
@@ -93,7 +93,7 @@ def _is_patchable(resource: Object) -> bool:
 
 def rejects_patch(workload: Workload, stack: Stack) -> bool:
     """Return True if a cluster that already has a workload would reject the patch with its gate."""
-    return carrier_of(workload, stack) is not None and is_immutable(workload, stack)
+    return patch_target_of(workload, stack) is not None and is_immutable(workload, stack)
 
 
 def why_undeliverable(suggestion: Suggestion, stack: Stack) -> Reason | None:

@@ -11,12 +11,12 @@ from urllib.parse import quote
 from service_precheck.stack.inputs.settings import FILE_NAME
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.stack import Stack
-from service_precheck.stack.suggest.delivery import Promise, carrier_of
+from service_precheck.stack.suggest.delivery import Promise, patch_target_of
 from service_precheck.stack.suggest.reasons import Reason
 from service_precheck.stack.suggest.suggestion import Plans, gates_in
 
 from .annotation import missing_annotations
-from .patches import Gates, PatchKey, gates_by_carrier, patch_item, patch_key
+from .patches import Gates, PatchKey, gates_by_patch_target, patch_item, patch_key
 from .text import nested, omissions
 
 # `--write` replaces only a file with this line, or with that of 0.3.0.
@@ -42,10 +42,10 @@ def component_with(items: str) -> str:
     return _HEAD + (nested("patches", items) if items else "patches: []\n")
 
 
-def key_of(carrier: Object, *, is_unique: bool) -> str:
-    """Return the name of a carrier's patch within a Component."""
-    name = "/".join(patch_key(carrier)).lower()
-    return quote(name if is_unique else f"{carrier.namespace}/{name}")
+def key_of(patch_target: Object, *, is_unique: bool) -> str:
+    """Return the name of a patch target's patch within a Component."""
+    name = "/".join(patch_key(patch_target)).lower()
+    return quote(name if is_unique else f"{patch_target.namespace}/{name}")
 
 
 def keys_in(component: str) -> list[str]:
@@ -54,11 +54,11 @@ def keys_in(component: str) -> list[str]:
 
 
 def headed_patch(
-    carrier: Object, gates: Gates, image: str, stack: Stack, *, is_unique: bool
+    patch_target: Object, gates: Gates, image: str, stack: Stack, *, is_unique: bool
 ) -> str:
     """Return an item of `patches`, after the comment with its key."""
-    item = patch_item(carrier, gates, image, stack, is_unique=is_unique)
-    return f"# Gate for {key_of(carrier, is_unique=is_unique)}\n{item}"
+    item = patch_item(patch_target, gates, image, stack, is_unique=is_unique)
+    return f"# Gate for {key_of(patch_target, is_unique=is_unique)}\n{item}"
 
 
 def component(plans: Plans, image: str) -> str:
@@ -77,10 +77,10 @@ def promise_of_component(plans: Plans, image: str) -> Promise:
     refusals = {}
     for stack, suggestions in plans.items():
         for workload in gates_in(suggestions):
-            carrier = carrier_of(workload, stack)
-            if carrier is None:
+            patch_target = patch_target_of(workload, stack)
+            if patch_target is None:
                 refusals[stack, workload] = Reason.NEEDS_ANNOTATION
-            elif patch_key(carrier) not in agreed:
+            elif patch_key(patch_target) not in agreed:
                 refusals[stack, workload] = Reason.DIFFERS
     return Promise(plans, refusals)
 
@@ -88,28 +88,28 @@ def promise_of_component(plans: Plans, image: str) -> Promise:
 def _agreed_patches(plans: Plans, image: str) -> dict[PatchKey, str]:
     variants = defaultdict(set)
     for stack, suggestions in plans.items():
-        for carriers in _by_overlay(gates_by_carrier(suggestions, stack)):
-            for key, patches in _patches(carriers, image, stack).items():
+        for patch_targets in _by_overlay(gates_by_patch_target(suggestions, stack)):
+            for key, patches in _patches(patch_targets, image, stack).items():
                 variants[key].add(patches)
     return {key: texts.pop() for key, texts in variants.items() if len(texts) == 1}
 
 
-def _by_overlay(carriers: dict[Object, Gates]) -> list[dict[Object, Gates]]:
-    """Split carriers by their overlay, which may set their namespace only after our patches."""
+def _by_overlay(patch_targets: dict[Object, Gates]) -> list[dict[Object, Gates]]:
+    """Split patch targets by their overlay, which may set their namespace only after our patches."""
     groups = defaultdict[Path | None, dict[Object, Gates]](dict)
-    for carrier, gates in carriers.items():
-        groups[carrier.overlay][carrier] = gates
+    for patch_target, gates in patch_targets.items():
+        groups[patch_target.overlay][patch_target] = gates
     return list(groups.values())
 
 
-def _patches(carriers: dict[Object, Gates], image: str, stack: Stack) -> dict[PatchKey, str]:
-    """Return the items of `patches` for each carrier, or "" if it gets no gate."""
-    namesakes = Counter(map(patch_key, carriers))
+def _patches(patch_targets: dict[Object, Gates], image: str, stack: Stack) -> dict[PatchKey, str]:
+    """Return the items of `patches` for each patch target, or "" if it gets no gate."""
+    namesakes = Counter(map(patch_key, patch_targets))
     patches = dict.fromkeys(namesakes, "")
-    for carrier, gates in carriers.items():
-        key = patch_key(carrier)
+    for patch_target, gates in patch_targets.items():
+        key = patch_key(patch_target)
         if gates:
             patches[key] += headed_patch(
-                carrier, gates, image, stack, is_unique=namesakes[key] == 1
+                patch_target, gates, image, stack, is_unique=namesakes[key] == 1
             )
     return patches

@@ -1,4 +1,4 @@
-"""Write the kustomize patch that adds gates to a carrier: a workload or a HelmRelease."""
+"""Write the kustomize patch that adds gates to a patch target: a workload or a HelmRelease."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.replacement import ends_with_revision
-from service_precheck.stack.suggest.delivery import carrier_of
+from service_precheck.stack.suggest.delivery import patch_target_of
 from service_precheck.stack.suggest.position import gate_position
 from service_precheck.stack.suggest.suggestion import Suggestion, gates_in
 
@@ -32,54 +32,56 @@ PatchKey = tuple[str, str]
 
 @dataclass(frozen=True)
 class Addition:
-    """A new item for a carrier's `gate_list`, as YAML. Without a `position`, it comes last."""
+    """A new item for a patch target's `gate_list`, as YAML. Without a `position`, it comes last."""
 
     item: str
     position: int | None = None
 
 
-def patch_key(carrier: Object) -> PatchKey:
+def patch_key(patch_target: Object) -> PatchKey:
     """Return the kind and the name by which a patch finds an object."""
-    return carrier.kind, carrier.patch_name
+    return patch_target.kind, patch_target.patch_name
 
 
-def gate_list(carrier: Object) -> tuple[str, ...]:
+def gate_list(patch_target: Object) -> tuple[str, ...]:
     """Return the path of the list to which a gate adds an item."""
-    if isinstance(carrier, Workload):
-        return (*carrier.traits.template, "spec", "initContainers")
+    if isinstance(patch_target, Workload):
+        return (*patch_target.traits.template, "spec", "initContainers")
     return "spec", "postRenderers"
 
 
-def gates_by_carrier(suggestions: list[Suggestion], stack: Stack) -> dict[Object, Gates]:
+def gates_by_patch_target(suggestions: list[Suggestion], stack: Stack) -> dict[Object, Gates]:
     """Return all objects that one of our patches could match, each with the gates that it gets."""
-    carriers: dict[Object, Gates] = {}
+    patch_targets: dict[Object, Gates] = {}
     releases = [release for release in stack.releases if release.kind == "HelmRelease"]
     for resource in (*stack.workloads, *stack.template_users, *releases):
-        if carrier_of(resource, stack) is resource and not resource.expected_from:
-            carriers[resource] = {}
+        if patch_target_of(resource, stack) is resource and not resource.expected_from:
+            patch_targets[resource] = {}
     for workload, gate in gates_in(suggestions).items():
-        if carrier := carrier_of(workload, stack):
-            carriers[carrier][workload] = gate
-    return carriers
+        if patch_target := patch_target_of(workload, stack):
+            patch_targets[patch_target][workload] = gate
+    return patch_targets
 
 
-def addition(carrier: Object, gates: Gates, image: str, stack: Stack) -> Addition:
+def addition(patch_target: Object, gates: Gates, image: str, stack: Stack) -> Addition:
     """Return the init container for a workload, or the post-renderer for a HelmRelease."""
-    if not isinstance(carrier, Workload):
-        return Addition(_post_renderer(carrier, gates, image, stack))
-    gate = gates[carrier]
-    variables = [_for_patch(variable, carrier, stack) for variable in gate_variables(gate)]
+    if not isinstance(patch_target, Workload):
+        return Addition(_post_renderer(patch_target, gates, image, stack))
+    gate = gates[patch_target]
+    variables = [_for_patch(variable, patch_target, stack) for variable in gate_variables(gate)]
     return Addition(gate_container(gate, image, variables), gate_position(gate))
 
 
-def patch_item(carrier: Object, gates: Gates, image: str, stack: Stack, *, is_unique: bool) -> str:
-    """Return an item of `patches`. A carrier `is_unique` if no other has its `patch_key`."""
-    new = addition(carrier, gates, image, stack)
-    if isinstance(carrier, Workload) and can_merge(carrier):
-        body = _strategic_merge(carrier, new)
+def patch_item(
+    patch_target: Object, gates: Gates, image: str, stack: Stack, *, is_unique: bool
+) -> str:
+    """Return an item of `patches`. A patch target `is_unique` if no other has its `patch_key`."""
+    new = addition(patch_target, gates, image, stack)
+    if isinstance(patch_target, Workload) and can_merge(patch_target):
+        body = _strategic_merge(patch_target, new)
     else:
-        body = _json_patch(carrier, new)
-    target = as_yaml(_target(carrier, stack, is_unique=is_unique))
+        body = _json_patch(patch_target, new)
+    target = as_yaml(_target(patch_target, stack, is_unique=is_unique))
     return list_item(f"target: {target}patch: |\n{indent(body, '  ')}")
 
 
@@ -93,18 +95,18 @@ def _post_renderer(release: Object, gates: Gates, image: str, stack: Stack) -> s
     return nested("kustomize", nested("patches", items))
 
 
-def _target(carrier: Object, stack: Stack, *, is_unique: bool) -> dict[str, str]:
+def _target(patch_target: Object, stack: Stack, *, is_unique: bool) -> dict[str, str]:
     """Return a patch's selector. An overlay sets its prefix and namespace after its patches."""
-    names = dict.fromkeys((carrier.patch_name, carrier.name))
+    names = dict.fromkeys((patch_target.patch_name, patch_target.name))
     pattern = re.sub(r"[.${}]", r"\\\g<0>", "|".join(names))
-    if ends_with_revision(carrier, stack):
+    if ends_with_revision(patch_target, stack):
         pattern = pattern.removesuffix("1") + "[0-9]+"
-    target = {"kind": carrier.kind, "name": pattern}
-    if isinstance(carrier, Workload) and carrier.traits.is_custom:
+    target = {"kind": patch_target.kind, "name": pattern}
+    if isinstance(patch_target, Workload) and patch_target.traits.is_custom:
         # Other operators may use the same name for a kind.
-        target["group"] = carrier.traits.group
+        target["group"] = patch_target.traits.group
     if not is_unique:
-        target["namespace"] = carrier.namespace
+        target["namespace"] = patch_target.namespace
     return target
 
 
@@ -155,10 +157,10 @@ def _strategic_merge(workload: Workload, new: Addition) -> str:
     return as_yaml(head) + body
 
 
-def _json_patch(carrier: Object, new: Addition) -> str:
+def _json_patch(patch_target: Object, new: Addition) -> str:
     """Return the operations that insert an item. See RFC 6902."""
-    path = "/" + "/".join(gate_list(carrier))
-    match carrier:
+    path = "/" + "/".join(gate_list(patch_target))
+    match patch_target:
         case Workload(lists_init_containers=True):
             return _add(f"{path}/{new.position}", new.item)
         case Release(lists_post_renderers=True):

@@ -17,9 +17,9 @@ def file_of(resource: Object) -> Path:
     return Path(os.path.abspath(resource.source.rpartition(":")[0]))
 
 
-def home_of(carrier: Object) -> Path:
+def home_of(patch_target: Object) -> Path:
     """Return the place for an object's gates: its outermost kustomize folder, or else its file."""
-    return carrier.overlay or file_of(carrier)
+    return patch_target.overlay or file_of(patch_target)
 
 
 def used_paths(inputs: Inputs) -> set[Path]:

@@ -16,12 +16,12 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.suggest.delivery import carrier_of
+from service_precheck.stack.suggest.delivery import patch_target_of
 from service_precheck.stack.suggest.output.component import headed_patch, key_of
 from service_precheck.stack.suggest.output.patches import (
     Gates,
     can_merge,
-    gates_by_carrier,
+    gates_by_patch_target,
     patch_key,
 )
 from service_precheck.stack.suggest.reasons import Reason
@@ -36,18 +36,18 @@ _PASSING_GAPS = {Unseen.CHART, Unseen.UNAVAILABLE, Unseen.OTHER_VERSION, Unseen.
 
 @dataclass(frozen=True)
 class Use:
-    """A carrier as one stack sees it. `lines` is the patch that it needs there, or ""."""
+    """A patch target as one stack sees it. `lines` is the patch that it needs there, or ""."""
 
     stack: Stack
-    carrier: Object
+    patch_target: Object
     gates: Gates
     lines: str
 
     @property
     def members(self) -> list[Object]:
-        """The carrier, and the objects of its chart."""
+        """The patch target, and the objects of its chart."""
         stack = self.stack
-        return [item for item in stack.objects if carrier_of(item, stack) == self.carrier]
+        return [item for item in stack.objects if patch_target_of(item, stack) == self.patch_target]
 
 
 @dataclass(eq=False)
@@ -76,7 +76,7 @@ class Slot:
 
 
 def find_slots(plans: Plans, image: str, earlier: list[tuple[Path, str]]) -> list[Slot]:
-    """Return a slot for each carrier with a gate, and for the file and key of each old patch."""
+    """Return a slot for each patch target with a gate, and for the file and key of each old patch."""
     slots = {place: Slot(*place) for place in earlier}
     wanted = set(earlier)
     for stack in plans:
@@ -88,15 +88,20 @@ def find_slots(plans: Plans, image: str, earlier: list[tuple[Path, str]]) -> lis
 
 
 def _uses(plans: Plans, image: str, stack: Stack) -> Iterator[tuple[tuple[Path, str], Use]]:
-    carriers = gates_by_carrier(plans[stack], stack)
+    patch_targets = gates_by_patch_target(plans[stack], stack)
     # Flux may apply one folder several times. Each of them is a build of its own.
-    builds = {item: (item.applied_by, home_of(item), patch_key(item)) for item in carriers}
+    builds = {item: (item.applied_by, home_of(item), patch_key(item)) for item in patch_targets}
     namesakes = Counter(builds.values())
-    for carrier, gates in carriers.items():
-        is_unique = namesakes[builds[carrier]] == 1
-        file = carrier.overlay / COMPONENT if carrier.overlay else file_of(carrier)
-        lines = headed_patch(carrier, gates, image, stack, is_unique=is_unique) if gates else ""
-        yield (file, key_of(carrier, is_unique=is_unique)), Use(stack, carrier, gates, lines)
+    for patch_target, gates in patch_targets.items():
+        is_unique = namesakes[builds[patch_target]] == 1
+        file = patch_target.overlay / COMPONENT if patch_target.overlay else file_of(patch_target)
+        lines = (
+            headed_patch(patch_target, gates, image, stack, is_unique=is_unique) if gates else ""
+        )
+        yield (
+            (file, key_of(patch_target, is_unique=is_unique)),
+            Use(stack, patch_target, gates, lines),
+        )
 
 
 @dataclass(frozen=True)
@@ -112,12 +117,12 @@ class Survey:
         """Return True if a slot belongs to the paths on the command line."""
         if self.scope.covers(slot.home):
             return True
-        return any(self.scope.includes(use.carrier, use.stack, self.bare) for use in slot.uses)
+        return any(self.scope.includes(use.patch_target, use.stack, self.bare) for use in slot.uses)
 
     def refusal(self, slot: Slot) -> Reason | None:
         """Return the reason to leave a slot alone, or None."""
         if not slot.uses:
-            return Reason.UNREAD if self._may_hide_carrier(slot) else None
+            return Reason.UNREAD if self._may_hide_patch_target(slot) else None
         if not slot.is_in_component:
             return Reason.NO_KUSTOMIZATION
         if slot.lines and self._is_unapplied(slot):
@@ -126,7 +131,7 @@ class Survey:
             charts = [member.chart for member in use.members if member.chart]
             if any(chart.is_other_version for chart in charts):
                 return Reason.OTHER_VERSION
-            if not charts and not isinstance(use.carrier, Workload):
+            if not charts and not isinstance(use.patch_target, Workload):
                 return Reason.UNREAD
         return Reason.SHARED if self._affects_others(slot) else None
 
@@ -134,7 +139,7 @@ class Survey:
     def _lacks_objects(self) -> bool:
         return bool(self.bare.broken) or not _PASSING_GAPS.isdisjoint(self.bare.unseen)
 
-    def _may_hide_carrier(self, slot: Slot) -> bool:
+    def _may_hide_patch_target(self, slot: Slot) -> bool:
         """Return False if a slot's object is surely gone. No HelmRelease's chart can contain it."""
         if self.bare.broken:
             return True
@@ -152,7 +157,7 @@ class Survey:
     def _affects_others(self, slot: Slot) -> bool:
         for use in slot.uses:
             if use.lines != slot.lines or not self.scope.includes(
-                use.carrier, use.stack, self.bare
+                use.patch_target, use.stack, self.bare
             ):
                 return True
         if self._is_base_of_another(slot):
@@ -169,7 +174,10 @@ class Survey:
         use = slot.uses[0]
         for stack in self.bare.stacks:
             for other in (*stack.template_users, *stack.releases):
-                is_copy = (other.source, other.kind) == (use.carrier.source, use.carrier.kind)
+                is_copy = (other.source, other.kind) == (
+                    use.patch_target.source,
+                    use.patch_target.kind,
+                )
                 inherits = other.overlay != slot.home and slot.home in other.overlay_paths
                 if is_copy and inherits and not self._needs_same_gate(other, stack, use):
                     return True

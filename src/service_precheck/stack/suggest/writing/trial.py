@@ -41,7 +41,7 @@ def surprises(slots: list[Slot], survey: Survey, result: Inputs) -> Iterator[Sur
             if (stack, bare) in renewed:
                 slot, use = renewed[stack, bare]
                 if new is None:
-                    yield Surprise(bare, _neighbors(use.carrier, slots))
+                    yield Surprise(bare, _neighbors(use.patch_target, slots))
                 elif not _is_as_promised(new, bare, use):
                     yield Surprise(bare, (slot,))
             elif old and not (new and new.has_manifest_of(old)):
@@ -57,7 +57,9 @@ def _neighbors(resource: Object, slots: list[Slot]) -> tuple[Slot, ...]:
     """Return the slots in an object's overlay, and those for other copies of the object."""
     home, found = home_of(resource), []
     for slot in slots:
-        if slot.home == home or any(use.carrier.source == resource.source for use in slot.uses):
+        if slot.home == home or any(
+            use.patch_target.source == resource.source for use in slot.uses
+        ):
             found.append(slot)
     return tuple(found)
 

@@ -14,7 +14,7 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.suggest.delivery import (
     Promise,
-    carrier_of,
+    patch_target_of,
     rejects_patch,
 )
 from service_precheck.stack.suggest.output.component import SIGNATURE, component_with, keys_in
@@ -86,7 +86,7 @@ def without_generated_gates(reader: Reader) -> Inputs:
 
 
 def _home_of_gate(workload: Workload, stack: Stack) -> Path:
-    return home_of(carrier_of(workload, stack) or workload)
+    return home_of(patch_target_of(workload, stack) or workload)
 
 
 def _plan(planner: Planner, stack: Stack) -> list[Suggestion]:
@@ -154,16 +154,16 @@ def _narrowed(suspects: list[Slot], survey: Survey, reader: Reader) -> list[Slot
 
 def _promise(slots: list[Slot], survey: Survey) -> Promise:
     """Return the outcome for the workloads that the user has named."""
-    outcomes = {(use.stack, use.carrier): slot.refusal for slot in slots for use in slot.uses}
+    outcomes = {(use.stack, use.patch_target): slot.refusal for slot in slots for use in slot.uses}
     plans = {}
     refusals: dict[tuple[Stack, Workload], Reason] = {}
     for stack, suggestions in survey.plans.items():
         plans[stack] = [item for item in suggestions if _is_of_interest(item, stack, survey)]
         for workload in gates_in(plans[stack]):
-            carrier = carrier_of(workload, stack)
-            if carrier is None:
+            patch_target = patch_target_of(workload, stack)
+            if patch_target is None:
                 refusals[stack, workload] = Reason.NEEDS_ANNOTATION
-            elif refusal := outcomes.get((stack, carrier), Reason.IN_BASE):
+            elif refusal := outcomes.get((stack, patch_target), Reason.IN_BASE):
                 refusals[stack, workload] = refusal
     return Promise(plans, refusals)
 
