@@ -4,7 +4,7 @@
 |---|---|
 | `settings` | the user's decisions in `.precheck.yaml` |
 | `repository`, `environments` | which files and folders form a stack |
-| `roots`, `follow` | where Flux and Argo CD start, and how one applier leads to the next |
+| `roots`, `follow` | where Flux and Argo CD start, and how one GitOps object leads to the next |
 | `usage` | which files nothing applies |
 | `flux` | what Flux applies for a Kustomization or a HelmRelease |
 | `argo_cd` | what Argo CD applies for an Application or an ApplicationSet |

@@ -14,11 +14,11 @@ from .manifests import Content
 
 # A chart can render Applications that install it again, under new names.
 MAX_DEPTH = 20
-MAX_APPLIERS = 10_000
+MAX_GITOPS_OBJECTS = 10_000
 
 
 class Turn(IntEnum):
-    """When to follow an applier. One may change another, or provide its variables."""
+    """When to follow a GitOps object. One may change another, or provide its variables."""
 
     FIRST = auto()
     NORMAL = auto()
@@ -27,42 +27,43 @@ class Turn(IntEnum):
 
 
 class Controller(Protocol):
-    """Flux or Argo CD. An applier is one of its objects that applies others."""
+    """Flux or Argo CD. A GitOps object is one of its objects that applies others."""
 
     def learn(self, documents: list[Document]) -> list[Document]:
-        """Take note of some documents, and return the appliers among them."""
+        """Take note of some documents, and return the GitOps objects among them."""
 
-    def turn(self, applier: Document, /) -> Turn:
-        """Return when to follow an applier, given the documents so far."""
+    def turn(self, gitops_object: Document, /) -> Turn:
+        """Return when to follow a GitOps object, given the documents so far."""
 
-    def apply(self, appliers: list[Document], /) -> list[Content]:
-        """Return the content that each applier applies itself."""
+    def apply(self, gitops_objects: list[Document], /) -> list[Content]:
+        """Return the content that each GitOps object applies itself."""
 
 
 @dataclass(frozen=True)
 class _Task:
     controller: Controller
-    applier: Document
+    gitops_object: Document
     ancestors: tuple[Document, ...]
 
     @property
     def repeats_ancestor(self) -> bool:
         """True if it applies itself. With a prefix, it gets a new name each time."""
-        if self.applier.chart:
+        if self.gitops_object.chart:
             return False
-        origin = self.applier.source, self.applier.kind
+        origin = self.gitops_object.source, self.gitops_object.kind
         return any((other.source, other.kind) == origin for other in self.ancestors)
 
 
 class Follower:
-    """Collects all that some controllers apply. It follows each applier once."""
+    """Collects all that some controllers apply. It follows each GitOps object once."""
 
     def __init__(self, controllers: Sequence[Controller]) -> None:
         self._controllers = controllers
         self._content = Content()
         self._pending: dict[Identity, _Task] = {}
         self._followed: set[Identity] = set()
-        # The sources that exceed a limit. All that a chart renders has the source of its applier.
+        # The sources that exceed a limit. All that a chart renders has the source of its GitOps
+        # object.
         self._endless: set[str] = set()
 
     def follow(self, start: Content) -> Content:
@@ -71,16 +72,16 @@ class Follower:
         while self._pending:
             for controller in self._controllers:
                 batch = self._take_batch(controller)
-                contents = controller.apply([task.applier for task in batch])
+                contents = controller.apply([task.gitops_object for task in batch])
                 for task, content in zip(batch, contents, strict=True):
-                    self._add(content, (*task.ancestors, task.applier))
+                    self._add(content, (*task.ancestors, task.gitops_object))
         latest = {document.identity: document for document in self._content.documents}
         return replace(self._content, documents=list(latest.values()))
 
     def _take_batch(self, controller: Controller) -> list[_Task]:
         """Remove and return the tasks that a controller can do in parallel now."""
         turns = {
-            identity: controller.turn(task.applier)
+            identity: controller.turn(task.gitops_object)
             for identity, task in self._pending.items()
             if task.controller is controller
         }
@@ -92,26 +93,26 @@ class Follower:
     def _add(self, content: Content, ancestors: tuple[Document, ...]) -> None:
         self._content.add(content)
         for controller in self._controllers:
-            for applier in controller.learn(content.documents):
-                self._queue(_Task(controller, applier, ancestors))
+            for gitops_object in controller.learn(content.documents):
+                self._queue(_Task(controller, gitops_object, ancestors))
 
     def _queue(self, task: _Task) -> None:
-        if task.applier.identity in self._followed or task.repeats_ancestor:
+        if task.gitops_object.identity in self._followed or task.repeats_ancestor:
             return
-        if task.applier.source in self._endless:
+        if task.gitops_object.source in self._endless:
             return
         count = len(self._followed) + len(self._pending)
-        if len(task.ancestors) > MAX_DEPTH or count > MAX_APPLIERS:
-            self._give_up(task.applier.source)
+        if len(task.ancestors) > MAX_DEPTH or count > MAX_GITOPS_OBJECTS:
+            self._give_up(task.gitops_object.source)
         else:
-            self._pending[task.applier.identity] = task
+            self._pending[task.gitops_object.identity] = task
 
     def _give_up(self, source: str) -> None:
         """Report a source, and drop its tasks. Each of them could render thousands more."""
-        problem = f"the input has over {MAX_APPLIERS} releases, or {MAX_DEPTH} levels of them"
+        problem = f"the input has over {MAX_GITOPS_OBJECTS} releases, or {MAX_DEPTH} levels of them"
         remedy = "check whether this one applies itself"
         self._content.gaps.add(BrokenFile.at(source, problem, remedy))
         self._endless.add(source)
         for identity, task in list(self._pending.items()):
-            if task.applier.source == source:
+            if task.gitops_object.source == source:
                 del self._pending[identity]

@@ -45,7 +45,7 @@ from .manifests import (
     without_ciphertext,
 )
 from .renderer import Renderer
-from .roots import GitOps, by_cluster, may_render_appliers
+from .roots import GitOps, by_cluster, may_render_gitops_objects
 from .settings import Settings
 from .usage import Usage
 
@@ -308,7 +308,7 @@ class _Repository:
     def _charts_of_applications(self) -> dict[Path, Content]:
         """Return the unused charts that may be an app of apps, which people install by hand."""
         unused = [file for file in self.charts if file not in self._helm.used]
-        likely = [file for file in unused if may_render_appliers(file.parent, self._files)]
+        likely = [file for file in unused if may_render_gitops_objects(file.parent, self._files)]
         contents = render_plain(likely, self._settings.charts, self._files, self._helm)
         self.gaps.update(*(content.gaps for content in contents.values()))
         return contents

@@ -21,7 +21,9 @@ from .boundary import Boundary
 from .follow import Follower
 from .manifests import Content, ManifestFiles
 
-_APPLIER = re.compile(rb"apiVersion\W+kustomize\.toolkit\.fluxcd\.io|kind\W+Application(Set)?\b")
+_GITOPS_OBJECT = re.compile(
+    rb"apiVersion\W+kustomize\.toolkit\.fluxcd\.io|kind\W+Application(Set)?\b"
+)
 
 
 class GitOps:
@@ -34,7 +36,7 @@ class GitOps:
 
     def follow(self, entry: Path, start: Content, sources: Iterable[Document] = ()) -> Content:
         """Return an entry's rendered content with all that it applies, given further sources."""
-        if not _has_appliers(start):
+        if not _has_gitops_objects(start):
             return start
         flux = Flux(entry, self._layers, self._kustomize)
         flux.learn(list(sources))
@@ -76,7 +78,7 @@ class GitOps:
         self._argo_cd.apply(in_files)
 
     def _candidates(self, entries: Mapping[Path, Content]) -> list[Path]:
-        found = [path for path, raw in entries.items() if _has_appliers(raw)]
+        found = [path for path, raw in entries.items() if _has_gitops_objects(raw)]
         targets = set()
         for path in found:
             for release in kustomizations(entries[path].documents):
@@ -85,22 +87,22 @@ class GitOps:
         return sorted(found, key=lambda path: len(targets.intersection((path, *path.parents))))
 
 
-def _has_appliers(content: Content) -> bool:
+def _has_gitops_objects(content: Content) -> bool:
     return bool(kustomizations(content.documents) or applications(content.documents))
 
 
-def mentions_applier(file: Path, boundary: Boundary) -> bool:
+def mentions_gitops_object(file: Path, boundary: Boundary) -> bool:
     """Return True if a template or a broken file seems to have a Kustomization or Application."""
     try:
-        return bool(_APPLIER.search(boundary.read(file)))
+        return bool(_GITOPS_OBJECT.search(boundary.read(file)))
     except OSError:
         return False
 
 
-def may_render_appliers(chart: Path, files: ManifestFiles) -> bool:
-    """Return True if a chart's own templates mention an applier."""
+def may_render_gitops_objects(chart: Path, files: ManifestFiles) -> bool:
+    """Return True if a chart's own templates mention a GitOps object."""
     templates = files.walk(chart / "templates", set(), enters_kustomizations=True)
-    return any(mentions_applier(file, files.boundary) for file in templates)
+    return any(mentions_gitops_object(file, files.boundary) for file in templates)
 
 
 def by_cluster(documents: list[Document]) -> dict[str, list[Document]]:
@@ -108,12 +110,12 @@ def by_cluster(documents: list[Document]) -> dict[str, list[Document]]:
 
     Another cluster also gets the Applications above its objects, because they define its order.
     """
-    appliers = {document.reference: document for document in applications(documents)}
+    gitops_objects = {document.reference: document for document in applications(documents)}
     clusters: dict[str, dict[Document, None]] = {"": {}}
     for document in documents:
         members = clusters.setdefault(document.cluster, {})
         current: Document | None = document
         while current and current not in members:
             members[current] = None
-            current = appliers.get(current.application) if current.application else None
+            current = gitops_objects.get(current.application) if current.application else None
     return {cluster: list(members) for cluster, members in clusters.items()}

@@ -10,7 +10,7 @@ from service_precheck.stack.inputs.flux.folders import cluster_folder
 
 from .gaps import BrokenFile
 from .manifests import Content, ManifestFiles
-from .roots import mentions_applier
+from .roots import mentions_gitops_object
 
 # The names of folders for other tools, or for retired applications.
 _ASIDE = re.compile(r"\..+|_?archived?")
@@ -80,7 +80,7 @@ class Usage:
         if cluster_folder(entry, self._boundary):
             return True
         # A syntax error may hide a root.
-        return mentions_applier(entry, self._boundary)
+        return mentions_gitops_object(entry, self._boundary)
 
 
 def _apply_other_paths(roots: Mapping[Path, Content]) -> bool:

@@ -138,7 +138,7 @@ def test_endless_charts() -> None:
 
 def test_applications_that_multiply(monkeypatch: pytest.MonkeyPatch) -> None:
     """After the limit, Helm renders none of them. Each would add as many again."""
-    monkeypatch.setattr("service_precheck.stack.inputs.follow.MAX_APPLIERS", 5)
+    monkeypatch.setattr("service_precheck.stack.inputs.follow.MAX_GITOPS_OBJECTS", 5)
     again = application("app") | {"metadata": {"name": "{{ $.Release.Name }}-{{ . }}"}}
     template = SERVICE + "{{ range until 9 }}\n---\n" + json.dumps(again) + "\n{{ end }}"
     inputs = read(chart("charts/app", template) | {"all.yaml": application("app")})

@@ -34,18 +34,18 @@ class Checkouts:
         # For each possible top and each repository, its paths that exist there.
         self._found = defaultdict[Path, dict[str, set[PurePosixPath]]](dict)
 
-    def learn(self, applier: Document) -> None:
+    def learn(self, gitops_object: Document) -> None:
         """Look for the paths of an Application or an ApplicationSet."""
-        for url, pattern in _paths_in(applier):
+        for url, pattern in _paths_in(gitops_object):
             path = _fixed_start(pattern)
-            for top in self._tops_above(self._files.path_of(applier).parent):
-                if self._exists(top / path) and self._may_be_here(pattern, top, applier):
+            for top in self._tops_above(self._files.path_of(gitops_object).parent):
+                if self._exists(top / path) and self._may_be_here(pattern, top, gitops_object):
                     self._found[top].setdefault(repository_name(url), set()).add(path)
 
-    def top(self, url: str, applier: Document) -> Path | None:
-        """Return the top folder of a repository that an applier names, if it is this one."""
+    def top(self, url: str, gitops_object: Document) -> Path | None:
+        """Return the top folder of a repository that a GitOps object names, if it is this one."""
         repository = repository_name(url)
-        tops = self._tops_above(self._files.path_of(applier).parent)
+        tops = self._tops_above(self._files.path_of(gitops_object).parent)
         top = max(tops, key=lambda top: self._likelihood(repository, top), default=None)
         if top is None or repository not in self._found[top]:
             return None
@@ -63,13 +63,13 @@ class Checkouts:
     def _evidence(self, repository: str, top: Path) -> int:
         return sum(1 + len(path.parts) for path in self._found[top].get(repository, ()))
 
-    def _may_be_here(self, pattern: str, top: Path, applier: Document) -> bool:
+    def _may_be_here(self, pattern: str, top: Path, gitops_object: Document) -> bool:
         """Every repository has the path `.`. It counts only where there is something to apply."""
         if PurePosixPath(pattern).parts:
             return True
         if self._files.kustomization_in(top) or self._boundary.is_file(top / CHART_FILE):
             return True
-        return self._files.path_of(applier).parent == top and top in self._boundary.operands
+        return self._files.path_of(gitops_object).parent == top and top in self._boundary.operands
 
     def _exists(self, path: Path) -> bool:
         return self._boundary.is_folder(path) or self._boundary.is_file(path)
@@ -86,10 +86,10 @@ def _fixed_start(pattern: str) -> PurePosixPath:
     return PurePosixPath(*takewhile(lambda name: not _WILDCARD.search(name), pattern.split("/")))
 
 
-def _paths_in(applier: Document) -> Iterator[tuple[str, str]]:
+def _paths_in(gitops_object: Document) -> Iterator[tuple[str, str]]:
     """Yield each URL of a Git repository with a path or a pattern in it."""
-    yield from _of_generators(part(applier.manifest, "spec"))
-    spec = applier.read(ApplicationSpec, ["spec"], [])
+    yield from _of_generators(part(gitops_object.manifest, "spec"))
+    spec = gitops_object.read(ApplicationSpec, ["spec"], [])
     for source in spec.all_sources:
         if source.path and not source.chart:
             yield source.url, source.path

@@ -46,30 +46,30 @@ class ArgoCd:
                 name = text(document.manifest, "stringData", "name")
                 self._servers[name] = text(document.manifest, "stringData", "server")
         found = applications(documents)
-        for applier in found:
-            self._checkouts.learn(applier)
+        for gitops_object in found:
+            self._checkouts.learn(gitops_object)
         return found
 
-    def turn(self, applier: Document) -> Turn:
+    def turn(self, gitops_object: Document) -> Turn:
         """Return FIRST for a set, so that its Applications render in parallel with the others."""
-        return Turn.FIRST if applier.kind == "ApplicationSet" else Turn.NORMAL
+        return Turn.FIRST if gitops_object.kind == "ApplicationSet" else Turn.NORMAL
 
-    def apply(self, appliers: list[Document]) -> list[Content]:
+    def apply(self, gitops_objects: list[Document]) -> list[Content]:
         """Return the objects of each Application, and the Applications of each set."""
         new = []
-        for applier in appliers:
-            if applier in self._applied:
+        for gitops_object in gitops_objects:
+            if gitops_object in self._applied:
                 continue
-            if applier.kind == "ApplicationSet":
-                self._applied[applier] = generated_applications(
-                    applier, self._checkouts, self._layers.files, self._helm
+            if gitops_object.kind == "ApplicationSet":
+                self._applied[gitops_object] = generated_applications(
+                    gitops_object, self._checkouts, self._layers.files, self._helm
                 )
             else:
-                new.append(ApplicationSources(applier, self._checkouts, self._layers))
+                new.append(ApplicationSources(gitops_object, self._checkouts, self._layers))
         rendered = self._render(new)
         for sources in new:
             self._applied[sources.application] = self._synced(sources, rendered)
-        return [self._applied[applier] for applier in appliers]
+        return [self._applied[gitops_object] for gitops_object in gitops_objects]
 
     def _render(self, batch: list[ApplicationSources]) -> dict[Layer | ChartRequest, Content]:
         prepared = [item for sources in batch for item in sources.prepared]

@@ -63,8 +63,12 @@ def _name_prefixes(stack: Stack) -> tuple[_Creators, _Creators]:
     runners, settings = _Creators(list), _Creators(list)
     rendered = {item.chart.release for item in stack.objects if item.chart and item.chart.is_exact}
     if not stack.has_unseen_parts:
-        appliers = filter(None, (item.applied_by for item in stack.objects))
-        rendered.update(applier for applier in appliers if applier.group == "argoproj.io")
+        gitops_objects = filter(None, (item.applied_by for item in stack.objects))
+        rendered.update(
+            gitops_object
+            for gitops_object in gitops_objects
+            if gitops_object.group == "argoproj.io"
+        )
     for resource in stack.all(CustomResource):
         # The objects of a Kustomization are in the stack, unless it has unseen parts.
         if resource.kind == "Kustomization":

@@ -26,10 +26,10 @@ def producer(product: Reference, stack: Stack) -> Reference | None:
     # Some operators, such as Strimzi, do not mark an owner as the controller.
     if resource.owners:
         return resource.owners[0]
-    return applier(resource, stack)
+    return gitops_object(resource, stack)
 
 
-def applier(resource: Object, stack: Stack) -> Reference | None:
+def gitops_object(resource: Object, stack: Stack) -> Reference | None:
     """Like `producer`, but ignore the object's owners. The stack needs only the Applications."""
     if resource.applied_by:
         return resource.applied_by

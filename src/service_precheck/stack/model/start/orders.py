@@ -151,12 +151,12 @@ def is_in_earlier_wave(first: Object, then: Object, stack: Stack) -> bool:
 def _helm_orders(workloads: list[Workload], stack: Stack) -> Iterator[Order]:
     releases = defaultdict[Hashable, _Helm](_Helm)
     for workload in workloads:
-        applier = workload.applied_by
-        if applier and applier.kind != "helmrelease":
+        gitops_object = workload.applied_by
+        if gitops_object and gitops_object.kind != "helmrelease":
             continue
         if rank := _helm_rank(workload):
-            is_awaited = helm_waits_for(workload, stack.release(applier))
-            releases[applier, workload.chart].add(workload, rank, is_awaited=is_awaited)
+            is_awaited = helm_waits_for(workload, stack.release(gitops_object))
+            releases[gitops_object, workload.chart].add(workload, rank, is_awaited=is_awaited)
     yield from releases.values()
 
 
@@ -173,13 +173,13 @@ def _sync_places(resource: Object, stack: Stack) -> dict[Reference | None, _Sync
         if member != resource and not isinstance(member, Application):
             # An ApplicationSet is healthy as soon as it has created its Applications.
             may_be_awaited = False
-        applier = member.applied_by
-        if applier and applier.kind != "application":
+        gitops_object = member.applied_by
+        if gitops_object and gitops_object.kind != "application":
             continue
         rank = _argo_rank(member)
         if rank is None:
             break
-        places.setdefault(applier, _SyncPlace(member, rank, may_be_awaited))
+        places.setdefault(gitops_object, _SyncPlace(member, rank, may_be_awaited))
     return places
 
 

@@ -1,4 +1,4 @@
-"""Find out whether an object that an applier lists is absent."""
+"""Find out whether an object that a GitOps object lists is absent."""
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind

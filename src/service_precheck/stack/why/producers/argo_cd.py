@@ -22,7 +22,7 @@ _FAILED_PHASES = ("Failed", "Error")
 
 def applications_for(cluster: Cluster, namespace: str) -> list[Application]:
     """Return the Applications that are in a namespace, or apply objects to it."""
-    found = only(Application, cluster.producers.appliers_in(namespace))
+    found = only(Application, cluster.producers.gitops_objects_in(namespace))
     for application in cluster.producers.applications:
         is_destination = application.is_local and namespace in application.namespaces
         if is_destination or application.namespace == namespace:

@@ -41,14 +41,14 @@ def pending_hook(cluster: Cluster, pod: Pod, what: str) -> Diagnosis | None:
         return None
 
     runner = "helm --wait"
-    applier = workload.applied_by
-    if applier and applier.kind == "helmrelease":
-        release = cluster.releases.get(applier)
+    gitops_object = workload.applied_by
+    if gitops_object and gitops_object.kind == "helmrelease":
+        release = cluster.releases.get(gitops_object)
         if release and release.is_ready:
             return None
         runner = "Flux"
         # By default, Flux stores a release in the namespace of the HelmRelease.
-        namespace = applier.namespace
+        namespace = gitops_object.namespace
 
     sentence = (
         f"{what} is probably a Helm hook that has not run yet: {runner} runs post-install and "

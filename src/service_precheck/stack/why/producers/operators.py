@@ -25,7 +25,7 @@ from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, S
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
-from service_precheck.stack.why.reading.producers import Applier
+from service_precheck.stack.why.reading.producers import GitOpsObject
 from service_precheck.stack.why.reading.requests import only
 
 from . import argo_cd, providers
@@ -35,7 +35,7 @@ from .operator_status import diagnose, fencing, is_switched_off, reports_failure
 def is_operated(reference: Reference) -> bool:
     """Return True for an operator's object, unlike a workload, a release or an Application."""
     kind = class_for(reference)
-    return issubclass(kind, CustomResource) and not issubclass(kind, Applier)
+    return issubclass(kind, CustomResource) and not issubclass(kind, GitOpsObject)
 
 
 def owned_by(cluster: Cluster, owner: Reference) -> list[Workload]:

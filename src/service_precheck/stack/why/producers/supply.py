@@ -11,7 +11,7 @@ from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Named, St
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.producers.flux.overview import Flux
 from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.producers import Applier
+from service_precheck.stack.why.reading.producers import GitOpsObject
 
 from . import argo_cd, operators
 from .products import cautious_advice, to_producer, with_advice
@@ -56,17 +56,22 @@ class Supply:
                 return operators.steps(cluster, resource)
 
     def update_steps(self, subject: Subject) -> list[Step]:
-        """Return a step to each blocked applier that should keep a subject up to date."""
-        appliers = self._cluster.producers.appliers(subject.resource)
+        """Return a step to each blocked GitOps object that should keep a subject up to date."""
+        gitops_objects = self._cluster.producers.gitops_objects(subject.resource)
         return [
-            Step(subject, f"gets no updates from {applier}", Subject(applier), waits=False)
-            for applier in filter(self._blockage, appliers)
+            Step(
+                subject,
+                f"gets no updates from {gitops_object}",
+                Subject(gitops_object),
+                waits=False,
+            )
+            for gitops_object in filter(self._blockage, gitops_objects)
         ]
 
-    def _blockage(self, applier: Applier) -> list[Step]:
-        if isinstance(applier, Application):
-            return argo_cd.blockage(self._cluster, applier)
-        return self.flux.blockage(applier)
+    def _blockage(self, gitops_object: GitOpsObject) -> list[Step]:
+        if isinstance(gitops_object, Application):
+            return argo_cd.blockage(self._cluster, gitops_object)
+        return self.flux.blockage(gitops_object)
 
     def redirected(self, step: Step) -> list[Step]:
         """Return the step, or better ones if it ends at an object that a controller should make."""
@@ -78,29 +83,29 @@ class Supply:
             return certain
         if not cause.missing_in:
             return [step]
-        applier = self._cluster.producers.applier_of(step.subject.resource)
+        gitops_object = self._cluster.producers.gitops_object_of(step.subject.resource)
         guesses = []
-        for suspect in self._suspects(cause.missing_in, applier):
+        for suspect in self._suspects(cause.missing_in, gitops_object):
             quote = f"({cause.sentence}; it may come from {suspect.tool})"
             guesses.append(replace(step, to=Subject(suspect), quotes=(*step.quotes, quote)))
         if guesses:
             return guesses
-        return [with_advice(step, cause, self._advice(cause, applier))]
+        return [with_advice(step, cause, self._advice(cause, gitops_object))]
 
-    def _suspects(self, namespace: str, applier: Reference | None) -> list[Applier]:
-        """Return the blocked appliers that may have unlisted objects for a namespace."""
+    def _suspects(self, namespace: str, gitops_object: Reference | None) -> list[GitOpsObject]:
+        """Return the blocked GitOps objects that may have unlisted objects for a namespace."""
         applications = self._applications_for(namespace)
         unread = [application for application in applications if application.source_errors]
-        return [*self.flux.suspects(namespace, applier), *unread]
+        return [*self.flux.suspects(namespace, gitops_object), *unread]
 
-    def _advice(self, cause: Diagnosis, applier: Reference | None) -> Advice:
+    def _advice(self, cause: Diagnosis, gitops_object: Reference | None) -> Advice:
         """Return where to add a missing object, if no producer is to blame."""
-        of_flux = self.flux.advice(cause.missing_in, applier)
+        of_flux = self.flux.advice(cause.missing_in, gitops_object)
         if of_flux:
             return of_flux
         cautious = self._cautious_advice(cause.products)
         if cautious:
             return cautious
-        if applier and cause.kind == Trouble.MISSING:
-            return f"then add it, or correct the name, in the source of {applier}"
+        if gitops_object and cause.kind == Trouble.MISSING:
+            return f"then add it, or correct the name, in the source of {gitops_object}"
         return cause.advice

@@ -16,14 +16,14 @@ from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.parsing import class_for
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.producers.kinds import PRODUCER_KINDS, kinds_for
-from service_precheck.stack.model.producers.producer import applier, producer
+from service_precheck.stack.model.producers.producer import gitops_object, producer
 from service_precheck.stack.why.answer.steps import Named
 
 from .releases import Releases
 from .requests import APPLICATIONS, Requests, only
 
 # An object that applies manifests from a repository.
-Applier = Release | Application
+GitOpsObject = Release | Application
 # For example, a Kafka owns a node pool, which owns a pod set, which owns a pod.
 MAX_OWNER_DEPTH = 4
 
@@ -70,28 +70,28 @@ class Producers:
         found = self._requests.readable(kind, namespace)
         return {item.name: item.with_default_namespace(namespace) for item in found}
 
-    def applier_of(self, resource: Named) -> Reference | None:
+    def gitops_object_of(self, resource: Named) -> Reference | None:
         """Return the release or the Application of an object, even if it is unreadable."""
         if isinstance(resource, Object):
-            return applier(resource, self._argo_cd)
+            return gitops_object(resource, self._argo_cd)
         return None
 
-    def appliers(self, resource: Named) -> Iterator[Applier]:
-        """Yield the applier of an object. For a HelmRelease, also yield the one with its values."""
-        found = self.get(self.applier_of(resource))
-        if not isinstance(found, Applier):
+    def gitops_objects(self, resource: Named) -> Iterator[GitOpsObject]:
+        """Yield the GitOps object of an object. For a HelmRelease, also yield the one with its values."""
+        found = self.get(self.gitops_object_of(resource))
+        if not isinstance(found, GitOpsObject):
             return
         yield found
         if found.kind == "HelmRelease":
-            parent = self.get(self.applier_of(found))
-            if isinstance(parent, Applier):
+            parent = self.get(self.gitops_object_of(found))
+            if isinstance(parent, GitOpsObject):
                 yield parent
 
-    def appliers_in(self, namespace: str) -> Iterator[Applier]:
-        """Yield the appliers of each known object in a namespace."""
+    def gitops_objects_in(self, namespace: str) -> Iterator[GitOpsObject]:
+        """Yield the GitOps objects of each known object in a namespace."""
         for resource in self._stack.objects:
             if resource.namespace == namespace:
-                yield from self.appliers(resource)
+                yield from self.gitops_objects(resource)
 
     @cached_property
     def owned(self) -> dict[Reference, list[Object]]:

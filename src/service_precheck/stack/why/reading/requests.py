@@ -47,7 +47,7 @@ FLUX_KINDS = tuple(f"{kind.lower()}s.{group}" for kind, group in RELEASES.items(
 # The argument of `kubectl get` for each kind.
 ROUTER_KINDS = {"ingress": "ingresses"} | {kind: f"{kind}s.{GATEWAY_GROUP}" for kind in ROUTE_KINDS}
 APPLICATIONS = "applications.argoproj.io"
-APPLIER_KINDS = (*FLUX_KINDS, APPLICATIONS)
+GITOPS_KINDS = (*FLUX_KINDS, APPLICATIONS)
 _FIRST = (*KINDS, "ingresses")
 # A log can name any number of namespaces.
 MAX_NAMESPACES = 20
@@ -75,7 +75,7 @@ class Requests:
         self.include(self.home)
         for kind in ROUTER_KINDS.values():
             self.get(kind, self.home)
-        for kind in APPLIER_KINDS:
+        for kind in GITOPS_KINDS:
             self.everywhere(kind, ())
         self.fetch()
 
@@ -122,7 +122,7 @@ class Requests:
         return not any(reply.error for reply in replies)
 
     def include(self, namespace: str) -> None:
-        """Request the objects of a namespace that an applier names, even beyond MAX_NAMESPACES."""
+        """Request the objects of a namespace that a GitOps object names, even beyond MAX_NAMESPACES."""
         if is_namespace(namespace):
             self._namespaces.setdefault(namespace, _basics(namespace))
             self.can_read(namespace)

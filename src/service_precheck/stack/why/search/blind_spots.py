@@ -38,7 +38,7 @@ def blind_spots(cluster: Cluster, topic: Topic, examined: list[Object]) -> list[
         workloads = [item for item in cluster.stack.workloads if item.applied_by in references]
         examined = [*tree, *workloads]
         if topic.kind == "HelmRelease":
-            examined += cluster.producers.appliers(topic)
+            examined += cluster.producers.gitops_objects(topic)
         for release in tree:
             needed += _below(cluster, release)
     elif isinstance(topic, list | Service):
@@ -64,11 +64,11 @@ def _needed_for(cluster: Cluster, resource: Object) -> Iterator[_Listing]:
     """Yield the kinds and namespaces of the objects that can show a fault of this one."""
     if isinstance(resource, Release):
         yield from _not_found(cluster, cluster.releases.sources(resource))
-    # As in `Producers.appliers`, the parent of a Kustomization does not count.
+    # As in `Producers.gitops_objects`, the parent of a Kustomization does not count.
     if resource.applied_by and resource.kind != "Kustomization":
         yield from _not_found(cluster, [resource.applied_by])
     tracker = tracked_by(resource)
-    if tracker and not any(cluster.producers.appliers(resource)):
+    if tracker and not any(cluster.producers.gitops_objects(resource)):
         yield _applications(cluster, tracker.namespace)
     if isinstance(resource, Workload) and resource.uses_config_maps:
         yield _Listing("configmaps", resource.namespace)

@@ -18,13 +18,13 @@ from service_precheck.stack.why.reading import releases
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
 from service_precheck.stack.why.reading.requests import (
-    APPLIER_KINDS,
+    GITOPS_KINDS,
     LISTED_WORKLOADS,
     ROUTER_KINDS,
 )
 
 # Several workloads or pods; or one Service, Ingress, release or object of an operator.
-# A mere reference is an object that an applier may have failed to create.
+# A mere reference is an object that a GitOps object may have failed to create.
 Topic = list[Workload] | Object | Reference
 _KINDS = (*ROUTER_KINDS, "service", *(kind.name.lower() for kind in LISTED_WORKLOADS))
 # The argument of `kubectl get` for each of these kinds.
@@ -228,11 +228,11 @@ def _not_found(cluster: Cluster, question: _Question) -> Reference:
 
 
 def _absent(cluster: Cluster, kind: str, name: str, problem: str, remedy: str) -> Reference:
-    """Return an object that an applier may have failed to create, or raise OperatorError."""
+    """Return an object that a GitOps object may have failed to create, or raise OperatorError."""
     absent = Reference(RELEASES.get(kind, ""), kind.lower(), cluster.home, name)
     if cluster.settled(lambda: Supply(cluster).steps(absent)):
         return absent
-    for note in cluster.requests.notes_about(APPLIER_KINDS):
+    for note in cluster.requests.notes_about(GITOPS_KINDS):
         remedy += f". {note.removesuffix('.')}"
     raise _error(cluster, problem, remedy)
 

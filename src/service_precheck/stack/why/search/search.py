@@ -110,7 +110,7 @@ def _examined_for(cluster: Cluster, topic: Topic) -> list[Object]:
     own = only(Object, _resources(topic))
     examined = [*own, *services_for(cluster, only(Workload, own))]
     for resource in own:
-        examined += cluster.producers.appliers(resource)
+        examined += cluster.producers.gitops_objects(resource)
     return examined
 
 

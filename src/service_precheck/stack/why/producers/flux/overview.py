@@ -29,7 +29,7 @@ class Flux:
     def of_namespace(self, namespace: str) -> list[Release]:
         """Return the releases that apply objects to a namespace."""
         found = [item for item in self._releases.all if releases.is_for(item, namespace)]
-        found += only(Release, self._cluster.producers.appliers_in(namespace))
+        found += only(Release, self._cluster.producers.gitops_objects_in(namespace))
         return list(dict.fromkeys(found))
 
     def _find_blocked_in(self, namespace: str) -> list[Release]:
@@ -103,10 +103,10 @@ class Flux:
             words = "has no workloads, but they may come from Flux"
         return [Step(Subject(absent), words, Subject(release)) for release in suspects]
 
-    def suspects(self, namespace: str, applier: Reference | None) -> list[Release]:
-        """Return the blocked releases that may contain what a workload of the applier lacks."""
+    def suspects(self, namespace: str, gitops_object: Reference | None) -> list[Release]:
+        """Return the blocked releases that may contain what a workload of the GitOps object lacks."""
         blocked = self._blocked_in(namespace)
-        own = self._cluster.producers.get(applier)
+        own = self._cluster.producers.get(gitops_object)
         if not isinstance(own, Release) or not self._is_checking(own):
             return blocked
         # Releases that wait for a health check may be victims of this very cause.
@@ -115,9 +115,9 @@ class Flux:
     def _waits_for_check(self, release: Release) -> bool:
         return any(map(self._is_checking, self._releases.upstream(release)))
 
-    def advice(self, namespace: str, applier: Reference | None) -> str | None:
+    def advice(self, namespace: str, gitops_object: Reference | None) -> str | None:
         """Return where to add an object that blocked releases may have, or None without any."""
-        own = self._cluster.producers.get(applier)
+        own = self._cluster.producers.get(gitops_object)
         unplaced = self.blocked_anywhere
         later = self._blocked_in(namespace)
         if not later and all(self._depends_on(release, own) for release in unplaced):
