@@ -14,7 +14,6 @@ from service_precheck.core.errors import Masked, Mistake, OperatorError
 from service_precheck.core.project import documentation
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.boundary import read_named
-from service_precheck.stack.inputs.flaws import WrongField, wrong_fields
 from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.helm.downloads import Downloads
 from service_precheck.stack.inputs.helm.requests import ChartSettings
@@ -23,6 +22,7 @@ from service_precheck.stack.inputs.manifests import CHART_FILE, decoded
 from service_precheck.stack.inputs.reader import Reader
 from service_precheck.stack.inputs.renderer import Renderer
 from service_precheck.stack.inputs.repository import Inputs, boundary_for
+from service_precheck.stack.inputs.schema_errors import WrongField, wrong_fields
 from service_precheck.stack.inputs.settings import (
     FILE_NAME,
     RELEASE_ADVICE,

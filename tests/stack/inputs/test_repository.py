@@ -196,7 +196,7 @@ def test_a_wrong_resource(entry: str, problem: str) -> None:
         ("a.yaml", "{kind: A, x: {a: 1, a: 2}}", "this mapping has a key twice"),
     ],
 )
-def test_flaws_that_a_copy_would_hide(file: str, content: str, problem: str) -> None:
+def test_schema_errors_that_a_copy_would_hide(file: str, content: str, problem: str) -> None:
     """kustomize rejects the original files."""
     inputs = read({"./": {"resources": ["a.yaml"]}, "a.yaml": service("a"), file: content})
     assert [broken.problem for broken in inputs.broken] == [problem]

@@ -32,7 +32,6 @@ from service_precheck.stack.model.objects.workloads import Workload
 
 from .boundary import STDIN, Boundary
 from .environments import Environment, environments
-from .flaws import WrongField, wrong_fields, wrong_lists
 from .gaps import BrokenFile, Gap, Gaps, Unseen
 from .manifests import (
     CHART_FILE,
@@ -46,6 +45,7 @@ from .manifests import (
 )
 from .renderer import Renderer
 from .roots import GitOps, by_cluster, may_render_gitops_objects
+from .schema_errors import WrongField, wrong_fields, wrong_lists
 from .settings import Settings
 from .usage import Usage
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from service_precheck.stack.inputs.flaws import wrong_fields
+from service_precheck.stack.inputs.schema_errors import wrong_fields
 from service_precheck.stack.lint.connections.check import check_connection
 from service_precheck.stack.lint.connections.ports import check_service
 from service_precheck.stack.lint.gates.annotations import check_annotations

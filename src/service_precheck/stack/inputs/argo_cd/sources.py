@@ -21,7 +21,7 @@ from service_precheck.stack.inputs.kustomize.layer import Layer
 from service_precheck.stack.inputs.kustomize.loading import Layers
 from service_precheck.stack.inputs.manifests import CHART_FILE, KUSTOMIZATIONS, SUFFIXES, Content
 from service_precheck.stack.model.api.charts import ChartOrigin, Installer
-from service_precheck.stack.model.api.conversion import Flaw
+from service_precheck.stack.model.api.conversion import SchemaError
 from service_precheck.stack.model.api.documents import Document
 
 from .checkouts import Checkouts
@@ -61,11 +61,11 @@ class ApplicationSources:
         self.prepared: list[Prepared] = [item for item in found if item]
 
     def _read_spec(self) -> ApplicationSpec:
-        flaws: list[Flaw] = []
-        spec = self.application.read(ApplicationSpec, ["spec"], flaws)
-        for flaw in flaws:
-            if flaw.is_lost and flaw.path.startswith("spec.source"):
-                problem = f"{self.application}: the field {flaw.path} is not {flaw.expected}"
+        schema_errors: list[SchemaError] = []
+        spec = self.application.read(ApplicationSpec, ["spec"], schema_errors)
+        for schema_error in schema_errors:
+            if schema_error.is_lost and schema_error.path.startswith("spec.source"):
+                problem = f"{self.application}: the field {schema_error.path} is not {schema_error.expected}"
                 self.gaps.add(BrokenFile.at(self.application.source, problem, "correct it"))
                 return ApplicationSpec()
         return spec

@@ -57,7 +57,7 @@ class Expected(StrEnum):
 
 
 @dataclass(frozen=True)
-class Flaw:
+class SchemaError:
     """A field of the wrong type, at a `path` such as `spec.ports[0].port`. It holds no value."""
 
     path: str
@@ -78,17 +78,19 @@ _EXPECTED: dict[object, Expected] = {
 }
 
 
-def convert(value: object, wanted: type[Value], path: str, flaws: list[Flaw]) -> Value | None:
+def convert(
+    value: object, wanted: type[Value], path: str, schema_errors: list[SchemaError]
+) -> Value | None:
     """Return a JSON value as the wanted type, or None if it is null, a placeholder or wrong.
 
-    Inside the value, such fields get their defaults. `flaws` gets the wrong ones.
+    Inside the value, such fields get their defaults. `schema_errors` gets the wrong ones.
     """
     if value is None:
         return None
     try:
         return msgspec.convert(value, wanted, dec_hook=_timestamp)
     except (msgspec.ValidationError, UnicodeError):
-        return cast("Value | None", _by_parts(value, _first_choice(wanted), path, flaws))
+        return cast("Value | None", _by_parts(value, _first_choice(wanted), path, schema_errors))
 
 
 def _timestamp(_: type, value: str) -> Timestamp:
@@ -102,21 +104,21 @@ def _first_choice(wanted: type) -> type:
     return wanted
 
 
-def _by_parts(value: object, wanted: type, path: str, flaws: list[Flaw]) -> object:
+def _by_parts(value: object, wanted: type, path: str, schema_errors: list[SchemaError]) -> object:
     shape = get_origin(wanted) or wanted
     if isinstance(value, dict) and issubclass(shape, Fields):
-        return _struct(value, shape, path, flaws)
+        return _struct(value, shape, path, schema_errors)
     if isinstance(value, dict) and shape is Mapping:
-        return _mapping(value, get_args(wanted)[1], path, flaws)
+        return _mapping(value, get_args(wanted)[1], path, schema_errors)
     if isinstance(value, list) and shape is tuple:
-        return _tuple(value, get_args(wanted)[0], path, flaws)
-    return _mismatched(value, shape, path, flaws)
+        return _tuple(value, get_args(wanted)[0], path, schema_errors)
+    return _mismatched(value, shape, path, schema_errors)
 
 
-def _mismatched(value: object, shape: type, path: str, flaws: list[Flaw]) -> object:
+def _mismatched(value: object, shape: type, path: str, schema_errors: list[SchemaError]) -> object:
     """Return what a value of another type clearly means, or None."""
     if isinstance(value, int | float) and shape is str:
-        flaws.append(Flaw(path, Expected.QUOTES))
+        schema_errors.append(SchemaError(path, Expected.QUOTES))
         return str(value).lower()
     if shape is bool and str(value).lower() in _OLD_BOOLEANS:
         return _OLD_BOOLEANS[str(value).lower()]
@@ -124,11 +126,11 @@ def _mismatched(value: object, shape: type, path: str, flaws: list[Flaw]) -> obj
         with suppress(msgspec.ValidationError, UnicodeError):
             meant: object = msgspec.convert(value, shape, strict=False)
             if isinstance(value, str):
-                flaws.append(Flaw(path, Expected.NO_QUOTES))
+                schema_errors.append(SchemaError(path, Expected.NO_QUOTES))
             return meant
     # Charts often render `{}` for an empty list, or the reverse. That hides nothing.
     if value and not _PLACEHOLDER.match(str(value)):
-        flaws.append(Flaw(path, _EXPECTED.get(shape, Expected.MAPPING)))
+        schema_errors.append(SchemaError(path, _EXPECTED.get(shape, Expected.MAPPING)))
     return None
 
 
@@ -137,32 +139,38 @@ def _fields_of(struct: type[Fields]) -> tuple[msgspec.structs.FieldInfo, ...]:
     return msgspec.structs.fields(struct)
 
 
-def _struct(given: Json, struct: type[Fields], path: str, flaws: list[Flaw]) -> Fields:
+def _struct(
+    given: Json, struct: type[Fields], path: str, schema_errors: list[SchemaError]
+) -> Fields:
     values = {}
     for field in _fields_of(struct):
         key = field.encode_name
-        value = convert(given.get(key), field.type, f"{path}.{key}".removeprefix("."), flaws)
+        value = convert(
+            given.get(key), field.type, f"{path}.{key}".removeprefix("."), schema_errors
+        )
         if value is not None:
             values[field.name] = value
     return struct(**values)
 
 
-def _mapping(given: Json, wanted: type[object], path: str, flaws: list[Flaw]) -> Json:
+def _mapping(
+    given: Json, wanted: type[object], path: str, schema_errors: list[SchemaError]
+) -> Json:
     values = {}
     for key, item in given.items():
         shown = key if _VALID_KEY.fullmatch(key) else "***"
-        value = convert(item, wanted, f"{path}.{shown}", flaws)
+        value = convert(item, wanted, f"{path}.{shown}", schema_errors)
         if value is not None or NoneType in get_args(wanted):
             values[key] = value
     return values
 
 
 def _tuple(
-    given: list[object], wanted: type[object], path: str, flaws: list[Flaw]
+    given: list[object], wanted: type[object], path: str, schema_errors: list[SchemaError]
 ) -> tuple[object, ...]:
     values = []
     for index, item in enumerate(given):
-        value = convert(item, wanted, f"{path}[{index}]", flaws)
+        value = convert(item, wanted, f"{path}[{index}]", schema_errors)
         if value is not None:
             values.append(value)
     return tuple(values)

@@ -10,7 +10,7 @@ from pathlib import Path
 from service_precheck.kubernetes.objects import Json, part, text
 
 from .charts import ChartOrigin
-from .conversion import Fields, Flaw, Value, convert
+from .conversion import Fields, SchemaError, Value, convert
 from .meta import Reference
 
 # A cluster, and an object in it.
@@ -81,15 +81,17 @@ class Document:
         """The same value for all versions of one object."""
         return self.cluster, self.reference
 
-    def read(self, wanted: type[Value], path: Sequence[str], flaws: list[Flaw]) -> Value:
-        """Return the field at a path as a type, or an empty value. `flaws` gets wrong fields."""
+    def read(
+        self, wanted: type[Value], path: Sequence[str], schema_errors: list[SchemaError]
+    ) -> Value:
+        """Return the field at a path as a type, or an empty value. `schema_errors` gets wrong fields."""
         value: object = self.manifest
         for depth, name in enumerate(path):
             if not isinstance(value, dict):
-                convert(value, Fields, ".".join(path[:depth]), flaws)
+                convert(value, Fields, ".".join(path[:depth]), schema_errors)
                 return wanted()
             value = value.get(name)
-        converted = convert(value, wanted, ".".join(path), flaws)
+        converted = convert(value, wanted, ".".join(path), schema_errors)
         return wanted() if converted is None else converted
 
     def content(self, except_at: Sequence[str] = ()) -> object:

@@ -13,7 +13,7 @@ from service_precheck.kubernetes.objects import Json
 from service_precheck.kubernetes.rules import judge
 from service_precheck.protocols.kube.fields import compare_fields
 from service_precheck.protocols.kube.options import Spec
-from service_precheck.stack.model.api.conversion import Flaw, Value
+from service_precheck.stack.model.api.conversion import SchemaError, Value
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Condition, ObjectMeta, Reference
 
@@ -36,7 +36,7 @@ class Object:
     expected_from, is_complete: see `Document`.
     overlay: the outermost folder whose kustomization file includes it, or None.
     overlay_paths: the files and folders that this kustomization includes.
-    flaws: its fields of the wrong type. The object has defaults in their place.
+    schema errors: its fields of the wrong type. The object has defaults in their place.
     """
 
     def __init__(self, document: Document) -> None:
@@ -52,18 +52,18 @@ class Object:
         self.is_complete = document.is_complete
         self.overlay = document.overlay
         self.overlay_paths = document.overlay_paths
-        self.flaws: list[Flaw] = []
+        self.schema_errors: list[SchemaError] = []
         self.metadata = self._read(ObjectMeta, "metadata")
 
     def _read(self, wanted: type[Value], *path: str) -> Value:
         """Return a field whose type the kind's API defines."""
         if self.expected_from:
             return self._try_to_read(wanted, *path)
-        flaws: list[Flaw] = []
-        value = self._document.read(wanted, path, flaws)
-        for flaw in flaws:
-            if flaw.path not in self._document.substituted:
-                self.flaws.append(flaw)
+        schema_errors: list[SchemaError] = []
+        value = self._document.read(wanted, path, schema_errors)
+        for schema_error in schema_errors:
+            if schema_error.path not in self._document.substituted:
+                self.schema_errors.append(schema_error)
         return value
 
     def _try_to_read(self, wanted: type[Value], *path: str) -> Value:

@@ -95,5 +95,5 @@ def class_for(reference: Reference) -> type[Object]:
 
 
 def parse_object(document: Document) -> Object:
-    """Return the object in a document. This never fails: see `Object.flaws`."""
+    """Return the object in a document. This never fails: see `Object.schema_errors`."""
     return class_for(document.reference)(document)

@@ -32,7 +32,7 @@ def partly_read(stack: Stack) -> set[Object]:
 
 
 def _has_lost_field(resource: Object) -> bool:
-    return any(flaw.is_lost for flaw in resource.flaws)
+    return any(schema_error.is_lost for schema_error in resource.schema_errors)
 
 
 def _parts(workload: Workload, stack: Stack) -> Iterator[Reference]:

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from service_precheck.command_line import WAIT_FOR
-from service_precheck.stack.inputs.flaws import wrong_fields
+from service_precheck.stack.inputs.schema_errors import wrong_fields
 from service_precheck.stack.model.api.injection import future_gate
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service

@@ -72,7 +72,7 @@ class _Forecast:
 
     def add(self, producer: Object, namespace: str, name: str, content: _Content) -> None:
         first = self._producers.setdefault((namespace, name), producer)
-        if first != producer or producer.flaws:
+        if first != producer or producer.schema_errors:
             content.is_complete = False
         self._contents.setdefault((namespace, name), _Content()).add(content)
 

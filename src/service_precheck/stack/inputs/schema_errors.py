@@ -1,7 +1,8 @@
 """Judge and describe fields of the wrong type. Each object gets at most one message.
 
 A wrong structure hides whole parts of an object, such as its containers, so its file is broken.
-Any other flaw is a warning, because a script may replace the value before it applies the file.
+Any other schema error is a warning, because a script may replace the value before it applies the
+file.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
-from service_precheck.stack.model.api.conversion import Expected, Flaw
+from service_precheck.stack.model.api.conversion import Expected, SchemaError
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.operators.custom import CustomResource
@@ -39,10 +40,10 @@ _WORDING = {
 
 @dataclass(frozen=True)
 class WrongField:
-    """The worst flaw of an object, and the number of its `others`."""
+    """The worst schema error of an object, and the number of its `others`."""
 
     owner: Object
-    flaw: Flaw
+    schema_error: SchemaError
     others: int
 
     @property
@@ -51,13 +52,13 @@ class WrongField:
         chart = self.owner.chart
         if chart and not chart.is_exact:
             return False
-        return self.flaw.is_lost
+        return self.schema_error.is_lost
 
     @property
     def problem(self) -> str:
         """The path of the field and what is wrong with it, without its value."""
-        fact, _ = _WORDING[self.flaw.expected]
-        problem = f"the field {self.flaw.path[:MAX_SHOWN_PATH]} {fact}"
+        fact, _ = _WORDING[self.schema_error.expected]
+        problem = f"the field {self.schema_error.path[:MAX_SHOWN_PATH]} {fact}"
         if self.others:
             problem += f" (one of {self.others + 1} wrong fields)"
         return problem
@@ -65,7 +66,7 @@ class WrongField:
     @property
     def remedy(self) -> str:
         """What to write instead."""
-        _, remedy = _WORDING[self.flaw.expected]
+        _, remedy = _WORDING[self.schema_error.expected]
         return remedy
 
     def as_broken_file(self) -> BrokenFile:
@@ -76,30 +77,40 @@ class WrongField:
 def wrong_fields(objects: Iterable[Object]) -> Iterator[WrongField]:
     """Yield the worst field of each object that is ready to apply, if it has a wrong one."""
     for resource in objects:
-        flaws = [flaw for flaw in resource.flaws if not _is_repaired(flaw)]
-        yield from _worst(resource, flaws)
+        schema_errors = [
+            schema_error
+            for schema_error in resource.schema_errors
+            if not _is_repaired(schema_error)
+        ]
+        yield from _worst(resource, schema_errors)
 
 
 def wrong_lists(documents: Iterable[Document]) -> Iterator[WrongField]:
     """Yield the errors in patches and bases. kustomize would fail without naming their files."""
     for resource in map(parse_object, documents):
-        flaws = [flaw for flaw in resource.flaws if _is_main_list(flaw)]
-        yield from _worst(resource, flaws)
+        schema_errors = [
+            schema_error for schema_error in resource.schema_errors if _is_main_list(schema_error)
+        ]
+        yield from _worst(resource, schema_errors)
 
 
-def _is_repaired(flaw: Flaw) -> bool:
+def _is_repaired(schema_error: SchemaError) -> bool:
     """kustomize puts all annotations of an object in quotes."""
-    return flaw.expected is Expected.QUOTES and flaw.path.startswith("metadata.annotations.")
+    return schema_error.expected is Expected.QUOTES and schema_error.path.startswith(
+        "metadata.annotations."
+    )
 
 
-def _is_main_list(flaw: Flaw) -> bool:
-    return flaw.expected in (Expected.LIST, Expected.MAPPING) and bool(_MAIN_LIST.search(flaw.path))
+def _is_main_list(schema_error: SchemaError) -> bool:
+    return schema_error.expected in (Expected.LIST, Expected.MAPPING) and bool(
+        _MAIN_LIST.search(schema_error.path)
+    )
 
 
-def _worst(resource: Object, flaws: list[Flaw]) -> Iterator[WrongField]:
-    if flaws and _has_known_schema(resource):
-        worst = max(flaws, key=lambda flaw: flaw.is_lost)
-        yield WrongField(resource, worst, len(set(flaws)) - 1)
+def _worst(resource: Object, schema_errors: list[SchemaError]) -> Iterator[WrongField]:
+    if schema_errors and _has_known_schema(resource):
+        worst = max(schema_errors, key=lambda schema_error: schema_error.is_lost)
+        yield WrongField(resource, worst, len(set(schema_errors)) - 1)
 
 
 def _has_known_schema(resource: Object) -> bool:

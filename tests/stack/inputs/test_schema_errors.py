@@ -103,4 +103,4 @@ def test_variables_of_flux() -> None:
     release = flux("apps", "./apps", postBuild={"substitute": values})
     (stack,) = read({"clusters/a/apps.yaml": release, "apps/a.yaml": app}).stacks
     (found,) = stack.workloads
-    assert (found.replicas, found.spec.paused, found.flaws) == (3, True, [])
+    assert (found.replicas, found.spec.paused, found.schema_errors) == (3, True, [])
