@@ -76,7 +76,9 @@ class Survey:
     def baseline(self) -> Iterator[list[Call]]:
         """Yield the alternative calls for each folder and release. The first that works counts."""
         for layer in self._folders.values():
-            copies = [files_of(layer, PurePath(), level, layer.raw.gaps) for level in Tolerance]
+            copies = [
+                files_of(layer, PurePath(), level, layer.raw.skipped_inputs) for level in Tolerance
+            ]
             yield [Call(["kustomize", "build", "."], files) for files in copies]
         for command in self._releases.values():
             if command.request.source in self._applied_sources:

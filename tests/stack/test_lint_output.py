@@ -9,8 +9,8 @@ import pytest
 import yaml
 
 from service_precheck.cli import lint
-from service_precheck.stack.inputs.gaps import BrokenFile, Unseen
 from service_precheck.stack.inputs.repository import Inputs
+from service_precheck.stack.inputs.skipped_inputs import BrokenFile, SkipReason
 from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.lint.output import show
 from service_precheck.stack.lint.output.report import LintReport
@@ -36,7 +36,7 @@ def report() -> LintReport:
         )
         stacks.append(Stack([client, server], name))
     broken = [BrokenFile("c.yaml", 3, "this is not valid YAML")]
-    return LintReport.of(Inputs(stacks, broken, {Unseen.TEMPLATE: ["d.yaml", "e.yaml"]}), "1.0")
+    return LintReport.of(Inputs(stacks, broken, {SkipReason.TEMPLATE: ["d.yaml", "e.yaml"]}), "1.0")
 
 
 def test_text_names_a_stack_only_if_others_differ(report: LintReport) -> None:

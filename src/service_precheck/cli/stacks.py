@@ -14,7 +14,6 @@ from service_precheck.core.errors import Masked, Mistake, OperatorError
 from service_precheck.core.project import documentation
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.boundary import read_named
-from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.helm.downloads import Downloads
 from service_precheck.stack.inputs.helm.requests import ChartSettings
 from service_precheck.stack.inputs.kubectl import Kubectl, read_cluster
@@ -30,6 +29,7 @@ from service_precheck.stack.inputs.settings import (
     Settings,
     read_settings,
 )
+from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import Option
@@ -52,29 +52,29 @@ CLUSTER_OPTIONS = (
 )
 MAX_PLACES = 3
 # We cannot render these parts, but a cluster has the result.
-_ONLY_IN_CLUSTER = {Unseen.GENERATOR, Unseen.PLUGIN, Unseen.TOOL, Unseen.UNRENDERED}
+_ONLY_IN_CLUSTER = {SkipReason.GENERATOR, SkipReason.PLUGIN, SkipReason.TOOL, SkipReason.UNRENDERED}
 _NOTES = {
-    Unseen.TEMPLATE: "skipped {n} template{s}; run helm template . | {program} -",
-    Unseen.REMOTE: "skipped {n} remote resource{s}; --download allows downloads",
-    Unseen.PLUGIN: "skipped {n} kustomize plugin{s}",
-    Unseen.ENCRYPTED: "skipped the values of {n} encrypted Secret{s}",
+    SkipReason.TEMPLATE: "skipped {n} template{s}; run helm template . | {program} -",
+    SkipReason.REMOTE: "skipped {n} remote resource{s}; --download allows downloads",
+    SkipReason.PLUGIN: "skipped {n} kustomize plugin{s}",
+    SkipReason.ENCRYPTED: "skipped the values of {n} encrypted Secret{s}",
 }
 _NOTES_BEFORE_PLACES = {
-    Unseen.CHART: "{n} Helm chart{s} not read; add --download or --charts DIR:",
-    Unseen.UNAVAILABLE: "{n} Helm chart{s} not read or downloaded; add --charts DIR:",
-    Unseen.OTHER_VERSION: "used another version of {n} chart{s} from --charts:",
-    Unseen.UNRENDERED: "{n} release{s} not read without the cluster's values or chart:",
-    Unseen.UNUSED_CHART: "warning: cannot render {n} chart{s} that nothing applies:",
-    Unseen.SOURCE: "skipped {n} Flux path{s} outside this repository or cluster:",
-    Unseen.APPLICATION: "skipped paths of {n} Application{s} that this repository lacks:",
-    Unseen.GENERATOR: "{n} generator{s} of ApplicationSets not read:",
-    Unseen.TOOL: "skipped the plugin or the Jsonnet of {n} Application{s}:",
-    Unseen.ABSENT: "skipped {n} absent file{s} for Secrets, named in:",
-    Unseen.OUTSIDE: "skipped {n} path{s} outside the repository or in .git, from:",
-    Unseen.UNLISTED: "skipped {n} manifest{s} that no kustomization lists:",
-    Unseen.UNBUILT: "cannot fully render {n} folder{s} without the skipped parts:",
-    Unseen.COMPOSE: "skipped {n} Compose file{s}:",
-    Unseen.HELMFILE: "{n} helmfile{s} not read; pipe helmfile template into {program} - instead:",
+    SkipReason.CHART: "{n} Helm chart{s} not read; add --download or --charts DIR:",
+    SkipReason.UNAVAILABLE: "{n} Helm chart{s} not read or downloaded; add --charts DIR:",
+    SkipReason.OTHER_VERSION: "used another version of {n} chart{s} from --charts:",
+    SkipReason.UNRENDERED: "{n} release{s} not read without the cluster's values or chart:",
+    SkipReason.UNUSED_CHART: "warning: cannot render {n} chart{s} that nothing applies:",
+    SkipReason.SOURCE: "skipped {n} Flux path{s} outside this repository or cluster:",
+    SkipReason.APPLICATION: "skipped paths of {n} Application{s} that this repository lacks:",
+    SkipReason.GENERATOR: "{n} generator{s} of ApplicationSets not read:",
+    SkipReason.TOOL: "skipped the plugin or the Jsonnet of {n} Application{s}:",
+    SkipReason.ABSENT: "skipped {n} absent file{s} for Secrets, named in:",
+    SkipReason.OUTSIDE: "skipped {n} path{s} outside the repository or in .git, from:",
+    SkipReason.UNLISTED: "skipped {n} manifest{s} that no kustomization lists:",
+    SkipReason.UNBUILT: "cannot fully render {n} folder{s} without the skipped parts:",
+    SkipReason.COMPOSE: "skipped {n} Compose file{s}:",
+    SkipReason.HELMFILE: "{n} helmfile{s} not read; pipe helmfile template into {program} - instead:",
 }
 
 
@@ -85,7 +85,7 @@ def read_inputs(program: str, parsed: Arguments) -> Inputs:
     """
     reader = reader_for(program, parsed)
     inputs = require_objects(program, reader.paths, reader.read())
-    report_gaps(program, inputs)
+    report_skipped_inputs(program, inputs)
     return inputs
 
 
@@ -149,7 +149,7 @@ def _settings(paths: list[str], values: Sequence[str], release: str) -> Settings
     return replace(settings, charts={**settings.charts, folder: chart})
 
 
-def report_gaps(program: str, inputs: Inputs) -> None:
+def report_skipped_inputs(program: str, inputs: Inputs) -> None:
     """Report broken files and unseen parts on standard error."""
     for line in _notes(program, inputs):
         print_error(f"{escaped(line)}\n")
@@ -158,10 +158,10 @@ def report_gaps(program: str, inputs: Inputs) -> None:
 def require_objects(program: str, paths: list[str], inputs: Inputs) -> Inputs:
     """Return inputs with at least one stack. Raises OperatorError, like `read_inputs`."""
     if not inputs.stacks and not inputs.broken:
-        report_gaps(program, inputs)
+        report_skipped_inputs(program, inputs)
         problem = "there are no Kubernetes objects in the input"
         advice = "check the path, or the command that renders the manifests"
-        if Unseen.COMPOSE in inputs.unseen:
+        if SkipReason.COMPOSE in inputs.unseen:
             advice = f"to add a gate to a Compose file, see {documentation('guides/compose')}"
         raise OperatorError((Mistake(Masked(" ".join(map(mask, paths))), problem, advice),))
     return inputs if inputs.stacks else replace(inputs, stacks=[Stack([])])

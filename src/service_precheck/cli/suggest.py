@@ -36,7 +36,7 @@ from .stacks import (
     from_cluster,
     names_cluster,
     reader_for,
-    report_gaps,
+    report_skipped_inputs,
     require_objects,
     warn_about_fields,
 )
@@ -171,6 +171,6 @@ def _check_usage_of_write(parsed: Arguments, reader: Reader, image: str) -> None
 def _report(result: str, inputs: Inputs, lines: Iterable[str]) -> None:
     """Print the result first, so that the notes and the summary stay on the screen."""
     print(result, end="", flush=True)
-    report_gaps(SYNTAX.program, inputs)
+    report_skipped_inputs(SYNTAX.program, inputs)
     warn_about_fields(SYNTAX.program, inputs.stacks)
     print_error("".join(f"{line}\n" for line in lines))

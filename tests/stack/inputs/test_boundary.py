@@ -15,8 +15,8 @@ import pytest
 from service_precheck.cli import dispatch, graph, lint, suggest
 from service_precheck.core.errors import OperatorError
 from service_precheck.stack.inputs.boundary import Boundary
-from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import read_stacks
+from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from tests.helpers.process import CLI, SOURCE, need_root, run
 from tests.stack.builders import service, shell, with_pod, workload
 from tests.stack.inputs.trees import flux, read, services, write
@@ -90,7 +90,7 @@ def test_links(outside: str, name: str) -> None:
     link = name or "deploy"
     Path(link).symlink_to(Path(outside, name))
     inputs = read({})
-    assert (inputs.stacks, inputs.unseen) == ([], {Unseen.OUTSIDE: [link]})
+    assert (inputs.stacks, inputs.unseen) == ([], {SkipReason.OUTSIDE: [link]})
     with pytest.raises(OperatorError, match="out of the repository"):
         read({}, name or "deploy/a.yaml")
 
@@ -119,7 +119,7 @@ def test_the_root_as_working_directory(monkeypatch: pytest.MonkeyPatch) -> None:
     write({"../a.yaml": service("a"), "./": {"resources": ["../a.yaml"]}})
     folder = os.getcwd()
     monkeypatch.chdir("/")
-    assert list(read({}, folder).unseen) == [Unseen.OUTSIDE]
+    assert list(read({}, folder).unseen) == [SkipReason.OUTSIDE]
 
 
 @pytest.mark.parametrize("name", ["file", "folder/a.yaml", "inner"])

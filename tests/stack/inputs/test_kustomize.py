@@ -13,9 +13,9 @@ import pytest
 import yaml
 
 from service_precheck.cli import graph, lint, suggest
-from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.helm.downloads import Downloads
 from service_precheck.stack.inputs.repository import read_stacks
+from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from tests.helpers.process import need_cached
 from tests.stack.builders import service, shell, with_pod, workload
 from tests.stack.inputs.trees import flux, manifest, read, services
@@ -88,7 +88,7 @@ def test_no_downloads_or_programs(url: str, tmp_path: Path) -> None:
     inputs = read(files, "prod")
     assert not (tmp_path / "called").exists()
     assert services(inputs) == {"prod": ["x-a"]}
-    assert set(inputs.unseen) == {Unseen.REMOTE, Unseen.PLUGIN, Unseen.CHART}
+    assert set(inputs.unseen) == {SkipReason.REMOTE, SkipReason.PLUGIN, SkipReason.CHART}
     assert yaml.safe_load(Path("base/kustomization.yaml").read_text()) == files["base/"]
 
 
@@ -235,7 +235,7 @@ def test_an_overlay_that_needs_a_remote_part(fields: dict[str, object]) -> None:
     plugin = manifest("PatchStrategicMergeTransformer", "x", "builtin", patches=patch)
     files = {"plugin.yaml": plugin, "a.yaml": service("a")}
     inputs = read({"./": {"resources": [REMOTE], **fields}, **files})
-    assert (inputs.broken, Unseen.REMOTE in inputs.unseen) == ([], True)
+    assert (inputs.broken, SkipReason.REMOTE in inputs.unseen) == ([], True)
 
 
 def test_files_that_flux_may_ignore() -> None:
@@ -259,7 +259,7 @@ def test_generators_stay_inside(field: str, path: str) -> None:
     Path("link").symlink_to(".git/config")
     generator = {"configMapGenerator": [{"name": "x", field: [path]}]}
     inputs = read({".git/config": "a=b", "../config": "a=b", "./": generator})
-    assert (inputs.stacks, list(inputs.unseen)) == ([], [Unseen.OUTSIDE])
+    assert (inputs.stacks, list(inputs.unseen)) == ([], [SkipReason.OUTSIDE])
 
 
 def copy(**source: object) -> dict[str, object]:

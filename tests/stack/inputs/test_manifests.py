@@ -9,7 +9,7 @@ import yaml
 
 from service_precheck.cli import lint, suggest
 from service_precheck.stack.inputs.documents import load_values
-from service_precheck.stack.inputs.gaps import Unseen
+from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from service_precheck.stack.model.containers.resolved import MAX_VARIABLE_LENGTH, as_started
 from service_precheck.stack.model.objects.configs import Secret
 from tests.stack.builders import service, shell, with_pod, workload
@@ -70,7 +70,7 @@ def test_other_files_are_skipped() -> None:
         }
     )
     assert (services(inputs), inputs.broken) == ({"a.yaml": ["a"]}, [])
-    assert len(inputs.unseen[Unseen.TEMPLATE]) == 3
+    assert len(inputs.unseen[SkipReason.TEMPLATE]) == 3
 
 
 @pytest.mark.parametrize(
@@ -98,7 +98,7 @@ def test_an_encrypted_secret() -> None:
     values = {"url": "ENC[AES256_GCM,data:x]", "user": "shop"}
     inputs = read({"a.yaml": manifest("Secret", "db", stringData=values)})
     assert inputs.stacks[0].all(Secret)[0].reveal() == {"url": None, "user": "shop"}
-    assert inputs.unseen == {Unseen.ENCRYPTED: ["a.yaml:1"]}
+    assert inputs.unseen == {SkipReason.ENCRYPTED: ["a.yaml:1"]}
 
 
 @pytest.mark.parametrize("text", ['{"a": [1]}', '{"a": {"apiVersion": "v1"}}', "a: b"])

@@ -9,7 +9,7 @@ import pytest
 
 from service_precheck.cli import lint
 from service_precheck.core.errors import OperatorError
-from service_precheck.stack.inputs.gaps import Unseen
+from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from tests.helpers.process import call
 from tests.stack.builders import service, workload
 from tests.stack.inputs.helm.charts import SOURCES, helm_release
@@ -29,7 +29,7 @@ def test_overlays() -> None:
     """Each overlay is a stack, but its base is not."""
     inputs = read(OVERLAYS)
     assert services(inputs) == {"apps/dev": ["db"], "apps/prod": ["cache", "db"]}
-    assert inputs.unseen == {Unseen.UNLISTED: ["apps/base/unused.yaml"]}
+    assert inputs.unseen == {SkipReason.UNLISTED: ["apps/base/unused.yaml"]}
     assert services(read({}, "apps/dev/kustomization.yaml")) == {"apps/dev": ["db"]}
 
 
@@ -81,7 +81,7 @@ def test_paths_elsewhere(home: str, other: dict[str, str]) -> None:
     files = {"f.yaml": releases, "a/a.yaml": service("a"), "b/b.yaml": service("b")}
     inputs = read(files, "f.yaml")
     assert services(inputs) == {"f.yaml": ["a"]}
-    assert list(inputs.unseen) == [Unseen.SOURCE]
+    assert list(inputs.unseen) == [SkipReason.SOURCE]
     assert inputs.stacks[0].has_unseen_parts
 
 
@@ -129,7 +129,7 @@ def test_a_flux_tenant(has_own_paths: bool) -> None:
     files = {".git/HEAD": "", "flux/all.yaml": releases, "apps/web/a.yaml": service("web")}
     inputs = read(files, "flux")
     assert inputs.broken == []
-    assert list(inputs.unseen) == [Unseen.UNAVAILABLE, Unseen.SOURCE]
+    assert list(inputs.unseen) == [SkipReason.UNAVAILABLE, SkipReason.SOURCE]
     assert list(services(inputs).values()) == [["web"] * has_own_paths]
 
 
@@ -311,7 +311,7 @@ def test_a_helmfile_is_not_read(name: str) -> None:
     """A note names it, even if it is not valid YAML. A manifest may have a similar name."""
     helmfile = "releases:\n{{ range .Values.all }}\n  - name: {{ . }}\n{{ end }}\n"
     inputs = read({name: helmfile, "helmfile-plugin.yaml": service("db")})
-    assert (inputs.unseen, inputs.broken) == ({Unseen.HELMFILE: [name]}, [])
+    assert (inputs.unseen, inputs.broken) == ({SkipReason.HELMFILE: [name]}, [])
     assert list(services(inputs).values()) == [["db"]]
     assert read({}, name).unseen == inputs.unseen
 

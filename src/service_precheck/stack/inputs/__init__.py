@@ -14,6 +14,6 @@
 | `manifests`, `documents` | which documents a file contains |
 | `editing`, `reader` | how to edit a file, and to read the result before it is written |
 | `boundary` | which files a run may use; no other module touches the file system |
-| `gaps`, `schema_errors` | what could not be read, and which fields have the wrong type |
+| `skipped_inputs`, `schema_errors` | what could not be read, and which fields have the wrong type |
 | `kubectl` | which objects a cluster has, and how to ask it |
 """

@@ -9,8 +9,8 @@ from typing import Protocol
 
 from service_precheck.stack.model.api.documents import Document, Identity
 
-from .gaps import BrokenFile
 from .manifests import Content
+from .skipped_inputs import BrokenFile
 
 # A chart can render Applications that install it again, under new names.
 MAX_DEPTH = 20
@@ -111,7 +111,7 @@ class Follower:
         """Report a source, and drop its tasks. Each of them could render thousands more."""
         problem = f"the input has over {MAX_GITOPS_OBJECTS} releases, or {MAX_DEPTH} levels of them"
         remedy = "check whether this one applies itself"
-        self._content.gaps.add(BrokenFile.at(source, problem, remedy))
+        self._content.skipped_inputs.add(BrokenFile.at(source, problem, remedy))
         self._endless.add(source)
         for identity, task in list(self._pending.items()):
             if task.gitops_object.source == source:

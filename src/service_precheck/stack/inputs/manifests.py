@@ -18,7 +18,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 
 from .boundary import STDIN, BeyondBoundary, Boundary
 from .documents import InvalidYaml, load
-from .gaps import BrokenFile, Gap, Gaps, Unseen
+from .skipped_inputs import BrokenFile, SkippedInput, SkippedInputs, SkipReason
 
 SUFFIXES = (".yaml", ".yml", ".json")
 KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
@@ -40,14 +40,14 @@ class Content:
 
     documents: list[Document] = field(default_factory=list)
     paths: set[Path] = field(default_factory=set)
-    gaps: Gaps = field(default_factory=set)
+    skipped_inputs: SkippedInputs = field(default_factory=set)
 
     def add(self, *others: Content) -> Content:
         """Add other contents to this one, and return it."""
         for other in others:
             self.documents += other.documents
             self.paths |= other.paths
-            self.gaps |= other.gaps
+            self.skipped_inputs |= other.skipped_inputs
         return self
 
 
@@ -81,7 +81,7 @@ class ManifestFiles:
             except OSError as error:
                 return Content([], {path}, {self.broken(path, error)})
             if _HELMFILE.search(path.as_posix()) and not _MANIFEST.search(source):
-                return Content(gaps={Gap(Unseen.HELMFILE, self.name(path))})
+                return Content(skipped_inputs={SkippedInput(SkipReason.HELMFILE, self.name(path))})
             if not is_manifest and _is_unrelated(path, source):
                 return Content()
             content = self._contents[path] = self._parse(source, path)
@@ -103,11 +103,13 @@ class ManifestFiles:
                 return folder / name
         return None
 
-    def walk(self, top: Path, gaps: Gaps, *, enters_kustomizations: bool) -> Iterator[Path]:
+    def walk(
+        self, top: Path, skipped_inputs: SkippedInputs, *, enters_kustomizations: bool
+    ) -> Iterator[Path]:
         """Yield the kustomize folders in a folder, and the files that may be manifests.
 
-        Add unreadable folders and links to outside to `gaps`. Like Flux and kubectl, this enters
-        no link to a folder.
+        Add unreadable folders and links to outside to `skipped_inputs`. Like Flux and kubectl, this
+        enters no link to a folder.
         """
         pending = [top]
         while pending:
@@ -119,7 +121,7 @@ class ManifestFiles:
             try:
                 folders, names = self.boundary.entries(folder)
             except OSError as error:
-                gaps.add(self.broken(folder, error))
+                skipped_inputs.add(self.broken(folder, error))
                 continue
             skipped = SKIPPED_FOLDERS | _CHART_FOLDERS if CHART_FILE in names else SKIPPED_FOLDERS
             pending += (folder / name for name in reversed(folders) if name not in skipped)
@@ -131,46 +133,46 @@ class ManifestFiles:
                 if is_wanted and self.boundary.is_file(file):
                     yield self.boundary.resolve(file)
                 elif file.suffix in (*SUFFIXES, "") and not self.boundary.contains(file):
-                    gaps.add(Gap(Unseen.OUTSIDE, self.name(file)))
+                    skipped_inputs.add(SkippedInput(SkipReason.OUTSIDE, self.name(file)))
 
     def broken(
         self, path: Path, error: OSError | InvalidYaml, source: str = ""
-    ) -> Gap | BrokenFile:
-        """Return the gap for an error. With markup next to the error, the file is a template."""
+    ) -> SkippedInput | BrokenFile:
+        """Return the skipped input for an error. With markup next to the error, the file is a template."""
         name = self.name(path)
         if isinstance(error, BeyondBoundary):
-            return Gap(Unseen.OUTSIDE, name)
+            return SkippedInput(SkipReason.OUTSIDE, name)
         if isinstance(error, OSError):
             return BrokenFile(name, 1, f"cannot read the file: {error.strerror}", "check its mode")
         nearby = source.split("\n")[max(error.line - 2, 0) : error.line]
         if path != STDIN and any(map(_MARKUP.search, nearby)):
-            return Gap(Unseen.TEMPLATE, name)
+            return SkippedInput(SkipReason.TEMPLATE, name)
         return BrokenFile(name, error.line, str(error))
 
     def _parse(self, source: str, path: Path) -> Content:
         name = self.name(path)
         if _is_chart(path, source):
-            return Content([], {path}, {Gap(Unseen.TEMPLATE, name)})
+            return Content([], {path}, {SkippedInput(SkipReason.TEMPLATE, name)})
         content = Content(paths={path})
         rejections = self.rejections.setdefault(path, [])
         try:
             for manifest, line in load(source, rejections):
                 document = Document(manifest, self.namespace, f"{name}:{line}")
                 if document.kind.startswith(_CIPHERTEXT):
-                    content.gaps.add(Gap(Unseen.ENCRYPTED, document.source))
+                    content.skipped_inputs.add(SkippedInput(SkipReason.ENCRYPTED, document.source))
                 elif "{{" in document.name + document.namespace:
-                    content.gaps.add(Gap(Unseen.TEMPLATE, name))
+                    content.skipped_inputs.add(SkippedInput(SkipReason.TEMPLATE, name))
                 elif document.kind and document.api_version:
                     content.documents.append(document)
                 elif manifest.keys() >= {"apiVersion", "metadata", "spec"}:
                     problem = "the object lacks its kind or apiVersion"
-                    content.gaps.add(BrokenFile(name, line, problem, "add it"))
+                    content.skipped_inputs.add(BrokenFile(name, line, problem, "add it"))
                 elif manifest and not document.kind:
                     if part(manifest, "services"):
-                        content.gaps.add(Gap(Unseen.COMPOSE, name))
+                        content.skipped_inputs.add(SkippedInput(SkipReason.COMPOSE, name))
                     rejections.append(InvalidYaml("this resource has no kind", line))
         except InvalidYaml as error:
-            content.gaps.add(self.broken(path, error, source))
+            content.skipped_inputs.add(self.broken(path, error, source))
         return content
 
 
@@ -210,11 +212,11 @@ def without_ciphertext(document: Document) -> Document:
     return replace(document, manifest=manifest)
 
 
-def opaque(documents: Iterable[Document]) -> Iterator[Gap]:
-    """Yield a gap for each object whose content only the cluster can see."""
+def opaque(documents: Iterable[Document]) -> Iterator[SkippedInput]:
+    """Yield a skipped input for each object whose content only the cluster can see."""
     for document in documents:
         if document.kind == "SealedSecret" or without_ciphertext(document) is not document:
-            yield Gap(Unseen.ENCRYPTED, document.source, document.name)
+            yield SkippedInput(SkipReason.ENCRYPTED, document.source, document.name)
 
 
 def oversized(resource: Object) -> BrokenFile | None:

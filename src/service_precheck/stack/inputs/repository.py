@@ -32,7 +32,6 @@ from service_precheck.stack.model.objects.workloads import Workload
 
 from .boundary import STDIN, Boundary
 from .environments import Environment, environments
-from .gaps import BrokenFile, Gap, Gaps, Unseen
 from .manifests import (
     CHART_FILE,
     COMPOSE_FILES,
@@ -47,6 +46,7 @@ from .renderer import Renderer
 from .roots import GitOps, by_cluster, may_render_gitops_objects
 from .schema_errors import WrongField, wrong_fields, wrong_lists
 from .settings import Settings
+from .skipped_inputs import BrokenFile, SkippedInput, SkippedInputs, SkipReason
 from .usage import Usage
 
 
@@ -61,7 +61,7 @@ class Inputs:
 
     stacks: list[Stack]
     broken: list[BrokenFile]
-    unseen: dict[Unseen, list[str]]
+    unseen: dict[SkipReason, list[str]]
     unused: Sequence[BrokenFile] = ()
     entries: dict[Stack, dict[Path, set[Path]]] = dataclasses.field(default_factory=dict)
     warnings: Sequence[str] = ()
@@ -95,12 +95,12 @@ def read_stacks(
     wrong = repository.wrong_fields()
     broken = [field.as_broken_file() for field in wrong if field.is_error]
     places = defaultdict(list)
-    for gap in repository.gaps:
-        if isinstance(gap, BrokenFile):
-            broken.append(gap)
+    for skipped_input in repository.skipped_inputs:
+        if isinstance(skipped_input, BrokenFile):
+            broken.append(skipped_input)
         else:
-            places[gap.kind].append(gap.place)
-    unseen = {kind: sorted(places[kind]) for kind in Unseen if kind in places}
+            places[skipped_input.kind].append(skipped_input.place)
+    unseen = {kind: sorted(places[kind]) for kind in SkipReason if kind in places}
     unused = set(filter(repository.usage.is_unused, broken))
     errors = sorted(set(broken) - unused)
     workloads = [workload for stack in stacks for workload in stack.workloads]
@@ -137,7 +137,7 @@ def _operand(given: str) -> str:
 
 def _neighbourhood(folder: Path, content: Content) -> Hashable:
     """Return one key for sibling folders with the same namespaces. An overlay gets its own."""
-    if content.gaps or not all(path.is_relative_to(folder) for path in content.paths):
+    if content.skipped_inputs or not all(path.is_relative_to(folder) for path in content.paths):
         return folder
     namespaces = set()
     for document in content.documents:
@@ -191,7 +191,7 @@ class _Repository:
         self._overlays: dict[Path, Layer] = {}
         self._in_stacks: set[Document] = set()
         self._wrong: list[WrongField] = []
-        self.gaps: Gaps = set()
+        self.skipped_inputs: SkippedInputs = set()
         self.usage = Usage(files)
         self.entries: dict[Stack, dict[Path, set[Path]]] = {}
 
@@ -205,11 +205,11 @@ class _Repository:
         named_charts = [file for file in self.charts if file.parent in installed]
         self._raw |= render_plain(named_charts, self._settings.charts, files, self._helm)
         for content in self._raw.values():
-            self.gaps |= content.gaps
+            self.skipped_inputs |= content.skipped_inputs
 
     def _add_named_file(self, file: Path) -> None:
         content = self._raw[file] = self._files.read(file, is_manifest=True)
-        if content.documents or content.gaps:
+        if content.documents or content.skipped_inputs:
             return
         # The other operands would hide that the first command of a pipeline has failed.
         if file == STDIN and len(self._boundary.operands) > 1:
@@ -217,9 +217,9 @@ class _Repository:
             raise OperatorError((Mistake("", problem, "check the command that renders them"),))
 
     def _add_folder(self, top: Path) -> None:
-        for path in self._files.walk(top, self.gaps, enters_kustomizations=True):
+        for path in self._files.walk(top, self.skipped_inputs, enters_kustomizations=True):
             if path.name in COMPOSE_FILES:
-                self.gaps.add(Gap(Unseen.COMPOSE, self._files.name(path)))
+                self.skipped_inputs.add(SkippedInput(SkipReason.COMPOSE, self._files.name(path)))
             if self._boundary.is_folder(path):
                 self._overlays[path] = self._layers.load(path)
                 self._raw[path] = self._overlays[path].raw
@@ -245,7 +245,7 @@ class _Repository:
         return {self._files.path_of(item).parent for item in applications(listed.documents)}
 
     def stacks(self) -> Iterator[Stack]:
-        """Yield the stacks, and add their gaps to `gaps`."""
+        """Yield the stacks, and add their skipped inputs to `skipped_inputs`."""
         for group, contents in self._groups().items():
             found = list(environments(contents))
             if isinstance(group, Path) and len(found) == 1:
@@ -289,7 +289,7 @@ class _Repository:
         groups = defaultdict[Hashable, dict[Path, Content]](dict)
         for path, content in zip(entries, self._render(entries), strict=True):
             if self._is_unlisted(path, roots.get(path), applied):
-                self.gaps.add(Gap(Unseen.UNLISTED, self._files.name(path)))
+                self.skipped_inputs.add(SkippedInput(SkipReason.UNLISTED, self._files.name(path)))
                 self.usage.add_unlisted(path)
                 continue
             group: Hashable = _Loose.PLAIN
@@ -310,7 +310,7 @@ class _Repository:
         unused = [file for file in self.charts if file not in self._helm.used]
         likely = [file for file in unused if may_render_gitops_objects(file.parent, self._files)]
         contents = render_plain(likely, self._settings.charts, self._files, self._helm)
-        self.gaps.update(*(content.gaps for content in contents.values()))
+        self.skipped_inputs.update(*(content.skipped_inputs for content in contents.values()))
         return contents
 
     def _is_unlisted(self, path: Path, followed: Content | None, applied: set[Path]) -> bool:
@@ -339,7 +339,9 @@ class _Repository:
         content = self._raw[path]
         if content.documents:
             return True
-        return any(isinstance(gap, BrokenFile) for gap in content.gaps)
+        return any(
+            isinstance(skipped_input, BrokenFile) for skipped_input in content.skipped_inputs
+        )
 
     def _render(self, entries: list[Path]) -> list[Content]:
         layers = {path: self._overlays[path] for path in entries if path in self._overlays}
@@ -353,7 +355,7 @@ class _Repository:
         start = Content().add(*self._render(environment.paths))
         whole = self._gitops.follow(environment.paths[-1], start)
         for cluster, documents in by_cluster(whole.documents).items():
-            content = Content(documents, whole.paths, set(whole.gaps))
+            content = Content(documents, whole.paths, set(whole.skipped_inputs))
             stack = self._stack(content, environment, f"{name} ({cluster})" if cluster else name)
             self.entries[stack] = {path: contents[path].paths for path in environment.paths}
             yield stack
@@ -361,21 +363,24 @@ class _Repository:
     def _stack(self, content: Content, environment: Environment, name: str) -> Stack:
         installed = self._helm_controller.install(content.documents, environment.paths[-1])
         content.documents += installed.documents
-        # These gaps do not concern the whole stack: a HelmRelease suggests what it may create.
-        self.gaps |= installed.gaps
+        # These skipped inputs do not concern the whole stack: a HelmRelease suggests what it may
+        # create.
+        self.skipped_inputs |= installed.skipped_inputs
         objects = []
         for document in content.documents:
             resource = parse_object(without_ciphertext(document))
             if broken := oversized(resource):
-                content.gaps.add(broken)
+                content.skipped_inputs.add(broken)
             else:
                 objects.append(resource)
-        self.gaps.update(content.gaps, opaque(content.documents))
+        self.skipped_inputs.update(content.skipped_inputs, opaque(content.documents))
         self.usage.add_stack(environment.paths, Content().add(content, installed))
         wrong = list(wrong_fields(objects))
         self._wrong += wrong
         self._in_stacks.update(content.documents)
-        has_gaps = bool(content.gaps) or any(field.is_error for field in wrong)
+        has_skipped_inputs = bool(content.skipped_inputs) or any(field.is_error for field in wrong)
         return Stack(
-            with_expected(objects), name, has_unseen_parts=environment.is_partial or has_gaps
+            with_expected(objects),
+            name,
+            has_unseen_parts=environment.is_partial or has_skipped_inputs,
         )

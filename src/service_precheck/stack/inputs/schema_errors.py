@@ -18,7 +18,7 @@ from service_precheck.stack.model.objects.operators.custom import CustomResource
 from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.workloads import Workload
 
-from .gaps import BrokenFile
+from .skipped_inputs import BrokenFile
 
 MAX_SHOWN_PATH = 200
 # Unlike other fields, these hardly hold a placeholder that an overlay replaces.

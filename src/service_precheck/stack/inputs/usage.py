@@ -8,9 +8,9 @@ from pathlib import Path
 
 from service_precheck.stack.inputs.flux.folders import cluster_folder
 
-from .gaps import BrokenFile
 from .manifests import Content, ManifestFiles
 from .roots import mentions_gitops_object
+from .skipped_inputs import BrokenFile
 
 # The names of folders for other tools, or for retired applications.
 _ASIDE = re.compile(r"\..+|_?archived?")
@@ -51,7 +51,11 @@ class Usage:
         if self._shows_what_is_applied and not any(map(self._may_be_root, entries)):
             return
         self._used.update(map(self._files.name, content.paths))
-        self._used.update(gap.file for gap in content.gaps if isinstance(gap, BrokenFile))
+        self._used.update(
+            skipped_input.file
+            for skipped_input in content.skipped_inputs
+            if isinstance(skipped_input, BrokenFile)
+        )
 
     def is_unused(self, broken: BrokenFile) -> bool:
         """Return True if nothing applies a file. Call this after adding all stacks."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.cli import lint
-from service_precheck.stack.inputs.gaps import Unseen
+from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from tests.stack.builders import Json, service
 from tests.stack.inputs.argo_cd.files import OURS, addresses, application
 from tests.stack.inputs.trees import manifest, read, services, write
@@ -95,7 +95,7 @@ def test_stand_ins(outer: str, unread: str) -> None:
     generator = {outer: {"generators": [FOLDERS, {"clusters": {}}]}}
     inputs = read({"a.yaml": application_set(generator, "{{path.basename}}", "{{path}}")})
     assert addresses(inputs) == ["db.db", "web.web"]
-    assert inputs.unseen == {Unseen.GENERATOR: [f"a.yaml:1 ({unread})"]}
+    assert inputs.unseen == {SkipReason.GENERATOR: [f"a.yaml:1 ({unread})"]}
 
 
 def test_a_generator_after_a_stand_in() -> None:
@@ -109,7 +109,7 @@ def test_too_many_applications() -> None:
     """A small file cannot fill the memory."""
     many: Json = {"list": {"elements": [{}] * 100}}
     inputs = read({"a.yaml": application_set({"matrix": {"generators": [many, many]}}, "a", "b")})
-    assert inputs.unseen == {Unseen.GENERATOR: ["a.yaml:1 (matrix)"]}
+    assert inputs.unseen == {SkipReason.GENERATOR: ["a.yaml:1 (matrix)"]}
 
 
 def test_functions_without_helm() -> None:
@@ -131,4 +131,4 @@ def test_functions_and_a_patch() -> None:
 def test_a_template_that_helm_rejects() -> None:
     """A template cannot read our variables."""
     inputs = read({"a.yaml": application_set(LIST, '{{ env "HOME" }}', "apps/db", goTemplate=True)})
-    assert (inputs.unseen, inputs.broken) == ({Unseen.GENERATOR: ["a.yaml:1 (list)"]}, [])
+    assert (inputs.unseen, inputs.broken) == ({SkipReason.GENERATOR: ["a.yaml:1 (list)"]}, [])

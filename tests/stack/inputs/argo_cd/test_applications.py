@@ -8,8 +8,8 @@ import pytest
 import yaml
 
 from service_precheck.cli import lint
-from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import read_stacks
+from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from tests.stack.builders import Json, service, workload
 from tests.stack.inputs.argo_cd.files import OURS, addresses, application, chart
 from tests.stack.inputs.trees import flux, manifest, read, services, write
@@ -99,14 +99,14 @@ def test_other_repositories(url: str, path: str, *, is_read: bool) -> None:
     write({**FOLDERS, "deploy/a.yaml": service("tool"), "../outside/a.yaml": service("tool")})
     inputs = read(CHILDREN | {"apps/tool.yaml": application("tool", path, repoURL=url)}, "apps")
     assert ("tool.shop" in addresses(inputs)) == is_read
-    assert inputs.unseen == ({} if is_read else {Unseen.APPLICATION: ["apps/tool.yaml:1"]})
+    assert inputs.unseen == ({} if is_read else {SkipReason.APPLICATION: ["apps/tool.yaml:1"]})
 
 
 @pytest.mark.parametrize(("source", "more"), [({"plugin": {}}, {}), ({}, {"db/b.jsonnet": "{}"})])
 def test_other_tools(source: Json, more: Json) -> None:
     """Plugins and Jsonnet never run, but the plain files count."""
     inputs = read({"a.yaml": application("db", **source), "db/a.yaml": service("db"), **more})
-    assert (addresses(inputs), inputs.unseen) == (["db.shop"], {Unseen.TOOL: ["a.yaml:1"]})
+    assert (addresses(inputs), inputs.unseen) == (["db.shop"], {SkipReason.TOOL: ["a.yaml:1"]})
 
 
 def test_a_wrong_field() -> None:

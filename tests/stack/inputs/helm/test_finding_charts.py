@@ -9,8 +9,8 @@ import pytest
 
 from service_precheck.cli import lint
 from service_precheck.core.errors import OperatorError
-from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import read_stacks
+from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from tests.stack.builders import service
 from tests.stack.inputs.helm.charts import (
     SERVICE,
@@ -47,7 +47,7 @@ def test_charts_by_name() -> None:
     inputs = read_stacks(["."], charts="../charts")
     versions = {"tag": "2.0.0", "range": "1.2.0", "no-source": "3.0.0", "other": "1.2.0"}
     assert echoes(inputs) == versions
-    assert inputs.unseen == {Unseen.OTHER_VERSION: ["app 1.2.0 instead of 1.0.0"]}
+    assert inputs.unseen == {SkipReason.OTHER_VERSION: ["app 1.2.0 instead of 1.0.0"]}
 
 
 def test_a_chart_that_is_not_read(capsys: pytest.CaptureFixture[str]) -> None:
@@ -77,7 +77,7 @@ def test_an_umbrella_chart() -> None:
     inputs = read_stacks(["."], charts="../charts")
     names = ["app-app", "app-inner", "app-near", "app-packed", "app-renamed"]
     assert services(inputs) == {"app": names}
-    assert inputs.unseen[Unseen.CHART] == ["absent 1.4.0"]
+    assert inputs.unseen[SkipReason.CHART] == ["absent 1.4.0"]
 
 
 def test_a_broken_chart_that_nothing_applies(capsys: pytest.CaptureFixture[str]) -> None:

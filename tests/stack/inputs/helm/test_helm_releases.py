@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from service_precheck.cli import graph, lint, suggest
-from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.renderer import Renderer
 from service_precheck.stack.inputs.repository import read_stacks
+from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from tests.stack.builders import service, workload
 from tests.stack.inputs.helm.charts import (
     SERVICE,
@@ -162,7 +162,7 @@ def test_a_chart_that_may_work_in_the_cluster(template: str, spec: dict[str, obj
         manifest("Secret", "encrypted", stringData={"values.yaml": "ENC[AES256_GCM,data:x]"}),
     ]
     inputs = read(chart("app", template) | {"all.yaml": objects})
-    assert (inputs.broken, inputs.unseen[Unseen.UNRENDERED]) == ([], ["all.yaml:1"])
+    assert (inputs.broken, inputs.unseen[SkipReason.UNRENDERED]) == ([], ["all.yaml:1"])
 
 
 def test_an_unknown_value_at_a_path() -> None:

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from service_precheck.cli import graph, lint, suggest
-from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import read_stacks
+from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from tests.stack.builders import service, shell, with_pod, workload
 from tests.stack.charts import application
 from tests.stack.inputs.helm.charts import (
@@ -40,7 +40,7 @@ def test_links() -> None:
         Path("app", name).symlink_to(target)
     inputs = read_stacks(["app"])
     assert echoes(inputs) == {"app": ["fine", "", ""]}
-    assert inputs.unseen == {Unseen.OUTSIDE: ["app/out", "app/up"]}
+    assert inputs.unseen == {SkipReason.OUTSIDE: ["app/out", "app/up"]}
 
 
 def test_paths_to_outside() -> None:
@@ -133,7 +133,7 @@ def test_endless_charts() -> None:
     assert "cycle" in read(chart("a", dependencies=[itself]), "a").broken[0].problem
     assert "memory" in read(chart("b", '{{ repeat 4000000000 "x" }}'), "b").broken[0].problem
     again = json.dumps(helm_release("{{ .Release.Name }}x"))
-    assert Unseen.UNRENDERED in read(chart("app", again), "app").unseen
+    assert SkipReason.UNRENDERED in read(chart("app", again), "app").unseen
 
 
 def test_applications_that_multiply(monkeypatch: pytest.MonkeyPatch) -> None:

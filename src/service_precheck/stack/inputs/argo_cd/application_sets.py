@@ -20,7 +20,7 @@ from .templates import NotGenerated, Templates, merged
 def generated_applications(
     owner: Document, checkouts: Checkouts, files: ManifestFiles, helm: Helm
 ) -> Content:
-    """Return the Applications of an ApplicationSet, and a gap for each unread generator."""
+    """Return the Applications of an ApplicationSet, and a skipped input for each unread generator."""
     templates = Templates(owner, helm)
     generators = Generators(owner, checkouts, files, templates)
     spec = part(owner.manifest, "spec")
@@ -39,7 +39,7 @@ def generated_applications(
         except (NotGenerated, InvalidYaml):
             generators.leave_out(kind)
     placed = list(filter(_has_known_place, documents))
-    return Content(placed, gaps=generators.gaps | templates.errors)
+    return Content(placed, skipped_inputs=generators.skipped_inputs | templates.errors)
 
 
 def _application(filled: Json, owner: Document) -> Document:

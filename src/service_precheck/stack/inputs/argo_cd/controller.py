@@ -7,13 +7,13 @@ from dataclasses import replace
 
 from service_precheck.kubernetes.objects import text
 from service_precheck.stack.inputs.follow import Turn
-from service_precheck.stack.inputs.gaps import Gap
 from service_precheck.stack.inputs.helm.render import Helm
 from service_precheck.stack.inputs.helm.requests import ChartRequest
 from service_precheck.stack.inputs.kustomize.build import Kustomize
 from service_precheck.stack.inputs.kustomize.layer import Layer
 from service_precheck.stack.inputs.kustomize.loading import Layers
 from service_precheck.stack.inputs.manifests import Content
+from service_precheck.stack.inputs.skipped_inputs import SkippedInput
 from service_precheck.stack.model.api.argo_cd import SyncDestination
 from service_precheck.stack.model.api.documents import Document
 
@@ -83,12 +83,19 @@ class ArgoCd:
     def _synced(
         self, sources: ApplicationSources, rendered: Mapping[Layer | ChartRequest, Content]
     ) -> Content:
-        content = Content(gaps=sources.gaps)
+        content = Content(skipped_inputs=sources.skipped_inputs)
         for item in sources.prepared:
             found = item if isinstance(item, Content) else rendered[item]
             if sources.is_guess and not isinstance(item, ChartRequest):
                 # An error need not be the user's. Helm knows this from the request.
-                found = replace(found, gaps={gap for gap in found.gaps if isinstance(gap, Gap)})
+                found = replace(
+                    found,
+                    skipped_inputs={
+                        skipped_input
+                        for skipped_input in found.skipped_inputs
+                        if isinstance(skipped_input, SkippedInput)
+                    },
+                )
             content.add(found)
         application = sources.application
         cluster = self._cluster(sources.spec.destination) or application.cluster

@@ -11,8 +11,8 @@ from pathlib import Path, PurePosixPath
 
 from service_precheck.kubernetes.objects import Json, part, parts, text
 from service_precheck.stack.inputs.documents import InvalidYaml, listed, load_first
-from service_precheck.stack.inputs.gaps import Gap, Gaps, Unseen
 from service_precheck.stack.inputs.manifests import ManifestFiles, decoded
+from service_precheck.stack.inputs.skipped_inputs import SkippedInput, SkippedInputs, SkipReason
 from service_precheck.stack.model.api.conversion import convert
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import LabelSelector, matches
@@ -32,7 +32,7 @@ def kind_of(generator: Json) -> str:
 
 
 class Generators:
-    """The generators of one ApplicationSet. `gaps` gets the parts that are not read."""
+    """The generators of one ApplicationSet. `skipped_inputs` gets the parts that are not read."""
 
     def __init__(
         self, owner: Document, checkouts: Checkouts, files: ManifestFiles, templates: Templates
@@ -42,7 +42,7 @@ class Generators:
         self._files = files
         self._templates = templates
         self._steps = 0
-        self.gaps: Gaps = set()
+        self.skipped_inputs: SkippedInputs = set()
         # True if a stand-in has taken the place of a generator.
         self.has_guessed = False
 
@@ -71,7 +71,9 @@ class Generators:
     def leave_out(self, kind: str) -> None:
         """Record that a generator is not read."""
         name = kind if re.fullmatch("[a-zA-Z]{1,30}", kind) else "unknown"
-        self.gaps.add(Gap(Unseen.GENERATOR, f"{self._owner.source} ({name})"))
+        self.skipped_inputs.add(
+            SkippedInput(SkipReason.GENERATOR, f"{self._owner.source} ({name})")
+        )
 
     def _take_step(self) -> None:
         self._steps += 1
@@ -121,7 +123,7 @@ class Generators:
         if top is None:
             raise NotGenerated
         prefix = text(fields, "pathParamPrefix")
-        for folder, names in tree(top, self._files, self.gaps):
+        for folder, names in tree(top, self._files, self.skipped_inputs):
             is_hidden = any(name.startswith(".") for name in folder.parts)
             if not is_hidden and _is_chosen(folder, parts(fields, "directories"), matches_folder):
                 yield self._path_parameters(folder, "", prefix)
@@ -134,7 +136,7 @@ class Generators:
         try:
             return _mappings_in(decoded(self._files.boundary.read(file))) or [{}]
         except (OSError, InvalidYaml) as error:
-            self.gaps.add(self._files.broken(file, error))
+            self.skipped_inputs.add(self._files.broken(file, error))
             return []
 
     def _path_parameters(self, folder: PurePosixPath, filename: str, prefix: str) -> Json:

@@ -6,23 +6,25 @@ import re
 from collections.abc import Iterator
 from pathlib import Path, PurePosixPath
 
-from service_precheck.stack.inputs.gaps import Gaps
 from service_precheck.stack.inputs.globs import matches_glob
 from service_precheck.stack.inputs.manifests import ManifestFiles
+from service_precheck.stack.inputs.skipped_inputs import SkippedInputs
 
 # Each pair of braces multiplies the number of patterns.
 MAX_ALTERNATIVES = 1000
 _BRACES = re.compile(r"\{([^{}]*)\}")
 
 
-def tree(top: Path, files: ManifestFiles, gaps: Gaps) -> Iterator[tuple[PurePosixPath, list[str]]]:
-    """Yield `.` and each folder below a top, with its files. `gaps` gets unreadable folders."""
+def tree(
+    top: Path, files: ManifestFiles, skipped_inputs: SkippedInputs
+) -> Iterator[tuple[PurePosixPath, list[str]]]:
+    """Yield `.` and each folder below a top, with its files. `skipped_inputs` gets unreadable folders."""
     queue = [PurePosixPath()]
     for folder in queue:
         try:
             folders, names = files.boundary.entries(top / folder)
         except OSError as error:
-            gaps.add(files.broken(top / folder, error))
+            skipped_inputs.add(files.broken(top / folder, error))
             continue
         yield folder, names
         queue += [folder / name for name in folders]

@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from pathlib import Path, PurePath, PurePosixPath
 
 from service_precheck.kubernetes.objects import Json, part
-from service_precheck.stack.inputs.gaps import BrokenFile, Gap, Gaps, Unseen
 from service_precheck.stack.inputs.helm.requests import (
     ChartRequest,
     Parameter,
@@ -20,6 +19,12 @@ from service_precheck.stack.inputs.helm.requests import (
 from service_precheck.stack.inputs.kustomize.layer import Layer
 from service_precheck.stack.inputs.kustomize.loading import Layers
 from service_precheck.stack.inputs.manifests import CHART_FILE, KUSTOMIZATIONS, SUFFIXES, Content
+from service_precheck.stack.inputs.skipped_inputs import (
+    BrokenFile,
+    SkippedInput,
+    SkippedInputs,
+    SkipReason,
+)
 from service_precheck.stack.model.api.charts import ChartOrigin, Installer
 from service_precheck.stack.model.api.conversion import SchemaError
 from service_precheck.stack.model.api.documents import Document
@@ -40,7 +45,7 @@ Prepared = Layer | ChartRequest | Content
 
 
 class ApplicationSources:
-    """The sources of one Application: those that are `prepared`, and the `gaps` for the rest."""
+    """The sources of one Application: those that are `prepared`, and the `skipped_inputs` for the rest."""
 
     def __init__(self, application: Document, checkouts: Checkouts, layers: Layers) -> None:
         self._checkouts = checkouts
@@ -48,7 +53,7 @@ class ApplicationSources:
         self._files = layers.files
         self._boundary = layers.files.boundary
         self.application = application
-        self.gaps: Gaps = set()
+        self.skipped_inputs: SkippedInputs = set()
         self.spec = self._read_spec()
         self.namespace = self.spec.destination.namespace or self._files.namespace
         # True if Argo CD may render something else than we do.
@@ -56,7 +61,7 @@ class ApplicationSources:
         if any(source.plugin is not None for source in self.spec.all_sources):
             # Most plugins only add secrets to the result of kustomize or Helm.
             self.is_guess = True
-            self._leave_out(Unseen.TOOL)
+            self._leave_out(SkipReason.TOOL)
         found = [self._prepare(source) for source in self.spec.all_sources]
         self.prepared: list[Prepared] = [item for item in found if item]
 
@@ -66,7 +71,9 @@ class ApplicationSources:
         for schema_error in schema_errors:
             if schema_error.is_lost and schema_error.path.startswith("spec.source"):
                 problem = f"{self.application}: the field {schema_error.path} is not {schema_error.expected}"
-                self.gaps.add(BrokenFile.at(self.application.source, problem, "correct it"))
+                self.skipped_inputs.add(
+                    BrokenFile.at(self.application.source, problem, "correct it")
+                )
                 return ApplicationSpec()
         return spec
 
@@ -82,7 +89,7 @@ class ApplicationSources:
             # A folder of charts may have this chart of another Git repository.
             name = PurePosixPath(source.url.removesuffix(".git"), source.path).name
             return self._request(RemoteChart("", name, source.target_revision), source)
-        self._leave_out(Unseen.APPLICATION)
+        self._leave_out(SkipReason.APPLICATION)
         return None
 
     def _prepare_folder(self, folder: Path, source: Source) -> Prepared:
@@ -104,24 +111,24 @@ class ApplicationSources:
             return None
         return self._boundary.resolve(top / path.lstrip("/"))
 
-    def _leave_out(self, kind: Unseen) -> None:
-        self.gaps.add(Gap(kind, self.application.source, self.application.name))
+    def _leave_out(self, kind: SkipReason) -> None:
+        self.skipped_inputs.add(SkippedInput(kind, self.application.source, self.application.name))
 
     def _directory(self, folder: Path, options: DirectoryOptions) -> Content:
         content = Content(paths={folder})
         for file in self._chosen_files(folder, options):
             if file.suffix == ".jsonnet":
-                self._leave_out(Unseen.TOOL)
+                self._leave_out(SkipReason.TOOL)
             elif file.suffix not in SUFFIXES or file.name in KUSTOMIZATIONS:
                 continue
             elif self._boundary.is_file(file):
                 content.add(self._files.read(self._boundary.resolve(file)))
             else:
-                self.gaps.add(Gap(Unseen.OUTSIDE, self._files.name(file)))
+                self.skipped_inputs.add(SkippedInput(SkipReason.OUTSIDE, self._files.name(file)))
         return content
 
     def _chosen_files(self, top: Path, options: DirectoryOptions) -> Iterator[Path]:
-        for folder, names in tree(top, self._files, self.gaps):
+        for folder, names in tree(top, self._files, self.skipped_inputs):
             for name in names:
                 is_included = matches_file(folder / name, options.include or "*")
                 if is_included and not matches_file(folder / name, options.exclude):
@@ -157,7 +164,7 @@ class ApplicationSources:
         paths = [self._value_file(name, source) for name in options.value_files]
         lacks_values = None in paths or bool(options.file_parameters)
         if lacks_values:
-            self._leave_out(Unseen.APPLICATION)
+            self._leave_out(SkipReason.APPLICATION)
         origin = ChartOrigin(
             Installer.ARGO_CD,
             self.application.reference,

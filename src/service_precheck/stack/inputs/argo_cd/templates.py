@@ -11,9 +11,9 @@ import re
 from collections.abc import Iterator, Mapping
 
 from service_precheck.kubernetes.objects import Json, part
-from service_precheck.stack.inputs.gaps import BrokenFile
 from service_precheck.stack.inputs.helm.render import Helm
 from service_precheck.stack.inputs.helm.requests import ChartRequest
+from service_precheck.stack.inputs.skipped_inputs import BrokenFile
 from service_precheck.stack.model.api.charts import ChartOrigin, Installer
 from service_precheck.stack.model.api.documents import Document
 
@@ -88,7 +88,11 @@ class Templates:
         request = ChartRequest(chart, origin, "default", self._source, (values,), is_applied=False)
         (content,) = self._helm.render([request])
         if not content.documents:
-            self.errors.update(gap for gap in content.gaps if isinstance(gap, BrokenFile))
+            self.errors.update(
+                skipped_input
+                for skipped_input in content.skipped_inputs
+                if isinstance(skipped_input, BrokenFile)
+            )
             raise NotGenerated
         data = part(content.documents[0].manifest, "data")
         return [

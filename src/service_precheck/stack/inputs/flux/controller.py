@@ -8,12 +8,17 @@ from pathlib import Path
 from service_precheck.kubernetes.objects import part, text
 from service_precheck.stack.inputs.documents import listed
 from service_precheck.stack.inputs.follow import Turn
-from service_precheck.stack.inputs.gaps import BrokenFile, Gap, Unseen, shown_path
 from service_precheck.stack.inputs.kustomize.build import Kustomize
 from service_precheck.stack.inputs.kustomize.layer import Layer
 from service_precheck.stack.inputs.kustomize.loading import Layers
 from service_precheck.stack.inputs.kustomize.paths import has_placeholder
 from service_precheck.stack.inputs.manifests import Content
+from service_precheck.stack.inputs.skipped_inputs import (
+    BrokenFile,
+    SkippedInput,
+    SkipReason,
+    shown_path,
+)
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.objects.base import RELEASES
 
@@ -66,14 +71,14 @@ class Flux:
             if isinstance(found, Layer):
                 layers[release] = found
             else:
-                contents[release] = Content(gaps={found})
+                contents[release] = Content(skipped_inputs={found})
         rendered = self._kustomize.render(list(layers.values()))
         for release, content in zip(layers, rendered, strict=True):
             contents[release] = self._applied(release, content)
         return [contents[release] for release in releases]
 
-    def _layer(self, release: Document) -> Layer | Gap | BrokenFile:
-        """Return the layer of a Kustomization, or else a gap."""
+    def _layer(self, release: Document) -> Layer | SkippedInput | BrokenFile:
+        """Return the layer of a Kustomization, or else a skipped input."""
         spec = part(release.manifest, "spec")
         folder = self._sources.folder_of(release)
         if folder is None and self._sources.is_mistyped(release):
@@ -81,7 +86,7 @@ class Flux:
             problem = f"{release}: {path} is not a folder of its source"
             return BrokenFile.at(release.source, problem, "correct spec.path")
         if folder is None or "kubeConfig" in spec:
-            return Gap(Unseen.SOURCE, release.source)
+            return SkippedInput(SkipReason.SOURCE, release.source)
         settings = {ours: spec[name] for name, ours in _SETTINGS.items() if spec.get(name)}
         if spec.get("ignoreMissingComponents"):
             names = map(str, listed(spec.get("components")))
@@ -99,5 +104,5 @@ class Flux:
         if variables.inserted > MAX_INSERTED:
             problem = f"the variables of {release} repeat too much text"
             broken = BrokenFile.at(release.source, problem, "shorten their values")
-            return Content([], content.paths, content.gaps | {broken})
-        return Content(documents, content.paths, content.gaps)
+            return Content([], content.paths, content.skipped_inputs | {broken})
+        return Content(documents, content.paths, content.skipped_inputs)

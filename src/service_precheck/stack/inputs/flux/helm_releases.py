@@ -12,13 +12,13 @@ from enum import StrEnum
 from pathlib import Path
 
 from service_precheck.kubernetes.objects import part, text
-from service_precheck.stack.inputs.gaps import BrokenFile, Gap, Unseen
 from service_precheck.stack.inputs.helm.render import Helm
 from service_precheck.stack.inputs.helm.requests import MAX_RELEASE_NAME, ChartRequest
 from service_precheck.stack.inputs.kustomize.build import Kustomize
 from service_precheck.stack.inputs.kustomize.layer import Layer
 from service_precheck.stack.inputs.kustomize.loading import Layers
 from service_precheck.stack.inputs.manifests import Content, without_ciphertext
+from service_precheck.stack.inputs.skipped_inputs import BrokenFile, SkippedInput, SkipReason
 from service_precheck.stack.model.api.charts import ChartOrigin, Installer
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import Reference
@@ -65,7 +65,9 @@ class HelmController:
             pending = _helm_releases(level.documents)
             if len(pending) > MAX_INNER_RELEASES:
                 break
-        installed.gaps.update(Gap(Unseen.UNRENDERED, release.source) for release in pending)
+        installed.skipped_inputs.update(
+            SkippedInput(SkipReason.UNRENDERED, release.source) for release in pending
+        )
         return installed
 
     def _install_level(
@@ -77,7 +79,7 @@ class HelmController:
         requests = {}
         for release in releases:
             if part(release.manifest, "spec", "kubeConfig"):
-                installed.gaps.add(Gap(Unseen.SOURCE, release.source))
+                installed.skipped_inputs.add(SkippedInput(SkipReason.SOURCE, release.source))
             else:
                 requests[release] = _request(release, sources, configs)
         contents = dict(zip(requests, self._helm.render(list(requests.values())), strict=True))
@@ -92,7 +94,7 @@ class HelmController:
         failed = self._patch(contents, _HookStrategy.COMBINED)
         # The cluster may have an older helm-controller, or use the defaults of Helm 3.
         for release, content in self._patch(failed, _HookStrategy.NO_HOOKS).items():
-            content.gaps.add(_failed_post_renderer(release, content))
+            content.skipped_inputs.add(_failed_post_renderer(release, content))
             content.documents = []
 
     def _patch(
@@ -111,7 +113,7 @@ class HelmController:
         failed = {}
         for release, result in zip(layers, results, strict=True):
             content = contents[release]
-            if result.gaps:
+            if result.skipped_inputs:
                 failed[release] = content
                 continue
             # These share their origin and their default namespace.
@@ -170,9 +172,9 @@ def _is_hook(document: Document) -> bool:
     return HOOK in part(document.manifest, "metadata", "annotations")
 
 
-def _failed_post_renderer(release: Document, content: Content) -> Gap | BrokenFile:
+def _failed_post_renderer(release: Document, content: Content) -> SkippedInput | BrokenFile:
     origin = content.documents[0].chart
     if origin and origin.is_exact and "${" not in str(release.manifest):
         problem = f"kustomize rejects the postRenderers of {release}"
         return BrokenFile.at(release.source, problem, "compare them with the chart's objects")
-    return Gap(Unseen.UNRENDERED, release.source)
+    return SkippedInput(SkipReason.UNRENDERED, release.source)

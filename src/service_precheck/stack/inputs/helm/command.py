@@ -14,9 +14,9 @@ from pathlib import PurePath
 
 from service_precheck.stack.inputs.boundary import Boundary, within_limits
 from service_precheck.stack.inputs.documents import dump
-from service_precheck.stack.inputs.gaps import shown_path
 from service_precheck.stack.inputs.manifests import CHART_FILE, decoded
 from service_precheck.stack.inputs.renderer import Word
+from service_precheck.stack.inputs.skipped_inputs import shown_path
 from service_precheck.stack.model.api.unknown import HELM_MARK
 
 from .chart import Chart, InvalidChart, fields_in

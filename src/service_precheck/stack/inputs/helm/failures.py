@@ -6,8 +6,8 @@ import re
 from dataclasses import dataclass
 from enum import Enum
 
-from service_precheck.stack.inputs.gaps import shown_path
 from service_precheck.stack.inputs.renderer import first_match
+from service_precheck.stack.inputs.skipped_inputs import shown_path
 
 from .chart import Chart
 

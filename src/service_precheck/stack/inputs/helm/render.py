@@ -11,9 +11,9 @@ from pathlib import Path
 from service_precheck.kubernetes.objects import Json, text
 from service_precheck.stack.inputs.boundary import BeyondBoundary
 from service_precheck.stack.inputs.documents import InvalidYaml, load
-from service_precheck.stack.inputs.gaps import BrokenFile, Gap, Unseen
 from service_precheck.stack.inputs.manifests import CHART_FILE, Content, ManifestFiles
 from service_precheck.stack.inputs.renderer import LIMITS, Renderer
+from service_precheck.stack.inputs.skipped_inputs import BrokenFile, SkippedInput, SkipReason
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.system import programs
 
@@ -43,7 +43,7 @@ class Helm:
         self.used: set[Path] = set()
 
     def render(self, requests: list[ChartRequest]) -> list[Content]:
-        """Return the content for each request. A failure is one of its gaps."""
+        """Return the content for each request. A failure is one of its skipped inputs."""
         # Without threads, the error about a missing helm always names the first chart.
         if self._program:
             contents = self._renderer.each(self._render, requests)
@@ -57,40 +57,44 @@ class Helm:
         try:
             self._fill(content, request)
         except BeyondBoundary:
-            content.gaps.add(Gap(Unseen.OUTSIDE, request.source))
+            content.skipped_inputs.add(SkippedInput(SkipReason.OUTSIDE, request.source))
         except OSError as error:
-            content.gaps.add(_broken(request, str(error.strerror)))
+            content.skipped_inputs.add(_broken(request, str(error.strerror)))
         except (programs.LimitExceeded, InvalidYaml) as error:
-            content.gaps.add(_broken(request, str(error)))
+            content.skipped_inputs.add(_broken(request, str(error)))
         except ValueError:
-            content.gaps.add(_broken(request, "a name or a value has an invalid character"))
+            content.skipped_inputs.add(
+                _broken(request, "a name or a value has an invalid character")
+            )
         return content
 
     def _fill(self, content: Content, request: ChartRequest) -> None:
         chart = self._finder.find(request.chart)
         if chart.is_missing:
-            content.gaps.add(_not_found(chart, request))
+            content.skipped_inputs.add(_not_found(chart, request))
             return
         content.add(*map(self._provenance, chart.family()))
         if self._program is None:
-            content.gaps.add(self._missing_helm(request))
+            content.skipped_inputs.add(self._missing_helm(request))
             return
         command = Command(self._program, request, chart, self._files.boundary)
         done = self._run(command)
         if done.status == 0:
             content.add(_content(self._parse(done.output), chart, request))
         else:
-            content.gaps.update(self._blame(command, failure_in(done.errors, chart)))
+            content.skipped_inputs.update(self._blame(command, failure_in(done.errors, chart)))
 
     def _provenance(self, chart: Chart) -> Content:
         """Return the paths of a chart, and how it differs from what the cluster gets."""
-        gaps = (Gap(Unseen.OUTSIDE, self._files.name(link)) for link in chart.outside)
-        content = Content(gaps=set(gaps))
+        skipped_inputs = (
+            SkippedInput(SkipReason.OUTSIDE, self._files.name(link)) for link in chart.outside
+        )
+        content = Content(skipped_inputs=set(skipped_inputs))
         if chart.folder:
             content.paths = {chart.folder, chart.folder / CHART_FILE}
         if chart.is_other_version:
             place = _shown(chart.name, chart.version, "instead of", chart.replaces)
-            content.gaps.add(Gap(Unseen.OTHER_VERSION, place))
+            content.skipped_inputs.add(SkippedInput(SkipReason.OTHER_VERSION, place))
         return content
 
     def _missing_helm(self, request: ChartRequest) -> BrokenFile:
@@ -103,12 +107,12 @@ class Helm:
     def _run(self, command: Command) -> programs.Completed:
         return self._renderer.run(list(command.words()), command.files(), VARIABLES, LIMITS)
 
-    def _blame(self, command: Command, failure: Failure) -> Iterator[Gap | BrokenFile]:
+    def _blame(self, command: Command, failure: Failure) -> Iterator[SkippedInput | BrokenFile]:
         request = command.request
         if failure.reason is Reason.SYNTAX or not self._may_work_in_cluster(command, failure):
             yield _broken(request, str(failure))
             return
-        yield Gap(Unseen.UNRENDERED, request.source)
+        yield SkippedInput(SkipReason.UNRENDERED, request.source)
         for chart in command.chart.family():
             if chart.is_missing:
                 yield _not_found(chart, request)
@@ -141,7 +145,7 @@ def _content(manifests: list[Json], chart: Chart, request: ChartRequest) -> Cont
         is_other_version=any(member.is_other_version for member in chart.family()),
         lacks_subcharts=bool(missing),
     )
-    content = Content(gaps={_not_found(member, request) for member in missing})
+    content = Content(skipped_inputs={_not_found(member, request) for member in missing})
     for manifest in manifests:
         known = with_unknown_values(manifest)
         document = Document(known, request.namespace, request.source, chart=origin)
@@ -150,17 +154,17 @@ def _content(manifests: list[Json], chart: Chart, request: ChartRequest) -> Cont
     return content
 
 
-def _not_found(chart: Chart, request: ChartRequest) -> Gap:
+def _not_found(chart: Chart, request: ChartRequest) -> SkippedInput:
     place = _shown(chart.name, chart.replaces) or request.source
     failure = chart.download_failure
     if failure and failure is not DownloadFailure.NOT_ALLOWED:
-        return Gap(Unseen.UNAVAILABLE, f"{place}: {failure.value}", request.source)
-    return Gap(Unseen.CHART, place, request.source)
+        return SkippedInput(SkipReason.UNAVAILABLE, f"{place}: {failure.value}", request.source)
+    return SkippedInput(SkipReason.CHART, place, request.source)
 
 
-def _broken(request: ChartRequest, reason: str) -> Gap | BrokenFile:
+def _broken(request: ChartRequest, reason: str) -> SkippedInput | BrokenFile:
     if not request.is_applied:
-        return Gap(Unseen.UNUSED_CHART, f"{request.source}: {reason}")
+        return SkippedInput(SkipReason.UNUSED_CHART, f"{request.source}: {reason}")
     owner = request.origin.release or _shown(request.origin.release_name)
     problem = f"the chart of {owner} does not render: {reason}"
     return BrokenFile.at(request.source, problem, "helm template shows the details")

@@ -9,8 +9,8 @@ from pathlib import Path
 
 from service_precheck.kubernetes.objects import Json, text
 from service_precheck.stack.inputs.documents import InvalidYaml, dump, listed, load, load_values
-from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.manifests import Content, decoded
+from service_precheck.stack.inputs.skipped_inputs import SkipReason
 
 from .ksops import add_encrypted_files, is_ksops
 from .layer import GENERATORS, Child, Layer, LeftOut
@@ -48,10 +48,10 @@ class Attacher:
         """Add the fields of a kustomization, without the parts that kustomize must not get."""
         layer = self._layer
         for name, value in fields.items():
-            gap_count = len(layer.raw.gaps)
+            skipped_count = len(layer.raw.skipped_inputs)
             with suppress(LeftOut):
                 layer.fields[name] = self._value(name, value, owner="")
-            if name in _CHANGES and len(layer.raw.gaps) > gap_count:
+            if name in _CHANGES and len(layer.raw.skipped_inputs) > skipped_count:
                 layer.lacks_changes = True
         if layer.needs_mask:
             layer.fields["patches"] = [*listed(layer.fields.get("patches")), MASK_PATCH]
@@ -60,7 +60,7 @@ class Attacher:
         if isinstance(value, list):
             return self._items(name, value, owner)
         if name == "helmchartinflationgenerator":
-            raise self._layer.leave_out(Unseen.PLUGIN, value)
+            raise self._layer.leave_out(SkipReason.PLUGIN, value)
         if name in _PLUGINS:
             return self._layer.attach(dump(self._built_in_plugins(str(value))))
         if name in _PATCH_TEXTS and owner:
@@ -112,14 +112,14 @@ class Attacher:
         if isinstance(path, str):
             return path
         if name not in _DATA_FILES:
-            gaps = files.read(path, is_manifest=True).gaps
-            if gaps:
-                layer.raw.gaps |= gaps
+            skipped_inputs = files.read(path, is_manifest=True).skipped_inputs
+            if skipped_inputs:
+                layer.raw.skipped_inputs |= skipped_inputs
                 raise LeftOut
         try:
             data = self._paths.read(path)
         except OSError as error:
-            layer.raw.gaps.add(files.broken(path, error))
+            layer.raw.skipped_inputs.add(files.broken(path, error))
             raise LeftOut from None
         if (owner, name) == ("replacements", "path"):
             data = dump(map(self._without_secret, load_values(decoded(data))))
@@ -132,7 +132,7 @@ class Attacher:
                 continue
             with suppress(LeftOut):
                 if not _BUILT_IN.fullmatch(f"{plugin.get('apiVersion')}/{plugin.get('kind')}"):
-                    raise self._layer.leave_out(Unseen.PLUGIN, entry)
+                    raise self._layer.leave_out(SkipReason.PLUGIN, entry)
                 yield self._mapping(plugin, owner=text(plugin, "kind").lower())
 
     def _plugins(self, entry: str) -> list[Json]:
@@ -144,9 +144,9 @@ class Attacher:
             return [manifest for manifest, _ in load(entry)]
         child = self._load_child(self._layer, entry)
         if isinstance(child, str):
-            raise self._layer.leave_out(Unseen.PLUGIN, entry)
+            raise self._layer.leave_out(SkipReason.PLUGIN, entry)
         content = child.raw if isinstance(child, Layer) else child
-        self._layer.raw.add(Content([], content.paths, content.gaps))
+        self._layer.raw.add(Content([], content.paths, content.skipped_inputs))
         return [document.manifest for document in content.documents]
 
     def _without_secret(self, value: object) -> object:
@@ -165,7 +165,7 @@ class Attacher:
             load_values(source)
         except InvalidYaml as error:
             if "{{" in source:
-                raise self._layer.leave_out(Unseen.TEMPLATE, source) from None
+                raise self._layer.leave_out(SkipReason.TEMPLATE, source) from None
             problem = f"in line {error.line} of an inline patch or plugin, {error}"
             raise self._layer.reject(problem, "correct it") from None
 

@@ -13,17 +13,22 @@ from pathlib import PurePath
 from service_precheck.core.errors import Mistake, OperatorError
 from service_precheck.kubernetes.objects import Json, part, text
 from service_precheck.stack.inputs.documents import InvalidYaml, load, with_metadata
-from service_precheck.stack.inputs.gaps import BrokenFile, Gap, Gaps, Unseen
 from service_precheck.stack.inputs.helm.render import Helm
 from service_precheck.stack.inputs.manifests import Content
 from service_precheck.stack.inputs.renderer import LIMITS, Renderer, first_match
+from service_precheck.stack.inputs.skipped_inputs import (
+    BrokenFile,
+    SkippedInput,
+    SkippedInputs,
+    SkipReason,
+)
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.objects.base import OWN_SCHEMA, PATCH_NAME
 from service_precheck.stack.model.objects.workload_kinds import workload_kind
 from service_precheck.system import programs
 
 from .charts import inflate
-from .copies import SOURCE_ANNOTATION, Tolerance, files_of, gaps_in_reach, origin_of
+from .copies import SOURCE_ANNOTATION, Tolerance, files_of, origin_of, skipped_inputs_in_reach
 from .layer import Layer
 
 DOWNLOAD_SECONDS = 300
@@ -77,7 +82,7 @@ class Kustomize:
         return [_with_overlays(self._rendered[layer], layer) for layer in layers]
 
     def _render(self, layer: Layer) -> Content:
-        content = Content([], layer.raw.paths, set(layer.raw.gaps))
+        content = Content([], layer.raw.paths, set(layer.raw.skipped_inputs))
         try:
             reason = self._fill(content, layer)
         except OSError as error:
@@ -87,12 +92,12 @@ class Kustomize:
         if reason:
             problem = f"the folder does not build: {reason}"
             remedy = "kustomize build or flux build shows the details"
-            content.gaps.add(BrokenFile(layer.source, 1, problem, remedy))
+            content.skipped_inputs.add(BrokenFile(layer.source, 1, problem, remedy))
         return content
 
     def _fill(self, content: Content, layer: Layer) -> str:
         """Add the documents. Return why the build fails, or "" if the user is not to blame."""
-        lacks_objects = layer.raw.gaps or layer.has_chart_objects
+        lacks_objects = layer.raw.skipped_inputs or layer.has_chart_objects
         tolerances = list(Tolerance) if lacks_objects else [Tolerance.NONE]
         failure = BuildFailure.OTHER
         for tolerance in tolerances:
@@ -100,17 +105,17 @@ class Kustomize:
             if done.status == 0:
                 content.documents = list(self._documents(done.output, layer))
                 if tolerance is Tolerance.VALUES:
-                    content.gaps.add(Gap(Unseen.UNBUILT, layer.source))
+                    content.skipped_inputs.add(SkippedInput(SkipReason.UNBUILT, layer.source))
                 return ""
             failure = first_match(_PHRASES, done.errors, BuildFailure.OTHER)
         if not _is_our_fault(failure, layer):
             return failure.value
-        content.gaps.add(Gap(Unseen.UNBUILT, layer.source))
+        content.skipped_inputs.add(SkippedInput(SkipReason.UNBUILT, layer.source))
         return ""
 
     def _build(self, layer: Layer, tolerance: Tolerance) -> programs.Completed:
         top = PurePath("top")
-        files = files_of(layer, top, tolerance, layer.raw.gaps)
+        files = files_of(layer, top, tolerance, layer.raw.skipped_inputs)
         return self._renderer.run([*_command(layer), top], files, self._environment, self._limits)
 
     def _documents(self, output: str, layer: Layer) -> Iterator[Document]:
@@ -155,18 +160,21 @@ def _is_our_fault(failure: BuildFailure, layer: Layer) -> bool:
         return failure is not BuildFailure.UNKNOWN_FIELD
     if failure is BuildFailure.DUPLICATE:
         return layer.may_list_too_much
-    return failure is BuildFailure.ABSENT and _has_strict_plugins(layer, layer.raw.gaps)
+    return failure is BuildFailure.ABSENT and _has_strict_plugins(layer, layer.raw.skipped_inputs)
 
 
-def _has_strict_plugins(layer: Layer, outer: Gaps) -> bool:
+def _has_strict_plugins(layer: Layer, outer: SkippedInputs) -> bool:
     """Return True if a built-in plugin may need an object that we have left out."""
-    gaps = gaps_in_reach(layer, outer)
-    if not gaps:
+    skipped_inputs = skipped_inputs_in_reach(layer, outer)
+    if not skipped_inputs:
         return False
     if layer.fields.keys() & {"generators", "transformers"}:
         return True
     children = chain.from_iterable(layer.children.values())
-    return any(isinstance(child, Layer) and _has_strict_plugins(child, gaps) for child in children)
+    return any(
+        isinstance(child, Layer) and _has_strict_plugins(child, skipped_inputs)
+        for child in children
+    )
 
 
 def _has_own_schema(layer: Layer) -> bool:

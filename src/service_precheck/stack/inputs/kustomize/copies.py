@@ -9,8 +9,8 @@ from pathlib import PurePath
 
 from service_precheck.kubernetes.objects import Json, parts, text
 from service_precheck.stack.inputs.documents import dump, listed, load, with_metadata
-from service_precheck.stack.inputs.gaps import Gap, Gaps, Unseen
 from service_precheck.stack.inputs.manifests import Content
+from service_precheck.stack.inputs.skipped_inputs import SkippedInput, SkippedInputs, SkipReason
 from service_precheck.stack.model.api.documents import Document
 
 from .layer import GENERATORS, Layer
@@ -28,19 +28,19 @@ class Tolerance(IntEnum):
 
 
 def files_of(
-    layer: Layer, folder: PurePath, tolerance: Tolerance, outer: Gaps
+    layer: Layer, folder: PurePath, tolerance: Tolerance, outer: SkippedInputs
 ) -> Iterator[tuple[PurePath, bytes]]:
-    """Yield the paths and contents for a layer. `outer` has the gaps of the layer around it."""
-    gaps = gaps_in_reach(layer, outer)
+    """Yield the paths and contents for a layer. `outer` has the skipped inputs of the layer around it."""
+    skipped_inputs = skipped_inputs_in_reach(layer, outer)
     # kustomize rejects an empty kustomization, unless it has a name.
-    fields = {"metadata": {"name": "layer"}} | _tolerant(layer, tolerance, gaps)
+    fields = {"metadata": {"name": "layer"}} | _tolerant(layer, tolerance, skipped_inputs)
     for field, children in layer.children.items():
         names = []
         for index, child in enumerate(children):
             name = f"{field}{index}"
             match child:
                 case Layer():
-                    yield from files_of(child, folder / name, tolerance, gaps)
+                    yield from files_of(child, folder / name, tolerance, skipped_inputs)
                 case Content():
                     yield folder / name, dump(map(_with_source, child.documents))
                 case url:
@@ -52,9 +52,9 @@ def files_of(
     yield folder / "kustomization.yaml", dump([fields])
 
 
-def gaps_in_reach(layer: Layer, outer: Gaps) -> Gaps:
-    """Return the gaps that a layer's patches may refer to, given those of the layer around it."""
-    return outer if layer.is_component else layer.raw.gaps
+def skipped_inputs_in_reach(layer: Layer, outer: SkippedInputs) -> SkippedInputs:
+    """Return the skipped inputs that a layer's patches may refer to, given those of the layer around it."""
+    return outer if layer.is_component else layer.raw.skipped_inputs
 
 
 def origin_of(document: Document) -> str:
@@ -68,19 +68,19 @@ def _with_source(document: Document) -> Json:
     return with_metadata(document.manifest, "annotations", {SOURCE_ANNOTATION: origin_of(document)})
 
 
-def _tolerant(layer: Layer, tolerance: Tolerance, gaps: Gaps) -> Json:
+def _tolerant(layer: Layer, tolerance: Tolerance, skipped_inputs: SkippedInputs) -> Json:
     """Return a layer's fields, changed so that kustomize accepts the absence of objects."""
     fields = dict(layer.fields)
-    if not gaps and not layer.has_chart_objects:
+    if not skipped_inputs and not layer.has_chart_objects:
         return fields
     if tolerance >= Tolerance.PATCHES:
         patches: list[Json] = []
         for path in listed(fields.pop("patchesstrategicmerge", None)):
-            patches += _targeted({"path": path}, layer, gaps)
+            patches += _targeted({"path": path}, layer, skipped_inputs)
         for patch in parts(fields, "patches"):
-            patches += _targeted(patch, layer, gaps)
+            patches += _targeted(patch, layer, skipped_inputs)
         fields["patches"] = patches
-    if gaps and tolerance >= Tolerance.VALUES:
+    if skipped_inputs and tolerance >= Tolerance.VALUES:
         fields |= {"replacements": [], "vars": []}
         for name in GENERATORS:
             fields[name] = list(filter(_creates_object, parts(fields, name)))
@@ -91,15 +91,18 @@ def _creates_object(generator: Json) -> bool:
     return text(generator, "behavior") in ("", "create")
 
 
-def _may_be_left_out(kind: str, layer: Layer, gaps: Gaps) -> bool:
+def _may_be_left_out(kind: str, layer: Layer, skipped_inputs: SkippedInputs) -> bool:
     if kind in ("CustomResourceDefinition", "Pod") and layer.has_chart_objects:
         return True
     if kind == "Secret":
-        return bool(gaps)
-    return not all(isinstance(gap, Gap) and gap.kind is Unseen.ABSENT for gap in gaps)
+        return bool(skipped_inputs)
+    return not all(
+        isinstance(skipped_input, SkippedInput) and skipped_input.kind is SkipReason.ABSENT
+        for skipped_input in skipped_inputs
+    )
 
 
-def _targeted(patch: Json, layer: Layer, gaps: Gaps) -> Iterator[Json]:
+def _targeted(patch: Json, layer: Layer, skipped_inputs: SkippedInputs) -> Iterator[Json]:
     """Yield the same patch with a `target`, which may match nothing."""
     source = text(patch, "patch")
     if not source:
@@ -110,7 +113,7 @@ def _targeted(patch: Json, layer: Layer, gaps: Gaps) -> Iterator[Json]:
     for manifest, _ in load(source):
         single: Json = {"patch": dump([manifest]).decode()}
         kind = text(manifest, "kind")
-        if _may_be_left_out(kind, layer, gaps):
+        if _may_be_left_out(kind, layer, skipped_inputs):
             single["target"] = {
                 "kind": kind,
                 "name": re.escape(text(manifest, "metadata", "name")),

@@ -10,7 +10,7 @@ from contextlib import suppress
 
 from service_precheck.kubernetes.objects import Json, text
 from service_precheck.stack.inputs.documents import listed
-from service_precheck.stack.inputs.gaps import Gap, Unseen
+from service_precheck.stack.inputs.skipped_inputs import SkippedInput, SkipReason
 from service_precheck.stack.model.api.documents import Document
 
 from .layer import Layer, LeftOut
@@ -25,9 +25,9 @@ def is_ksops(plugin: Json) -> bool:
 
 
 def add_encrypted_files(plugin: Json, layer: Layer, paths: PathFinder) -> None:
-    """Add the plugin's files to a layer's resources. Record a gap for its other output."""
+    """Add the plugin's files to a layer's resources. Record a skipped input for its other output."""
     if plugin.get("secretFrom"):
-        layer.raw.gaps.add(Gap(Unseen.PLUGIN, layer.source, "secretFrom"))
+        layer.raw.skipped_inputs.add(SkippedInput(SkipReason.PLUGIN, layer.source, "secretFrom"))
     for entry in listed(plugin.get("files")):
         with suppress(LeftOut):
             _add_file(str(entry), layer, paths)
@@ -36,10 +36,10 @@ def add_encrypted_files(plugin: Json, layer: Layer, paths: PathFinder) -> None:
 def _add_file(entry: str, layer: Layer, paths: PathFinder) -> None:
     path = paths.find(layer, entry, is_secret=True)
     if isinstance(path, str):
-        raise layer.leave_out(Unseen.PLUGIN, entry)
+        raise layer.leave_out(SkipReason.PLUGIN, entry)
     content = paths.files.read(path, is_manifest=True)
     if not all(map(_is_plain_resource, content.documents)):
-        raise layer.leave_out(Unseen.PLUGIN, entry)
+        raise layer.leave_out(SkipReason.PLUGIN, entry)
     layer.children["resources"].append(content)
     layer.include(content)
 

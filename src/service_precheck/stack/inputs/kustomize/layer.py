@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from service_precheck.kubernetes.objects import Json, text
-from service_precheck.stack.inputs.gaps import BrokenFile, Gap, Unseen
 from service_precheck.stack.inputs.helm.requests import ChartRequest
 from service_precheck.stack.inputs.manifests import Content
+from service_precheck.stack.inputs.skipped_inputs import BrokenFile, SkippedInput, SkipReason
 
 # kustomize ignores the case of field names, so we use lower case.
 GENERATORS = ("configmapgenerator", "secretgenerator")
@@ -69,14 +69,14 @@ class Layer:
         self.files[name] = data
         return name
 
-    def leave_out(self, kind: Unseen, entry: object) -> LeftOut:
-        """Record a gap, and return the exception that drops its entry."""
-        self.raw.gaps.add(Gap(kind, self.source, str(entry)))
+    def leave_out(self, kind: SkipReason, entry: object) -> LeftOut:
+        """Record a skipped input, and return the exception that drops its entry."""
+        self.raw.skipped_inputs.add(SkippedInput(kind, self.source, str(entry)))
         return LeftOut()
 
     def reject(self, problem: str, remedy: str) -> LeftOut:
         """Record an error, and return the exception that drops its entry."""
-        self.raw.gaps.add(BrokenFile(self.source, 1, problem, remedy))
+        self.raw.skipped_inputs.add(BrokenFile(self.source, 1, problem, remedy))
         return LeftOut()
 
 

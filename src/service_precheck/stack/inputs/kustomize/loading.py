@@ -6,8 +6,8 @@ from pathlib import Path
 
 from service_precheck.kubernetes.objects import Json, part
 from service_precheck.stack.inputs.documents import InvalidYaml, listed, load_first, lowered
-from service_precheck.stack.inputs.gaps import BrokenFile
 from service_precheck.stack.inputs.manifests import KUSTOMIZATIONS, Content, ManifestFiles, decoded
+from service_precheck.stack.inputs.skipped_inputs import BrokenFile
 
 from .attachments import Attacher
 from .charts import move_charts
@@ -81,14 +81,14 @@ class Layers:
             source = decoded(self._paths.read(file))
             return _kustomization(source)
         except (OSError, InvalidYaml) as error:
-            layer.raw.gaps.add(self.files.broken(file, error, source))
+            layer.raw.skipped_inputs.add(self.files.broken(file, error, source))
             return {}
 
     def _listing(self, layer: Layer) -> Json:
         folders = (layer.folder, *layer.folder.parents)
         if any(self._boundary.has_entry(folder, ".sourceignore") for folder in folders):
             layer.may_list_too_much = True
-        paths = self.files.walk(layer.folder, layer.raw.gaps, enters_kustomizations=False)
+        paths = self.files.walk(layer.folder, layer.raw.skipped_inputs, enters_kustomizations=False)
         return {"resources": list(filter(self._may_have_objects, paths))}
 
     def _may_have_objects(self, path: Path) -> bool:
@@ -118,7 +118,9 @@ class Layers:
         content = self.files.read(file, is_manifest=True)
         if rejections := self.files.rejections.get(file):
             first, remedy = rejections[0], "correct it, because kustomize rejects it"
-            layer.raw.gaps.add(BrokenFile(self.files.name(file), first.line, str(first), remedy))
+            layer.raw.skipped_inputs.add(
+                BrokenFile(self.files.name(file), first.line, str(first), remedy)
+            )
         return content
 
     def _base(self, layer: Layer, folder: Path) -> Layer:

@@ -7,8 +7,8 @@ from functools import cache
 from pathlib import Path
 
 from service_precheck.stack.inputs.boundary import BeyondBoundary
-from service_precheck.stack.inputs.gaps import Unseen, shown_path
 from service_precheck.stack.inputs.manifests import ManifestFiles
+from service_precheck.stack.inputs.skipped_inputs import SkipReason, shown_path
 
 from .layer import Layer
 
@@ -31,22 +31,22 @@ class PathFinder:
         try:
             path = self._boundary.resolve(layer.folder / entry)
         except BeyondBoundary:
-            raise layer.leave_out(Unseen.OUTSIDE, entry) from None
+            raise layer.leave_out(SkipReason.OUTSIDE, entry) from None
         if self._boundary.is_file(path) or self.files.kustomization_in(path):
             layer.raw.paths.add(path)
             return path
         first_folder = entry.partition("/")[0]
         if _REMOTE.match(entry) and not self._boundary.has_entry(layer.folder, first_folder):
             if not self._may_download:
-                raise layer.leave_out(Unseen.REMOTE, entry)
+                raise layer.leave_out(SkipReason.REMOTE, entry)
             if _LOCAL_URL.search(entry):
-                raise layer.leave_out(Unseen.OUTSIDE, entry)
+                raise layer.leave_out(SkipReason.OUTSIDE, entry)
             return entry
         if has_placeholder(entry):
-            raise layer.leave_out(Unseen.TEMPLATE, entry)
+            raise layer.leave_out(SkipReason.TEMPLATE, entry)
         if is_secret:
             # People keep such files out of git on purpose.
-            raise layer.leave_out(Unseen.ABSENT, entry)
+            raise layer.leave_out(SkipReason.ABSENT, entry)
         if self._boundary.is_folder(path):
             raise layer.reject(f"{shown_path(entry)} has no kustomization.yaml", "add one")
         raise layer.reject(f"{shown_path(entry)} does not exist", "correct or remove the entry")

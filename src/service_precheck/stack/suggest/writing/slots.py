@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from service_precheck.stack.inputs.gaps import Unseen
 from service_precheck.stack.inputs.repository import Inputs
+from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.stack import Stack
@@ -31,7 +31,12 @@ from .scope import Scope, file_of, home_of
 
 COMPONENT = Path("precheck", "kustomization.yaml")
 # An earlier run may have seen these parts, with other options or with a network.
-_PASSING_GAPS = {Unseen.CHART, Unseen.UNAVAILABLE, Unseen.OTHER_VERSION, Unseen.REMOTE}
+_PASSING_SKIPPED_INPUTS = {
+    SkipReason.CHART,
+    SkipReason.UNAVAILABLE,
+    SkipReason.OTHER_VERSION,
+    SkipReason.REMOTE,
+}
 
 
 @dataclass(frozen=True)
@@ -137,7 +142,7 @@ class Survey:
 
     @property
     def _lacks_objects(self) -> bool:
-        return bool(self.bare.broken) or not _PASSING_GAPS.isdisjoint(self.bare.unseen)
+        return bool(self.bare.broken) or not _PASSING_SKIPPED_INPUTS.isdisjoint(self.bare.unseen)
 
     def _may_hide_patch_target(self, slot: Slot) -> bool:
         """Return False if a slot's object is surely gone. No HelmRelease's chart can contain it."""

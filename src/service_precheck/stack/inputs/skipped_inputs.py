@@ -28,7 +28,7 @@ class BrokenFile:
         return f"{self.file}:{self.line}"
 
 
-class Unseen(Enum):
+class SkipReason(Enum):
     """The kinds of input whose objects or values are unknown, although nothing need be wrong."""
 
     TEMPLATE = auto()
@@ -53,18 +53,18 @@ class Unseen(Enum):
 
 
 @dataclass(frozen=True)
-class Gap:
+class SkippedInput:
     """One unseen part. `key` tells parts apart, and may contain a secret.
 
     `place` is a path, or the name and the version of a chart.
     """
 
-    kind: Unseen
+    kind: SkipReason
     place: str
     key: str = field(default="", repr=False)
 
 
-Gaps = set[Gap | BrokenFile]
+SkippedInputs = set[SkippedInput | BrokenFile]
 
 
 def shown_path(entry: str) -> str:
