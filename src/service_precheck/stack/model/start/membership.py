@@ -18,7 +18,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 _INSTALL_HOOKS = frozenset(("pre-install", "post-install"))
 
 
-def lineage(resource: Object, stack: Stack) -> list[Object]:
+def owner_chain(resource: Object, stack: Stack) -> list[Object]:
     """Return an object, the release or Application that applies it, that one's, and so on."""
     found: dict[Object, None] = {}
     current: Object | None = resource
@@ -36,7 +36,7 @@ def release_of(resource: Object, stack: Stack) -> Release | None:
     release = stack.release(resource.applied_by)
     if release is None or not isinstance(resource, Release):
         return release
-    return None if resource in lineage(release, stack) else release
+    return None if resource in owner_chain(release, stack) else release
 
 
 def health_checks(release: Release, stack: Stack) -> list[Workload | Release]:
@@ -78,7 +78,7 @@ def holds_up(workload: Workload, other: Object, stack: Stack) -> bool:
     blocked = _blocked_by(workload, stack)
     return any(
         not blocked.isdisjoint(map(stack.release, ancestor.depends_on))
-        for ancestor in lineage(other, stack)
+        for ancestor in owner_chain(other, stack)
         if isinstance(ancestor, Release)
     )
 

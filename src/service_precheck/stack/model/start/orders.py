@@ -21,7 +21,7 @@ from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
 
-from .membership import helm_waits_for, hooks_of, lineage, runs_at_start
+from .membership import helm_waits_for, hooks_of, owner_chain, runs_at_start
 
 WEIGHT = "helm.sh/hook-weight"
 ARGO_HOOK, WAVE = "argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"
@@ -167,7 +167,7 @@ def _sync_places(resource: Object, stack: Stack) -> dict[Reference | None, _Sync
     """
     places: dict[Reference | None, _SyncPlace] = {}
     may_be_awaited = True
-    for member in lineage(resource, stack):
+    for member in owner_chain(resource, stack):
         if isinstance(member, Release) and member != resource:
             break
         if member != resource and not isinstance(member, Application):

@@ -12,7 +12,7 @@ from service_precheck.stack.model.containers.settings import port_in
 from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.names.keys import Meaning, words_in
 from service_precheck.stack.model.objects.operators.releases import Release
-from service_precheck.stack.model.start.membership import lineage
+from service_precheck.stack.model.start.membership import owner_chain
 from service_precheck.stack.suggest.risks.stores import has_database_proxy
 from service_precheck.stack.suggest.targets.check import Strength, TargetCheck
 from service_precheck.targets.parsing.variables import is_secret
@@ -110,7 +110,7 @@ def _check(target: str, address: HiddenAddress) -> TargetCheck | None:
 def _through_flux(target: str, address: HiddenAddress) -> TargetCheck | None:
     """Let Flux complete a variable. A bad value in the target itself would have no skip."""
     container = address.container
-    owners = lineage(container.workload, container.stack)
+    owners = owner_chain(container.workload, container.stack)
     if not any(isinstance(owner, Release) and owner.spec.post_build for owner in owners):
         return None
     if VARIABLE.search(target):

@@ -9,7 +9,7 @@ from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.creators import creators_of
-from service_precheck.stack.model.start.membership import holds_up, hooks_of, lineage
+from service_precheck.stack.model.start.membership import holds_up, hooks_of, owner_chain
 from service_precheck.stack.model.start.orders import ARGO_HOOK, is_in_earlier_wave
 from service_precheck.stack.suggest.reasons import Reason
 
@@ -41,7 +41,7 @@ def is_created_in_time(place: Place, client: Workload, stack: Stack) -> bool:
 def _is_in_time(creator: Object, client: Workload, stack: Stack) -> bool:
     if _hooks(creator):
         return False
-    outermost = lineage(creator, stack)[-1].applied_by
+    outermost = owner_chain(creator, stack)[-1].applied_by
     if stack.get(outermost) is None and outermost not in (None, client.applied_by):
         # A release outside the input may depend on that of the client.
         return False

@@ -9,7 +9,7 @@ from service_precheck.stack.inputs.boundary import Boundary, git_root
 from service_precheck.stack.inputs.repository import Inputs
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.stack import Stack
-from service_precheck.stack.model.start.membership import lineage
+from service_precheck.stack.model.start.membership import owner_chain
 
 
 def file_of(resource: Object) -> Path:
@@ -67,7 +67,7 @@ class Scope:
         """Return True if the user has named an object's files, or something that applies them."""
         if all(map(self.covers, inputs.entries[stack])):
             return True
-        for owner in lineage(resource, stack):
+        for owner in owner_chain(resource, stack):
             if owner.chart and owner.chart.release:
                 continue
             home, file = home_of(owner), file_of(owner)
