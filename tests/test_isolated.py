@@ -29,8 +29,8 @@ def greet(name):
 def test_a_call_as_in_the_image(tmp_path: Path) -> None:
     """A call needs no sources, uses the parent's path, and ignores PYTHON* variables and output."""
     package = Path(service_precheck.__file__).parent
-    for room in ("core", "system"):
-        shutil.copytree(package / room, tmp_path / package.name / room)
+    for name in ("core", "system"):
+        shutil.copytree(package / name, tmp_path / package.name / name)
     shutil.copy(package / "__init__.py", tmp_path / package.name)
     (tmp_path / "noisy.py").write_text(NOISY)
     assert compileall.compile_dir(tmp_path, quiet=1, legacy=True)

@@ -298,8 +298,8 @@ def test_ci_repeats_failed_tests_alone(
     assert is_named is (runs.count("flaky") == 2)
 
 
-def test_the_rooms() -> None:
-    """The root has at most five modules, and the `__init__.py` of a room has only a docstring."""
+def test_the_packages() -> None:
+    """The root has at most five modules, and the `__init__.py` of a package has only a docstring."""
     package = ROOT / "src/service_precheck"
     assert len(list(package.glob("*.py"))) <= 5
     for file in package.glob("*/**/__init__.py"):

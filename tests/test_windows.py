@@ -77,9 +77,9 @@ def test_the_parser_knows_every_scheme(start: str) -> None:
     script = f"""{start}
 import sys; sys.path.insert(0, {str(SOURCE)!r})
 import pkgutil, service_precheck
-for room in ("kubernetes", "protocols", "stack", "targets"):
-    name = f"service_precheck.{{room}}"
-    folder = f"{{service_precheck.__path__[0]}}/{{room}}"
+for part in ("kubernetes", "protocols", "stack", "targets"):
+    name = f"service_precheck.{{part}}"
+    folder = f"{{service_precheck.__path__[0]}}/{{part}}"
     for module in pkgutil.walk_packages([folder], f"{{name}}."):
         __import__(module.name)
 """

@@ -12,7 +12,7 @@ import service_precheck
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-# These members have no underscore, because other rooms use them. Applications do not.
+# These members have no underscore, because other packages use them. Applications do not.
 INTERNAL = {"at", "health", "recorder", "replace", "request_recorder", "targets", "urgent_hint"}
 # Applications create these classes. They only read the attributes of the others.
 CONSTRUCTED = {"CallLimits", "Monitor"}

@@ -78,15 +78,15 @@ def test_cli_subcommands_on_pages_exist() -> None:
             )
 
 
-def test_architecture_lists_every_room() -> None:
-    """The architecture page lists each room in the layer that the import rules give it."""
+def test_architecture_lists_every_package() -> None:
+    """The architecture page lists each package in the layer that the import rules give it."""
     page = (ROOT / "docs/explanations/architecture.md").read_text()
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())
     layers = project["tool"]["importlinter"]["contracts"][0]["layers"]
     assert set(re.findall(r"^\| (\d+) \| `(\w+)", page, re.MULTILINE)) == {
-        (str(number), room)
+        (str(number), package)
         for number, layer in enumerate(reversed(layers), 1)
-        for room in layer.split(" | ")
+        for package in layer.split(" | ")
     }
 
 
