@@ -10,7 +10,7 @@ import pytest
 
 from service_precheck.cli import dispatch
 from service_precheck.cli.gate import understand
-from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.kubernetes.locate import locate
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import extras
@@ -39,7 +39,7 @@ def test_targets(plain: str, option: str, extra: str) -> None:
     """Only a target with the option needs the extra, and only if the gate will probe it."""
     parse_all([(plain, "")], {})
     understand([plain + option], {})
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         parse_all([(plain + option, "")], {})
     assert f"pip install 'service-precheck[{extra}]'" in str(raised.value)
 
@@ -48,7 +48,7 @@ def test_targets(plain: str, option: str, extra: str) -> None:
 def test_default_kubeconfig(tmp_path: Path) -> None:
     """kubectl's default file needs the extra, too, even if it appears while the gate waits."""
     (tmp_path / "kubeconfig").touch()
-    with pytest.raises(OperatorError, match=r"service-precheck\[cli\]"):
+    with pytest.raises(UsageError, match=r"service-precheck\[cli\]"):
         parse_all([("kube://service/db", "")], {})
     with pytest.raises(NotReady) as raised:
         locate(Attempt(0.0, Shared()))
@@ -68,7 +68,7 @@ def test_subcommands(arguments: list[str], capsys: pytest.CaptureFixture[str]) -
 @pytest.mark.usefixtures("no_extras")
 def test_the_command_of_another_tool() -> None:
     """The gate cannot translate the command, but it does not take the words for hosts either."""
-    with pytest.raises(OperatorError, match=r"dns://job.*service-precheck\[cli\]"):
+    with pytest.raises(UsageError, match=r"dns://job.*service-precheck\[cli\]"):
         understand(["job", "migrate"], {})
     for arguments in (["job"], ["dns://job", "migrate"]):
         assert len(understand(arguments, {}).root.members) == len(arguments)

@@ -20,7 +20,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck import check
-from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.secrets import Secrets
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.connect import connect
@@ -490,7 +490,7 @@ def rejection(text: str) -> str:
     """Return the error about a target, or "" if the target is valid."""
     try:
         parse(text)
-    except OperatorError as error:
+    except UsageError as error:
         return str(error)
     return ""
 

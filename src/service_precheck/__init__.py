@@ -10,7 +10,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from service_precheck.core.errors import Mistake, OperatorError, PrecheckError
+    from service_precheck.core.errors import Mistake, PrecheckError, UsageError
     from service_precheck.core.verdict import Verdict
     from service_precheck.engine.state import Outcome, State
     from service_precheck.library import (
@@ -32,10 +32,10 @@ __all__ = [
     "Event",
     "Mistake",
     "Monitor",
-    "OperatorError",
     "Outcome",
     "PrecheckError",
     "State",
+    "UsageError",
     "Verdict",
     "WaitTimeout",
     "check",

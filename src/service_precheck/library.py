@@ -2,7 +2,7 @@
 
 They work in any thread, install no signal handler and print nothing. They run attempts in daemon
 threads. When the call returns, idle threads end at once, and busy threads end after their current
-attempt. Mistakes in the input raise `OperatorError` before the first probe.
+attempt. Mistakes in the input raise `UsageError` before the first probe.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import closing, contextmanager
 
-from service_precheck.core.errors import Masked, Mistake, OperatorError, PrecheckError
+from service_precheck.core.errors import Masked, Mistake, PrecheckError, UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.reports import Progress
@@ -30,10 +30,10 @@ __all__ = [
     "DependencyError",
     "DependencyFailed",
     "Mistake",
-    "OperatorError",
     "Outcome",
     "PrecheckError",
     "State",
+    "UsageError",
     "Verdict",
     "WaitTimeout",
     "check",
@@ -82,7 +82,7 @@ def wait(
     failed. If `#on-timeout=start` has skipped a target, the call logs a warning, and lists the
     target in `outcome.started_without`.
 
-    Raises `OperatorError` for a mistake in the arguments, `WaitTimeout` when time runs out, and
+    Raises `UsageError` for a mistake in the arguments, `WaitTimeout` when time runs out, and
     `DependencyFailed` when a dependency has failed.
     """
     return wait_for(
@@ -101,7 +101,7 @@ def check(*targets: str) -> Outcome:
 
     This function raises no exception if a target is not ready. Read `outcome.ready` and
     `outcome.states` instead. The options `#successes=` and `#on-timeout=` have no effect here.
-    Raises `OperatorError` for a mistake in the arguments.
+    Raises `UsageError` for a mistake in the arguments.
     """
     return look(parsed(targets))
 
@@ -161,14 +161,14 @@ def _ready(outcome: Outcome) -> Outcome:
 
 
 def _settings(timeout: float | None, interval: float | None, keep_waiting: bool) -> Settings:
-    """Return the settings of a wait. Raises OperatorError for a wrong argument."""
+    """Return the settings of a wait. Raises UsageError for a wrong argument."""
     given = {"timeout": timeout, "interval": interval}
     require_positive(**{name: value for name, value in given.items() if value is not None})
     return Settings(timeout, interval, keep_waiting)
 
 
 def require_positive(**arguments: float) -> None:
-    """Raise OperatorError if an argument is not greater than zero."""
+    """Raise UsageError if an argument is not greater than zero."""
     mistakes = tuple(
         Mistake(
             Masked(f"{name}={value!r}"),
@@ -179,7 +179,7 @@ def require_positive(**arguments: float) -> None:
         if not _is_positive(name, value)
     )
     if mistakes:
-        raise OperatorError(mistakes)
+        raise UsageError(mistakes)
 
 
 def _is_positive(name: str, seconds: float) -> bool:
@@ -190,9 +190,9 @@ def _is_positive(name: str, seconds: float) -> bool:
 
 
 def parsed(targets: tuple[object, ...], *, allows_skipping: bool = False) -> Group:
-    """Return the group of all targets, and log their notes. Raises OperatorError for mistakes."""
+    """Return the group of all targets, and log their notes. Raises UsageError for mistakes."""
     if not targets:
-        raise OperatorError((Mistake("", "no target was given", 'write wait("db:5432", ...)'),))
+        raise UsageError((Mistake("", "no target was given", 'write wait("db:5432", ...)'),))
     texts = []
     for place, target in enumerate(targets, 1):
         if not isinstance(target, str):

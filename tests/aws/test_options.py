@@ -2,7 +2,7 @@
 
 import pytest
 
-from service_precheck import OperatorError, check
+from service_precheck import UsageError, check
 from service_precheck.system import extras
 from service_precheck.targets.options.security import wants_tls
 from service_precheck.targets.parsing import grammar
@@ -33,7 +33,7 @@ SERVERS = ("s3s://127.0.0.1:1", "postgresql://app@127.0.0.1:1", "mysql://app@127
 )
 def test_contradictions(target: str, advice: str) -> None:
     """A setting that would expose or replace the token is a mistake."""
-    with pytest.raises(OperatorError, match=advice):
+    with pytest.raises(UsageError, match=advice):
         grammar.parse(f"{target}#aws-iam")
 
 
@@ -60,7 +60,7 @@ def test_missing_extra(server: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Only a target with the option needs the extra."""
     monkeypatch.setattr(extras, "find_spec", lambda _: None)
     assert not check(server).ready
-    with pytest.raises(OperatorError, match=r"service-precheck\[aws\].*:full"):
+    with pytest.raises(UsageError, match=r"service-precheck\[aws\].*:full"):
         check(f"{server}#aws-iam")
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck import OperatorError
+from service_precheck import UsageError
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.catalogue.services import SERVICES
@@ -63,7 +63,7 @@ def test_schemes(row: KnownService) -> None:
 def test_other_names(row: KnownService) -> None:
     """For a product or a nickname, the parser suggests the scheme."""
     for name in (*row.products, *row.nicknames):
-        with pytest.raises(OperatorError, match=f"{row.name}://"):
+        with pytest.raises(UsageError, match=f"{row.name}://"):
             parse(f"{name}://far")
 
 
@@ -73,7 +73,7 @@ def test_substitutes(row: KnownService) -> None:
     for substitute in row.substitutes:
         address = f"far:{substitute.port}" if substitute.port else "far"
         parse(substitute.form.format(address))
-        with pytest.raises(OperatorError) as caught:
+        with pytest.raises(UsageError) as caught:
             parse(f"{substitute.scheme}://far")
         assert substitute.form.format(address) in str(caught.value).replace("HOST", "far")
 

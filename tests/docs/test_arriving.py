@@ -9,7 +9,7 @@ import shlex
 import pytest
 
 from service_precheck.cli.gate import understand
-from service_precheck.core.errors import OperatorError, suggestion
+from service_precheck.core.errors import UsageError, suggestion
 from tests.helpers.arriving import LINES, PAGE
 from tests.helpers.process import GATE, run
 
@@ -22,7 +22,7 @@ ROWS = [(line.old, line.new) for line in LINES]
 def test_the_message_contains_the_translation(command: str, targets: str) -> None:
     """For a known tool without a pipe, the gate suggests what the page shows."""
     for arguments in ([command], shlex.split(command)):
-        with pytest.raises(OperatorError) as caught:
+        with pytest.raises(UsageError) as caught:
             understand(arguments, {})
         translation, _, _ = str(caught.value).partition("; but in a long-running pod")
         assert translation.endswith(suggestion(*targets.split()))

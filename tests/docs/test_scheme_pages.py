@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from service_precheck.cli.gate import understand
-from service_precheck.core.errors import OperatorError, suggestion
+from service_precheck.core.errors import UsageError, suggestion
 from service_precheck.targets import schemes
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import COMMON
@@ -57,7 +57,7 @@ def in_sentences(text: str) -> list[str]:
 
 
 def parse(target: str) -> None:
-    """Raise OperatorError if a target is invalid, even with the variables that the pages use."""
+    """Raise UsageError if a target is invalid, even with the variables that the pages use."""
     grammar.parse_all([(target, "")], VARIABLES, probed=False)
 
 
@@ -70,7 +70,7 @@ def test_targets_are_valid(page: Path) -> None:
     words = [word for span in spans for word in re.split(r" (?=kube://)", span)]
     for example in (*in_blocks(text), *words):
         if example in INVALID:
-            with pytest.raises(OperatorError):
+            with pytest.raises(UsageError):
                 parse(example)
                 pytest.fail(f"{example} is valid now; see step 6 in contributing/protocols.md")
         else:
@@ -136,7 +136,7 @@ def test_suggestions_are_on_their_page() -> None:
         assert host not in schemes.BUILT_IN, (
             f"{host} has a scheme now; see step 6 in contributing/protocols.md"
         )
-        with pytest.raises(OperatorError) as caught:
+        with pytest.raises(UsageError) as caught:
             grammar.parse(f"{host}://{host}")
         (mistake,) = caught.value.mistakes
         assert re.split(r" to check only| \(this", mistake.right)[0] == suggestion(target)

@@ -16,7 +16,7 @@ from random import Random
 from unittest import mock
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import discovery, kubeconfig
 from service_precheck.kubernetes.selector import check_selector
@@ -130,11 +130,11 @@ def _targets(raw: bytes) -> str:
     """Read a target. If it is valid, its spelling must lead to the same target."""
     try:
         node = grammar.parse(raw.decode("utf-8", "surrogateescape"))
-    except OperatorError as error:
+    except UsageError as error:
         return str(error)
     try:
         assert grammar.parse(node.spelled()) == node
-    except OperatorError:
+    except UsageError:
         # The spelling adds the port, and the parser rejects `db:5432/a@b` as a possible login.
         if not any("@" in leaf.path + leaf.query for leaf in leaves(node)):
             raise

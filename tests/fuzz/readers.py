@@ -12,7 +12,7 @@ from pathlib import Path, PurePosixPath
 from unittest import mock
 
 from service_precheck.cli import graph, lint, stacks, suggest
-from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.kubernetes.objects import part
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.probing.migrations.check import check_migrations
@@ -60,7 +60,7 @@ def repository(tree: bytes, step: int = 3) -> str:
             for run, options in _COMMANDS[len(tree) % step :: step]:
                 try:
                     run([*options, "."], {})
-                except OperatorError as error:
+                except UsageError as error:
                     print(error)
     text = output.getvalue()
     assert "s3cret" not in text, "a secret is in the output"

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from service_precheck.core.errors import OperatorError
+    from service_precheck.core.errors import UsageError
 
 
-def reports(error: OperatorError, words: str) -> bool:
+def reports(error: UsageError, words: str) -> bool:
     """Return True if the error contains this message, such as "#role= needs a user; add
     #user=NAME".
 

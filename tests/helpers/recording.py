@@ -45,7 +45,7 @@ from random import Random
 from typing import Any
 from unittest import mock
 
-from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
 from service_precheck.targets import schemes
@@ -450,5 +450,5 @@ if __name__ == "__main__":
         record(name, text, host, int(port), *more).save()
     except NotReady as error:
         sys.exit(f"not ready: {error.verdict.cause}: {error.verdict.seen}")
-    except (OperatorError, ConnectionError) as error:
+    except (UsageError, ConnectionError) as error:
         sys.exit(str(error))

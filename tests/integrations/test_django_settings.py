@@ -17,7 +17,7 @@ from django.test import override_settings
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from service_precheck import CallLimits, OperatorError
+from service_precheck import CallLimits, UsageError
 from service_precheck.integrations.django import databases, project
 from service_precheck.integrations.django.services import cache_urls
 from service_precheck.targets.groups import leaves
@@ -217,7 +217,7 @@ def test_precheck_setting() -> None:
 )
 def test_mistakes(values: Settings, message: str) -> None:
     """An error names the place or the choices, but no password."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         read(values)
     assert message in str(caught.value)
     assert SECRET not in str(caught.value)
@@ -251,5 +251,5 @@ def test_login_of_sentinels(password: str) -> None:
 )
 def test_unsupported_demands(values: Settings, reason: str) -> None:
     """A security setting that no probe honours is a mistake, so the command cannot succeed."""
-    with pytest.raises(OperatorError, match=reason):
+    with pytest.raises(UsageError, match=reason):
         read({**database(), **values})

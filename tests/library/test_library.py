@@ -23,8 +23,8 @@ import service_precheck
 from service_precheck import (
     DependencyError,
     DependencyFailed,
-    OperatorError,
     PrecheckError,
+    UsageError,
     WaitTimeout,
     check,
     wait,
@@ -139,7 +139,7 @@ def test_error_lists_all_mistakes(enter: Enter) -> None:
     """One error lists all mistakes, each with the number of its target. The library connects to no
     server."""
     server = enter(Server(hang))
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         wait(server.address, "db:0", "tpc://db:1")
     assert isinstance(caught.value, PrecheckError)
     assert not isinstance(caught.value, DependencyError)
@@ -161,7 +161,7 @@ def test_impossible_arguments_are_mistakes(
     targets: tuple[str, ...], options: dict[str, float], message: str
 ) -> None:
     """`wait` requires at least one target, and durations that are greater than zero."""
-    with pytest.raises(OperatorError, match=message):
+    with pytest.raises(UsageError, match=message):
         wait(*targets, timeout=options.get("timeout"), interval=options.get("interval"))
 
 
@@ -171,7 +171,7 @@ def test_variable_for_a_password_must_be_set(monkeypatch: pytest.MonkeyPatch) ->
     text = "mysql://app@127.0.0.1:1#password-env=DB_WORD"
     monkeypatch.delenv("DB_WORD", raising=False)
     assert str(parse(text)).endswith("#password-env=DB_WORD")
-    with pytest.raises(OperatorError, match="DB_WORD is not set, or empty"):
+    with pytest.raises(UsageError, match="DB_WORD is not set, or empty"):
         check(text)
     monkeypatch.setenv("DB_WORD", "some-word")
     assert not check(text).ready
@@ -364,11 +364,11 @@ def test_wait_async_does_not_block_the_event_loop(enter: Enter) -> None:
 
 @pytest.mark.slow
 def test_wait_async_raises_the_same_errors_as_wait(enter: Enter) -> None:
-    """`wait_async` raises OperatorError for a mistake, and WaitTimeout after the time limit."""
+    """`wait_async` raises UsageError for a mistake, and WaitTimeout after the time limit."""
     closed = enter(Server(hang, opened=False))
 
     async def main() -> None:
-        with pytest.raises(OperatorError):
+        with pytest.raises(UsageError):
             await wait_async("db:0")
         with pytest.raises(WaitTimeout) as caught:
             await wait_async(closed.address, timeout=1)
@@ -454,7 +454,7 @@ def test_errors_and_results_can_be_pickled_and_copied() -> None:
     target = "redis://:hunter22@127.0.0.1:1"
     with pytest.raises(WaitTimeout) as timeout:
         wait(f"any({target}, file:///none)", timeout=0.2)
-    with pytest.raises(OperatorError) as mistake:
+    with pytest.raises(UsageError) as mistake:
         wait(f"{target}#rol=primary")
     for error in (timeout.value, DependencyFailed(check(target)), mistake.value):
         error.add_note("a note")
@@ -478,9 +478,7 @@ def test_a_masked_password_is_a_mistake(target: str) -> None:
 
     Tools that probe nothing still read it.
     """
-    with pytest.raises(
-        OperatorError, match=r"only a mask.*render_as_string\(hide_password=False\)"
-    ):
+    with pytest.raises(UsageError, match=r"only a mask.*render_as_string\(hide_password=False\)"):
         check(target)
     parse(target)
 

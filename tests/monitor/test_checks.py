@@ -13,7 +13,7 @@ from contextlib import closing, contextmanager
 
 import pytest
 
-from service_precheck import Monitor, OperatorError
+from service_precheck import Monitor, UsageError
 from service_precheck.core.causes import Cause
 from service_precheck.monitor import checks
 from service_precheck.monitor.checks import Checks
@@ -300,9 +300,7 @@ def test_start_before_the_event_loop(loop: asyncio.AbstractEventLoop) -> None:
             used.append(asyncio.get_running_loop())
 
         for start in (health.start, lambda: health.serve(free_port())):
-            with pytest.raises(
-                OperatorError, match=r"needs an event loop.*check fine.*Django.*wrap"
-            ):
+            with pytest.raises(UsageError, match=r"needs an event loop.*check fine.*Django.*wrap"):
                 start()
         health.wait(30)
         assert (health["fine"], health.status()) == (None, "fail")
@@ -384,7 +382,7 @@ def test_a_name_in_place_of_the_function() -> None:
     """The message for `@health.check("queue")` shows how to give a name."""
     with (
         closing(Monitor("db:5432")) as health,
-        pytest.raises(OperatorError, match=r"write check\(name="),
+        pytest.raises(UsageError, match=r"write check\(name="),
     ):
         health.check("queue")  # type: ignore[call-overload]
 

@@ -17,7 +17,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from service_precheck import Monitor, OperatorError, WaitTimeout
+from service_precheck import Monitor, UsageError, WaitTimeout
 from service_precheck.monitor.runner import running
 from tests.helpers.fixtures import Enter
 from tests.helpers.ports import free_port
@@ -77,7 +77,7 @@ TARGET = "file:///etc/hostname#name=db"
 )
 def test_mistakes(mistake: Callable[[], object], message: str) -> None:
     """Each mistake raises an error that says what to write instead, before anything starts."""
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         mistake()
     assert str(raised.value) == message
     assert running == set()
@@ -188,7 +188,7 @@ def test_serve_after_a_mistake() -> None:
     health, port = Monitor(TARGET), free_port()
     with pytest.raises(OSError, match="cannot listen"):
         health.serve(port, host="192.0.2.1")
-    with pytest.raises(OperatorError, match="is not an IP address"):
+    with pytest.raises(UsageError, match="is not an IP address"):
         health.serve(port, host="localhost")
     assert running == set()
     try:
@@ -434,9 +434,9 @@ def test_serve_twice() -> None:
     with closing(Monitor(TARGET)) as health:
         health.serve(port)
         health.serve(port)
-        with pytest.raises(OperatorError, match=f"already serves port {port} .*only once"):
+        with pytest.raises(UsageError, match=f"already serves port {port} .*only once"):
             health.serve(free_port())
-        with pytest.raises(OperatorError, match="already running"):
+        with pytest.raises(UsageError, match="already running"):
             health.check(print)
 
 

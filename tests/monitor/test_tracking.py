@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 
-from service_precheck import CallLimits, Event, Monitor, OperatorError
+from service_precheck import CallLimits, Event, Monitor, UsageError
 from service_precheck.monitor.calls import Result
 from service_precheck.monitor.faults import is_callers_fault
 from service_precheck.monitor.health import Dependency
@@ -346,7 +346,7 @@ def test_urgency(options: str, severity: str, status: str) -> None:
 )
 def test_bad_options(target: str, message: str) -> None:
     """The error says what to write."""
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         Monitor(target)
     assert message in str(raised.value)
     assert "hunter2" not in str(raised.value)

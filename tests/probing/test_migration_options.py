@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.probing.migrations.needs import NeededMigrations, read_needs
 from service_precheck.probing.migrations.tools import TOOLS, MigrationTool
 from service_precheck.targets.parsing import grammar
@@ -107,7 +107,7 @@ def test_mistakes_in_a_folder(
 ) -> None:
     """The gate never takes a folder that it does not understand for "nothing to wait for"."""
     write(tmp_path, *files.split(), text=text)
-    with pytest.raises(OperatorError, match=message):
+    with pytest.raises(UsageError, match=message):
         needs(tmp_path, options)
 
 
@@ -137,7 +137,7 @@ def test_an_alembic_file_that_the_gate_cannot_read(text: str, path: str, tmp_pat
     """The error names the file. Without this revision, the gate would open too early."""
     write(tmp_path, "versions/a.py", text="revision = 'a'")
     write(tmp_path, path, text=f"{text}\ndef upgrade(): pass")
-    with pytest.raises(OperatorError, match=path) as caught:
+    with pytest.raises(UsageError, match=path) as caught:
         needs(tmp_path, TRUSTING)
     assert caught.value.exit_status == 2
 
@@ -149,7 +149,7 @@ def test_other_python_files(tmp_path: Path) -> None:
     write(tmp_path, "helpers.py", "versions/shared/helpers.py", "versions/README")
     assert needs(tmp_path, TRUSTING).revisions.heads() == {"a"}
     write(tmp_path, "versions/helpers.py")
-    with pytest.raises(OperatorError, match=r"no revision in .*versions/helpers\.py"):
+    with pytest.raises(UsageError, match=r"no revision in .*versions/helpers\.py"):
         needs(tmp_path, TRUSTING)
 
 
@@ -177,7 +177,7 @@ def test_computed_labels(tmp_path: Path) -> None:
     write(tmp_path, "b.py", text="revision = 'b'\ndepends_on = 'a'")
     assert needs(tmp_path, TRUSTING).revisions.heads() == {"b"}
     write(tmp_path, "c.py", text="revision = 'c'\ndepends_on = 'reports'")
-    with pytest.raises(OperatorError, match="branch_labels is not a literal"):
+    with pytest.raises(UsageError, match="branch_labels is not a literal"):
         needs(tmp_path, TRUSTING)
 
 
@@ -185,7 +185,7 @@ def test_paths_that_are_not_folders(tmp_path: Path) -> None:
     """A missing folder, a file and a pipe each give status 2."""
     os.mkfifo(tmp_path / "a.py")
     for name, message in (("no", "does not exist"), ("a.py", "Not a directory"), ("", "a pipe")):
-        with pytest.raises(OperatorError, match=message) as caught:
+        with pytest.raises(UsageError, match=message) as caught:
             needs(tmp_path / name)
         assert caught.value.exit_status == 2
 
@@ -245,13 +245,13 @@ def test_the_folder_of_another_machine_is_not_read() -> None:
 )
 def test_mistakes_in_the_options(text: str, message: str) -> None:
     """An option that could never work, or that would check nothing, is a mistake."""
-    with pytest.raises(OperatorError, match=message):
+    with pytest.raises(UsageError, match=message):
         grammar.parse(text)
 
 
 @pytest.mark.parametrize("option", ["migration=1", "column=a.b", "privilege=create"])
 def test_a_url_without_a_login(option: str) -> None:
     """Spring passes the login separately. The gate asks for it, but not for the database."""
-    with pytest.raises(OperatorError, match="#user=") as caught:
+    with pytest.raises(UsageError, match="#user=") as caught:
         grammar.parse(f"jdbc:mysql://db/shop#{option}")
     assert "needs a database" not in str(caught.value)

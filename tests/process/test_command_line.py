@@ -15,7 +15,7 @@ import pytest
 
 from service_precheck.cli.gate import understand
 from service_precheck.command_line import _FOREIGN_OPTIONS, GATE_OPTIONS, variable
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.core.project import VERSION
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG
@@ -35,7 +35,7 @@ def closed() -> Iterator[str]:
 
 def error_for(*arguments: str) -> str:
     """Return the mistakes in a command line, without starting a process."""
-    with pytest.raises(OperatorError) as error:
+    with pytest.raises(UsageError) as error:
         understand(list(arguments), {})
     return str(error.value)
 

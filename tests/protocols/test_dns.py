@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns.resolver import Resolver
@@ -197,7 +197,7 @@ def test_ways_to_write_a_server(text: str, canonical: str) -> None:
 )
 def test_an_invalid_server_is_an_error(text: str) -> None:
     """`server` must contain an IP address. If there is a port, it must be a valid number."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(f"dns://a#server={text}")
     assert reports(caught.value, "is not a DNS server")
 
@@ -299,6 +299,6 @@ def test_expect_compares_addresses_not_their_spelling(names: ScriptedDNS, tmp_pa
 )
 def test_expect_refuses_an_impossible_value(options: str, words: str) -> None:
     """A value that no record can have would make `not(...)` ready at once."""
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         grammar.parse(f"dns://db.shop{options}")
     assert reports(raised.value, words)

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.system import cleanup, signals, supervisor, threads
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import quoted
@@ -478,7 +478,7 @@ def test_commands_leave_nothing_behind(ask: Ask) -> None:
 )
 def test_invalid_options_are_errors(text: str, error: str) -> None:
     """The gate reports invalid options before it starts the command."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, error)
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.protocols.file import MAX_JSON_BYTES, MAX_SEARCH_BYTES
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
@@ -253,7 +253,7 @@ def test_contains_closes_the_file(tmp_path: Path, ask: Ask) -> None:
 )
 def test_invalid_options_are_errors(text: str, error: str) -> None:
     """The gate reports invalid options before it looks at the file."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, error)
 
@@ -299,7 +299,7 @@ def test_writable_leaves_no_trace(tmp_path: Path, ask: Ask) -> None:
 )
 def test_writable_in_a_contradiction(target: str) -> None:
     """A target that could prove nothing is a mistake."""
-    with pytest.raises(OperatorError, match="#writable"):
+    with pytest.raises(UsageError, match="#writable"):
         grammar.parse(target)
 
 

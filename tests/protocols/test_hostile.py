@@ -18,7 +18,7 @@ from random import Random
 import pytest
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.targets import schemes
 from service_precheck.targets.parsing.grammar import parse
@@ -449,7 +449,7 @@ def test_a_line_break_or_nul_in_a_target_starts_no_command(
     for text in with_suffix(TEXTS[name], f"{end}INJECTED"):
         try:
             parse(at(text, "127.0.0.1:1", authority))
-        except OperatorError:
+        except UsageError:
             continue
         behaviour = reply_with(b"", close)
         if name in RECORDINGS:

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import connect
@@ -287,7 +287,7 @@ def test_binary_requests_and_replies(ask: Ask) -> None:
         mismatch = ask(f"{server.address}#send=a\\x80#expect=a\\x81", timeout=0.3)
         assert mismatch.cause == "unexpected-body"
     for text in ("a:1#expect=\\x8", "a:1#expect=\\xgg", "a:1#expect=\\q", "a:1#expect=a\\"):
-        with pytest.raises(OperatorError, match="is not a valid escape"):
+        with pytest.raises(UsageError, match="is not a valid escape"):
             grammar.parse(text)
 
 
@@ -308,7 +308,7 @@ def test_an_invalid_escape_is_an_error() -> None:
 
     The text may be a password.
     """
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         grammar.parse("a:1#send=s3cr3t\\x")
     assert "s3cr3t" not in str(raised.value)
 

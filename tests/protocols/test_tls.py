@@ -16,7 +16,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.asking import Ask
@@ -484,7 +484,7 @@ def test_nginx(enter: Enter, authority: Authority, ask: Ask) -> None:
 )
 def test_invalid_options_are_errors(options: str, error: str) -> None:
     """The gate reports invalid options before it connects."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(f"tls://localhost:1{options}")
     assert reports(caught.value, error)
 

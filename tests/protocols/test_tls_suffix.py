@@ -2,7 +2,7 @@
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing.grammar import parse
 
 
@@ -18,7 +18,7 @@ from service_precheck.targets.parsing.grammar import parse
 )
 def test_the_parser_rejects_it(name: str, scheme: str, suffix: str) -> None:
     """The gate never connects without TLS. The error has the right spelling, and no secret."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(f"{name}+{suffix}://app:hunter22@db/shop")
     assert f"write {scheme}://HOST#tls=require" in str(caught.value)
     assert "hunter22" not in str(caught.value)

@@ -14,7 +14,7 @@ import yaml
 
 from service_precheck.cli import lint as subcommand
 from service_precheck.cli.gate import understand
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.kubernetes import locate
 from service_precheck.stack.inputs.repository import read_stacks
 from service_precheck.stack.lint.findings import Finding
@@ -467,7 +467,7 @@ def test_no_secrets_in_the_output(tmp_path: Path, output: str) -> None:
 )
 def test_the_message_of_the_gate(words: tuple[str, ...]) -> None:
     """For arguments that the gate rejects, `lint` reports what the gate would, and nothing else."""
-    with pytest.raises(OperatorError) as error:
+    with pytest.raises(UsageError) as error:
         understand(list(words), {})
     (mistake,) = error.value.mistakes
     (found,) = findings(graph_of(workload("a", *words), workload("b"), B))

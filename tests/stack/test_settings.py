@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from service_precheck.cli import graph, lint, suggest
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from tests.helpers.process import SOURCE, need_cached
 from tests.stack.inputs.trees import write
 from tests.stack.test_suggest import (
@@ -128,7 +128,7 @@ def test_files_of_a_written_target() -> None:
     """The gate needs a volume with them, and follows the init container that fills it."""
     shop = pod("shop", LOGIN)
     decisions = {"wait-for": ["postgresql://app@db/shop#migration-dir=/sql"]}
-    with pytest.raises(OperatorError, match="has no volume"):
+    with pytest.raises(UsageError, match="has no volume"):
         gate_of(shop, decisions)
     mounts = shop["spec"]["containers"][0]["volumeMounts"] = [{"name": "a", "mountPath": "/sql"}]
     shop["spec"]["volumes"] = [{"name": "a", "emptyDir": {}}]
@@ -157,7 +157,7 @@ def test_variable_of_an_unknown_secret() -> None:
 )
 def test_unusable_variable(env: Object, problem: str) -> None:
     """A gate would wait for ever without its variable, and we never copy a password."""
-    with pytest.raises(OperatorError, match=problem) as caught:
+    with pytest.raises(UsageError, match=problem) as caught:
         gate_of(pod("shop", env), {"wait-for": [MIGRATED]})
     assert "hunter2" not in str(caught.value)
 
@@ -187,7 +187,7 @@ def test_invalid_file(text: str, line: int, problem: str) -> None:
     """All three commands name the line, and show no secret."""
     write({".precheck.yaml": text, "app/all.yaml": SHOP})
     for command in (graph, lint, suggest):
-        with pytest.raises(OperatorError, match=problem) as caught:
+        with pytest.raises(UsageError, match=problem) as caught:
             command.run(["app"], {})
         assert f".precheck.yaml:{line}" in str(caught.value)
         assert "hunter2" not in str(caught.value)
@@ -198,7 +198,7 @@ def test_link_to_outside(tmp_path_factory: pytest.TempPathFactory) -> None:
     outside = tmp_path_factory.mktemp("outside") / "secret"
     outside.write_text("image: hunter2")
     Path(".precheck.yaml").symlink_to(outside)
-    with pytest.raises(OperatorError, match="cannot read"):
+    with pytest.raises(UsageError, match="cannot read"):
         suggested(Path(), [SHOP])
 
 

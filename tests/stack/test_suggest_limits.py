@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from service_precheck.cli import lint
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from tests.stack.test_suggest import (
     ANONYMOUS,
     DATABASE_LIMIT,
@@ -87,7 +87,7 @@ def test_time_limit_option(tmp_path: Path) -> None:
     output = suggested(tmp_path, objects, "--time-limit=30s")
     end = "#timeout=30s#on-timeout=start"
     assert gates(output)["shop"]["args"] == [ANONYMOUS + end, "redis://cache:6379" + end]
-    with pytest.raises(OperatorError):
+    with pytest.raises(UsageError):
         suggested(tmp_path, objects, "--time-limit=none")
 
 

@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from service_precheck.cli import dispatch, suggest
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.repository import read_stacks
 from tests.helpers.process import need_cached
@@ -416,7 +416,7 @@ def test_link_to_outside() -> None:
 def test_all_files_or_none() -> None:
     """An error undoes the earlier writes."""
     write({"old": "text"})
-    with pytest.raises(OperatorError):
+    with pytest.raises(UsageError):
         Boundary(["."]).write({Path.cwd() / name: b"new" for name in ("old", "new/a", "old/a")})
     assert files() == {"old": b"text"}
     assert not Path("new").exists()
@@ -427,7 +427,7 @@ def test_wrong_usage(arguments: list[str], monkeypatch: pytest.MonkeyPatch) -> N
     """`--write` needs files and patches. It also needs an image, unless ours is published."""
     monkeypatch.setattr(suggest, "IS_PUBLISHED", False)
     write(PLAIN)
-    with pytest.raises(OperatorError, match="--write"):
+    with pytest.raises(UsageError, match="--write"):
         suggest.run(["--write", *arguments], {})
 
 

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from service_precheck.cli import dispatch
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.stack.graph import show
 from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.inputs.kubectl import Kubectl
@@ -49,7 +49,7 @@ def run_all_commands(snapshot: Snapshot) -> None:
     list(findings(startup))
     json.loads("".join(show.as_json([Graph(startup.stack)])))
     assert component({startup.stack: plan(startup.stack, Settings(), with_services=True)}, "image")
-    with suppress(OperatorError):
+    with suppress(UsageError):
         assert snapshot.text()
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing.grammar import parse, parse_all
 from service_precheck.targets.target import Target
 
@@ -99,7 +99,7 @@ def test_honoured(url: str, same: str) -> None:
 )
 def test_rejected(url: str, message: str) -> None:
     """The mistake names the setting or the remedy, but no secret."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(url)
     assert message in str(caught.value)
     assert "hunter22" not in str(caught.value)
@@ -184,7 +184,7 @@ def test_ordinary_urls_of_mongodb(ending: str) -> None:
 
 def test_variables_hide_no_mistake() -> None:
     """A second URL does not become the name of a database."""
-    with pytest.raises(OperatorError, match="several targets"):
+    with pytest.raises(UsageError, match="several targets"):
         parse_all([(f"{PG},postgresql://b", "")], {"PGSSLMODE": "require"})
 
 
@@ -192,5 +192,5 @@ def test_variables_of_the_process(monkeypatch: pytest.MonkeyPatch) -> None:
     """Only the variables that the caller passes apply, so `lint` does not apply its own."""
     monkeypatch.setenv("PGGSSENCMODE", "require")
     assert parse_all([(f"{PG}?sslmode=require", "")], {}).members == (parse(f"{PG}#insecure"),)
-    with pytest.raises(OperatorError, match="PGGSSENCMODE"):
+    with pytest.raises(UsageError, match="PGGSSENCMODE"):
         parse_all([(PG, "")], {"PGGSSENCMODE": "require"})

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.parsing.grammar import parse, parse_all
 
@@ -112,7 +112,7 @@ def shown(text: str, **variables: str) -> str:
     """Return the output about a text: its target with its notes, or else its mistakes."""
     try:
         node = read(text, **variables)
-    except OperatorError as error:
+    except UsageError as error:
         return str(error)
     return f"{node} {[(leaf.name, leaf.notes) for leaf in leaves(node)]}"
 
@@ -130,7 +130,7 @@ def test_mistakes(string: str, message: str) -> None:
     """The gate does not guess a protocol, ignore a demand, or repeat a password."""
     # A variable cannot contain a group.
     for text in (string,) if string.startswith("any(") else (string, "env(A)"):
-        with pytest.raises(OperatorError, match=re.escape(message)) as caught:
+        with pytest.raises(UsageError, match=re.escape(message)) as caught:
             read(text, A=string)
         assert "zq" not in str(caught.value).lower()
 

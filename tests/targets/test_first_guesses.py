@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing.grammar import parse_all
 
@@ -125,7 +125,7 @@ def test_understood(text: str, same: str) -> None:
 @pytest.mark.parametrize(("text", "right"), pairs(EXPLAINED))
 def test_explained(text: str, right: str) -> None:
     """The message shows what to write, so that nobody has to search for it."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse_all([(text, "")], VALUES)
     assert any(right in mistake.right for mistake in caught.value.mistakes)
 
@@ -133,7 +133,7 @@ def test_explained(text: str, right: str) -> None:
 @pytest.mark.parametrize("mark", ["@", "/", "#", "?", ",", ":", "://", "$", " "])
 def test_any_password_in_a_string_for_redis(mark: str) -> None:
     """No part of the password in .NET's connection string counts as a host, a path or an option."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse_all([(f"cache:7000,password=secret{mark}hidden,ssl=true", "")], VALUES)
     (mistake,) = caught.value.mistakes
     assert "secret" not in str(mistake)

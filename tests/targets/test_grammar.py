@@ -12,7 +12,7 @@ import pytest
 from hypothesis import HealthCheck, assume, example, given, settings
 from hypothesis import strategies as st
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.core.verdict import ready
 from service_precheck.targets import schemes, values
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
@@ -185,7 +185,7 @@ NODES = targets(COMMON) | groups(MEMBERS, GROUP_OPTIONS)
 
 
 def mistakes(text: str) -> tuple[Mistake, ...]:
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         parse_all([(text, "argument 1")])
     return raised.value.mistakes
 
@@ -250,7 +250,7 @@ def test_arbitrary_text_never_crashes(start: str, text: str) -> None:
     found: tuple[Mistake, ...] = ()
     try:
         node = parse_all([(start + text, "argument 1")])
-    except OperatorError as error:
+    except UsageError as error:
         found = error.mistakes
     else:
         assert parse_all([(member.spelled(), "") for member in node.members]) == node
@@ -274,10 +274,10 @@ def test_ten_mebibytes() -> None:
         assert "65536 are allowed" in mistake.wrong
         assert len(str(mistake)) < 300
         assert "s3cr3t" not in str(mistake)
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         parse_all(lines("a\n" * (5 << 20), "file"))
     assert "more than 10000 targets" in str(raised.value)
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         parse_all(lines("://\n" * (1 << 20), "file"))
     assert len(raised.value.mistakes) < 200
 
@@ -436,7 +436,7 @@ def test_each_mistake_has_a_correction(text: str, message: str, advice: str) -> 
 
 def test_all_mistakes_come_at_once() -> None:
     """The error lists the mistakes in all targets. A group ends at its first invalid member."""
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         parse_all([("a:0#foo=1", "argument 1"), ("ok", "argument 2"), ("any(b:x, c#min=y)", "f:7")])
     assert [mistake.place for mistake in raised.value.mistakes] == ["argument 1"] * 2 + ["f:7"]
     assert str(raised.value).count("\n") == 2
@@ -464,7 +464,7 @@ def test_a_file_of_targets() -> None:
 @pytest.mark.parametrize("password", ["Wrong #Secret9", "1Wrong # Secret9", "Wrong horse #Secret9"])
 def test_a_comment_does_not_cut_a_password(password: str) -> None:
     """A password with a space and a # is a mistake, and the message shows no part of it."""
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         parse_all(lines(f"postgresql://app:{password}@db/x", "f"))
     assert not any(word in str(raised.value) for word in ("Wrong", "horse", "Secret9"))
 
@@ -515,7 +515,7 @@ def shown_of(text: str) -> list[str]:
     """
     try:
         parse(text)
-    except OperatorError as error:
+    except UsageError as error:
         return [str(error), *(repr(mistake) for mistake in error.mistakes)]
     return []
 
@@ -774,7 +774,7 @@ def test_mistakes_in_several_hosts(text: str, message: str) -> None:
 
     If the scheme accepts only one host, the message shows the right form.
     """
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(text)
     assert message in str(caught.value)
 
@@ -792,7 +792,7 @@ def test_not_that_can_never_be_ready(text: str, advice: str) -> None:
 
     The message shows the right text.
     """
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         parse(text)
     (mistake,) = raised.value.mistakes
     assert mistake.wrong.startswith("not() can never be ready here")

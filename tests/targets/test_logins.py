@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing.grammar import parse
 
@@ -35,7 +35,7 @@ from service_precheck.targets.parsing.grammar import parse
 )
 def test_an_ambiguous_login(url: str) -> None:
     """The message names the encodings, and shows no part of the password."""
-    with pytest.raises(OperatorError, match=r"not encoded.*write %40.*%2F") as caught:
+    with pytest.raises(UsageError, match=r"not encoded.*write %40.*%2F") as caught:
         parse(url)
     assert "Zq" not in str(caught.value)
     assert "8374" not in str(caught.value)
@@ -78,7 +78,7 @@ def test_an_at_sign_that_only_some_drivers_accept(url: str) -> None:
 @pytest.mark.parametrize("scheme", ["kafka", "etcd", "cassandra", "amqp", "postgresql", "http"])
 def test_a_login_for_each_host(scheme: str) -> None:
     """The first host must not vanish in the password. With %40, such a password is possible."""
-    with pytest.raises(OperatorError, match="a login for each") as caught:
+    with pytest.raises(UsageError, match="a login for each") as caught:
         parse(f"{scheme}://app:Zq1@a:1,app:Zq2@b:2")
     assert "Zq" not in str(caught.value)
     (target,) = leaves(parse(f"{scheme}://app:Zq1%40a:1,app:Zq2@b:2"))

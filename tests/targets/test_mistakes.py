@@ -4,21 +4,21 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets import schemes
 from service_precheck.targets.masking import mask
 from service_precheck.targets.parsing.grammar import parse, parse_all
 
 
 def messages_about(*texts: str) -> list[str]:
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse_all([(text, "") for text in texts])
     return [str(mistake) for mistake in caught.value.mistakes]
 
 
 def test_the_wording() -> None:
     """A message contains the problem, the place, the harmless start of the text, and advice."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse_all([("mysql://app:hidden@db#galeria", "argument 2")])
     assert str(caught.value) == (
         "mysql:// has no option #galeria (argument 2, character 22: 'mysql://***'); "
@@ -41,7 +41,7 @@ def test_the_wording() -> None:
 )
 def test_the_position(marked: str) -> None:
     """The position, marked with ^ here, refers to the text as the user wrote it."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse_all([(marked.replace("^", ""), "")], {"HOST": "a-long-name"})
     assert caught.value.mistakes[0].position == marked.index("^") + 1
 
@@ -67,7 +67,7 @@ def test_only_harmless_text_is_repeated(text: str, shown: str) -> None:
 
 def test_a_scheme_does_not_quote_a_secret_variable() -> None:
     """The scheme's own message about a path masks the password from a variable."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse_all([("kube://job/$(URL)", "")], {"URL": "redis://app:hunter2@cache"})
     assert "hunter2" not in str(caught.value)
 
@@ -81,10 +81,10 @@ def test_an_option_that_cannot_be_read_is_one_mistake(name: str) -> None:
     try:
         parse(bare)
         without = []
-    except OperatorError as error:
+    except UsageError as error:
         without = [mistake.wrong for mistake in error.mistakes]
     for option in scheme.options:
-        with pytest.raises(OperatorError) as caught:
+        with pytest.raises(UsageError) as caught:
             parse(f"{bare}#{option.name}=%FF")
         first, *others = (mistake.wrong for mistake in caught.value.mistakes)
         assert first == "the percent-encoded text is not UTF-8"
@@ -96,12 +96,12 @@ def test_a_variable_that_is_not_set() -> None:
 
     A missing variable is a mistake.
     """
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse_all([("mysql://start@h#password-env=NOPE", "")], {})
     assert "the environment variable NOPE is not set" in str(caught.value)
     assert "set it before service-precheck starts" in str(caught.value)
     assert str(caught.value).endswith(", or remove the option if the login needs no password")
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse_all([("mysql://start@h#password-env=EMPTY", "")], {"EMPTY": ""})
     assert str(caught.value).endswith(
         "to allow an empty password, write USER:env(EMPTY)@HOST instead"
@@ -330,7 +330,7 @@ def test_a_comma_that_cuts_off_a_required_path(kind: str) -> None:
 def test_a_misspelled_option_for_a_variable_shows_only_a_name(option: str) -> None:
     """The value may be the password itself."""
     for value in ("Zq1abcdef", "zq1"):
-        with pytest.raises(OperatorError) as caught:
+        with pytest.raises(UsageError) as caught:
             parse(f"postgresql://app@db#{option}{value}")
         assert "#password-env=NAME" in str(caught.value)
         assert "zq1" not in str(caught.value).lower()

@@ -6,7 +6,7 @@ from urllib.parse import quote
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.groups import as_member, leaves
 from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.target import quoted
@@ -30,7 +30,7 @@ def query_of(text: str) -> str:
 )
 def test_a_bare_wildcard_is_a_mistake(form: str, end: str) -> None:
     """The server would get another pattern, and the gate could open early."""
-    with pytest.raises(OperatorError, match="write %25 for the wildcard"):
+    with pytest.raises(UsageError, match="write %25 for the wildcard"):
         query_of(form.format(START + end))
 
 

@@ -6,7 +6,7 @@ import contextlib
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.probing import connections
@@ -114,7 +114,7 @@ def test_a_tls_option_implies_tls(text: str, wants: bool) -> None:
 )
 def test_mistakes(text: str, message: str) -> None:
     """Options that contradict each other are a mistake, and so is a password without a user."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(text)
     assert reports(caught.value, message)
 
@@ -135,7 +135,7 @@ def test_what_needs_a_login(name: str, asked: str) -> None:
     If the target has such a part but no user, that is a mistake. All schemes have the same message
     for it.
     """
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(f"{name}://a{asked}")
     what = asked.partition("=")
     said = facts_of(name).path if asked == "/shop" else "".join(what[:2])
@@ -157,7 +157,7 @@ def accepted(name: str, tail: str) -> list[Target]:
     """
     targets = []
     for login in ("", ":pw@", "me:pw@"):
-        with contextlib.suppress(OperatorError):
+        with contextlib.suppress(UsageError):
             target = parse(f"{name}://{login}a:1{tail}")
             assert isinstance(target, Target)
             targets.append(target)
@@ -219,7 +219,7 @@ def test_a_user_without_a_password(name: str, text: str) -> None:
     if facts_of(name).user_alone and not (name == "nats" and "#user=" in text):
         parse(f"{name}://{text}")
         return
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(f"{name}://{text}")
     assert [f"{mistake.wrong}; {mistake.right}" for mistake in caught.value.mistakes] == [
         security.USER_ALONE
@@ -235,7 +235,7 @@ def test_a_user_without_a_password(name: str, text: str) -> None:
 )
 def test_a_login_without_a_password(text: str) -> None:
     """If the login uses a certificate, no message asks for a password."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(text)
     assert len(caught.value.mistakes) == 1
     assert "needs a password" not in str(caught.value)
@@ -248,7 +248,7 @@ def test_a_file_as_a_key_in_the_data(name: str) -> None:
     If its value looks like the file with the certificate's key, the message suggests the option
     `cert-key`.
     """
-    with pytest.raises(OperatorError, match="write #cert-key= instead of #key="):
+    with pytest.raises(UsageError, match="write #cert-key= instead of #key="):
         parse(f"{name}://a#cert=/tls/tls.crt#key=/tls/tls.key")
     parse(f"{name}://a#cert=/tls/both.pem#key=/config/app")
     parse(f"{name}://a#cert=/tls/tls.crt#cert-key=/tls/tls.key#key=/certs/a.pem")
@@ -328,7 +328,7 @@ def test_shared_options_bring_their_checks(
     If it calls them, too, a mistake appears once.
     """
     monkeypatch.setattr(schemes, "load", {"own": own}.get)
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(f"own://a:1{tail}")
     assert len(caught.value.mistakes) == 1
     assert reports(caught.value, message)
@@ -348,6 +348,6 @@ def test_a_part_of_a_shared_table(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize(("tail", "message"), TLS_MISTAKES.items())
 def test_every_scheme_checks_its_tls_options(name: str, tail: str, message: str) -> None:
     """Every scheme with `#ca` rejects TLS options that cannot work."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(f"{name}://a:1{tail}")
     assert reports(caught.value, message)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing.grammar import parse, parse_all
 
@@ -69,7 +69,7 @@ def test_no_names_after_a_password(query: str, note: str) -> None:
 )
 def test_a_second_question_mark(url: str) -> None:
     """A parameter must not vanish in the value of the one before it."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(url)
     (mistake,) = caught.value.mistakes
     assert "the URL contains a second ?" in str(mistake)
@@ -108,7 +108,7 @@ def test_a_question_mark_in_a_value(url: str) -> None:
 )
 def test_a_request_for_tls_is_not_ignored(url: str, right: str) -> None:
     """The gate must not send a login in plain text if the URL requests TLS."""
-    with pytest.raises(OperatorError, match=right) as caught:
+    with pytest.raises(UsageError, match=right) as caught:
         parse(url)
     assert "hunter22" not in str(caught.value)
 

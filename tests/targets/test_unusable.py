@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.groups import Node, leaves, may_start_without
 from service_precheck.targets.parsing.grammar import parse_all
 
@@ -119,7 +119,7 @@ def test_unusable_value(value: str, form: str) -> None:
 )
 def test_own_mistake(text: str, words: str) -> None:
     """The parser reports such a mistake, even if a variable is missing, too."""
-    with pytest.raises(OperatorError, match=words):
+    with pytest.raises(UsageError, match=words):
         read(text)
 
 
@@ -148,7 +148,7 @@ def test_other_members_stay(text: str, expected: list[bool]) -> None:
 )
 def test_good_url_gets_no_blame(options: str, words: str) -> None:
     """Options that fit no address are a mistake, also after a variable with the whole URL."""
-    with pytest.raises(OperatorError, match=words):
+    with pytest.raises(UsageError, match=words):
         read(f"env(URL){options}{START}", URL="postgresql://app:hunter2@db/shop")
 
 
@@ -162,7 +162,7 @@ def test_variables_of_the_group() -> None:
 @pytest.mark.parametrize("text", ["env(A)", "any(env(A), db)"])
 def test_secret_as_name(text: str) -> None:
     """An unusable variable does not let a secret into the output."""
-    with pytest.raises(OperatorError, match="looks like a secret"):
+    with pytest.raises(UsageError, match="looks like a secret"):
         read(f"{text}#name=env(DB_PASSWORD){START}", DB_PASSWORD="hunter2")
 
 

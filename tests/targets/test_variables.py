@@ -6,7 +6,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.core.secrets import Secrets, printable
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.parsing.grammar import lines, parse_all
@@ -72,7 +72,7 @@ def test_functions_are_not_variables(call: str) -> None:
 @pytest.mark.parametrize("text", ["mysql://u@a#query=SELECT my_env(id)", "mysql://u:aenv(b)@a"])
 def test_advice_for_ordinary_text(text: str) -> None:
     """If the text hardly means a variable, the mistake shows the escape."""
-    with pytest.raises(OperatorError, match="write env%28"):
+    with pytest.raises(UsageError, match="write env%28"):
         read(text)
 
 
@@ -156,7 +156,7 @@ def test_a_variable_in_place_of_a_setting() -> None:
     variables = {"MORE": "user=app password=hunter22"}
     (target,) = leaves(parse_all([("host=db env(MORE)", "")], variables))
     assert (target.user, target.password) == ("app", "hunter22")
-    with pytest.raises(OperatorError, match="MORE looks like a secret"):
+    with pytest.raises(UsageError, match="MORE looks like a secret"):
         parse_all([("host=db user=app dbname=env(MORE)", "")], variables)
 
 
@@ -185,7 +185,7 @@ def test_a_host_in_a_parameter_has_no_options(text: str) -> None:
         variables = {"VALUE": value, "URL": f"postgresql://app@db/?host={value}"}
         try:
             root = parse_all([(text, "")], variables)
-        except OperatorError:
+        except UsageError:
             continue
         assert not any(target.flag("optional") for target in leaves(root))
 
@@ -202,13 +202,13 @@ def test_commands_keep_the_syntax_of_their_shell() -> None:
 
 def test_an_empty_variable_as_a_whole_argument() -> None:
     """`test ! -e ""` would succeed. The message names the variable."""
-    with pytest.raises(OperatorError, match="the environment variable EMPTY is not set, or empty"):
+    with pytest.raises(UsageError, match="the environment variable EMPTY is not set, or empty"):
         read("exec:///usr/bin/test#arg=!#arg=-e#arg=$(EMPTY)")
 
 
 def test_an_unset_variable_in_an_argument_is_a_mistake() -> None:
     """Otherwise, `test ! -e` would get the name of the variable, and the gate would open."""
-    with pytest.raises(OperatorError, match=r"variable LOCK_1 is not set.*write \$%28LOCK_1\)"):
+    with pytest.raises(UsageError, match=r"variable LOCK_1 is not set.*write \$%28LOCK_1\)"):
         read("exec:///usr/bin/test#arg=!#arg=-e#arg=$(LOCK_1)")
     target = read("exec:///usr/bin/awk#arg=%24(NF) $$(NF) $(Get-Date)")
     assert isinstance(target, Target)
@@ -252,7 +252,7 @@ def test_an_unset_variable_in_an_argument_is_a_mistake() -> None:
 )
 def test_mistakes(text: str, message: str) -> None:
     """The message shows what to write instead."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         read(text)
     assert message in str(caught.value)
 
@@ -273,7 +273,7 @@ def test_mistakes(text: str, message: str) -> None:
 )
 def test_an_empty_variable_is_a_mistake(text: str) -> None:
     """Without the value, the target would check something else."""
-    with pytest.raises(OperatorError, match="variable EMPTY is not set, or empty"):
+    with pytest.raises(UsageError, match="variable EMPTY is not set, or empty"):
         read(text)
 
 
@@ -291,11 +291,11 @@ def test_a_dollar_is_not_always_a_variable() -> None:
 
 def test_a_wrong_value_stays_secret() -> None:
     """If the value of a variable is wrong, the message masks the password in it."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse_all([("env(URL)", "")], {"URL": "postgres://app:hunter22@db:x/shop"})
     assert "the port is not valid" in str(caught.value)
     assert "hunter22" not in str(caught.value)
-    with pytest.raises(OperatorError, match="write #password-env=NAME") as caught:
+    with pytest.raises(UsageError, match="write #password-env=NAME") as caught:
         parse_all([("redis://h#user=a#password-env=hunter22!", "")], {})
     assert "hunter22" not in str(caught.value)
 
@@ -305,7 +305,7 @@ def test_a_value_in_place_of_a_name() -> None:
 
     It would show the password as the name of a variable.
     """
-    with pytest.raises(OperatorError, match=r"write PW without env\( \)") as caught:
+    with pytest.raises(UsageError, match=r"write PW without env\( \)") as caught:
         parse_all([("mysql://app@db#password-env=env(PW)", "")], {"PW": "hunter22"})
     assert "hunter22" not in str(caught.value)
 
@@ -322,7 +322,7 @@ def test_a_value_in_place_of_a_name() -> None:
 )
 def test_white_space_around_a_value_is_a_mistake(text: str, plain: str, value: str) -> None:
     """The application gets the value untrimmed, so it would fail after the gate has opened."""
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         parse_all([(text, "")], {"V": value.format(plain)})
     assert "variable V starts or ends with white space" in str(raised.value)
     assert "echo | base64" in str(raised.value)
@@ -334,7 +334,7 @@ def test_a_line_break_after_a_replaced_value_is_a_mistake() -> None:
 
     YAML's `>` adds a line break, too.
     """
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         read("postgresql://app:Secret9x@db/shop\n")
     assert "echo | base64" in str(raised.value)
     assert "Secret9x" not in str(raised.value)
@@ -359,7 +359,7 @@ def test_a_line_break_after_a_replaced_value_is_a_mistake() -> None:
 )
 def test_a_shared_prefix_is_not_a_misspelling(name: str, other: str, is_meant: bool) -> None:
     """The advice must not put the port in the place of the host."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse_all([(f"env({name}):80", "")], {other: "1"})
     assert (f"did you mean env({other})?" in str(caught.value)) == is_meant
 
@@ -406,7 +406,7 @@ SECRETS = {
 )
 def test_a_secret_variable_is_rejected_where_it_would_be_shown(text: str) -> None:
     """The message names the variable, but not its value."""
-    with pytest.raises(OperatorError, match="looks like a secret") as caught:
+    with pytest.raises(UsageError, match="looks like a secret") as caught:
         parse_all([(text, "")], SECRETS)
     assert HIDDEN not in str(caught.value)
 
@@ -441,7 +441,7 @@ def test_masked_secrets_and_similar_names_are_accepted(text: str) -> None:
 )
 def test_the_advice_for_a_secret_in_a_setting(url: str) -> None:
     """The variable already follows the `?`, so the usual advice would not help."""
-    with pytest.raises(OperatorError, match="looks like a secret"):
+    with pytest.raises(UsageError, match="looks like a secret"):
         parse_all([(f"{url}env(BOT_TOKEN)", "")], {"BOT_TOKEN": "Zq7Xk9wLm42Tt"})
 
 
@@ -484,7 +484,7 @@ def test_the_address_in_a_secret_variable_is_not_masked() -> None:
 
 def test_yaml_splits_at_commas() -> None:
     """In YAML, `[any(a, b)]` is a list of two texts. They are one mistake."""
-    with pytest.raises(OperatorError, match="put the whole group in quotes") as caught:
+    with pytest.raises(UsageError, match="put the whole group in quotes") as caught:
         parse_all([("any(a", "argument 1"), ("b)#name=x", "argument 2")])
     assert len(caught.value.mistakes) == 1
 
@@ -508,7 +508,7 @@ def test_yaml_splits_at_commas() -> None:
 )
 def test_a_value_is_only_an_address(text: str, value: str) -> None:
     """A changed address cannot make the gate run a program or open."""
-    with pytest.raises(OperatorError, match=r"variable V contains a (program|group)"):
+    with pytest.raises(UsageError, match=r"variable V contains a (program|group)"):
         parse_all([(text, "")], {"V": value, "START": "ex"})
 
 

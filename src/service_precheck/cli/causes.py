@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import Mistake, OperatorError, closest
+from service_precheck.core.errors import Mistake, UsageError, closest
 from service_precheck.core.runtime import Runtime
 from service_precheck.system.environment import detect_runtime
 from service_precheck.targets.masking import mask
@@ -28,7 +28,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     # People copy causes from a log, with their brackets: [refused]
     names = [word.strip("[],.:;").lower() for word, _ in parsed.operands]
     if unknown := [name for name in names if name not in remedies.ADVICE]:
-        raise OperatorError(tuple(map(_unknown_cause, unknown)))
+        raise UsageError(tuple(map(_unknown_cause, unknown)))
     if names:
         _print_pages([Cause(name) for name in names], parsed.options["in"], environment)
         return 0

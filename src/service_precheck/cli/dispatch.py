@@ -2,7 +2,7 @@
 
 The subcommand `wait` is the gate, too. Each other subcommand is a module next to this one. It has a
 `SYNTAX`, and a function `run(arguments, environment)` that returns the exit status or raises
-OperatorError.
+UsageError.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from contextlib import redirect_stdout
 
 from service_precheck.command_line import SUBCOMMANDS
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.engine.state import ExitStatus
 from service_precheck.system import signals
 
@@ -57,7 +57,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
 def _complete() -> int:
     try:
         return int(subcommands.load("completion").complete())
-    except OperatorError as error:
+    except UsageError as error:
         return _refuse(str(error))
 
 
@@ -76,7 +76,7 @@ def _run_subcommand(subcommand: str, arguments: list[str], environment: Mapping[
             status = subcommands.load(subcommand).run(arguments, environment)
     except HelpRequested:
         return print_result(subcommands.load(subcommand).SYNTAX.parser().format_help(), 0)
-    except OperatorError as error:
+    except UsageError as error:
         print_error("".join(f"precheck {subcommand}: {mistake}\n" for mistake in error.mistakes))
         return ExitStatus.MISTAKE
     return result.finish(status)

@@ -20,7 +20,7 @@ from service_precheck.command_line import (
     read_gate_arguments,
     variable,
 )
-from service_precheck.core.errors import OperatorError, closest
+from service_precheck.core.errors import UsageError, closest
 from service_precheck.core.project import VERSION
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import counted, escaped
@@ -120,7 +120,7 @@ def run(arguments: list[str], environment: Mapping[str, str], program: str = GAT
             GATE, arguments, parsed, environment, probed=True, allows_skipping=True
         )
         return _wait_and_open(request, arguments)
-    except OperatorError as error:
+    except UsageError as error:
         return report_mistakes(error, parsed.options)
     except TimeoutError as error:
         output.write(output.STDERR, f"{GATE}: {error}\n")
@@ -128,7 +128,7 @@ def run(arguments: list[str], environment: Mapping[str, str], program: str = GAT
 
 
 def _wait_and_open(request: Request, arguments: list[str]) -> ExitStatus:
-    """Wait, and then stay, run the command or return. Raises OperatorError."""
+    """Wait, and then stay, run the command or return. Raises UsageError."""
     path = request.options["ready-file"]
     if path:
         ready_file.prepare(path)
@@ -157,7 +157,7 @@ def wait(
     ).run()
 
 
-def report_mistakes(error: OperatorError, options: Mapping[str, Any]) -> ExitStatus:
+def report_mistakes(error: UsageError, options: Mapping[str, Any]) -> ExitStatus:
     """Print the mistakes in the input, also to the termination log. Return the exit status."""
     text = f"{GATE}: {counted(len(error.mistakes), 'mistake')} in the input\n"
     text += "".join(f"  {mistake}\n" for mistake in error.mistakes)
@@ -167,7 +167,7 @@ def report_mistakes(error: OperatorError, options: Mapping[str, Any]) -> ExitSta
 
 
 def understand(arguments: list[str], environment: Mapping[str, str]) -> Request:
-    """Read a command line of the gate without running it. Raises OperatorError."""
+    """Read a command line of the gate without running it. Raises UsageError."""
     parsed = read_gate_arguments(arguments, environment)
     return read_request(GATE, arguments, parsed, environment, probed=False, allows_skipping=True)
 
@@ -182,7 +182,7 @@ def help_text(program: str) -> str:
 
 
 def _check_first_word(program: str, parsed: Arguments, environment: Mapping[str, str]) -> None:
-    """Raise OperatorError for a first word that is probably not a host, such as a subcommand.
+    """Raise UsageError for a first word that is probably not a host, such as a subcommand.
 
     In a pod, only print a note, because a Service may have this name.
     """
@@ -193,7 +193,7 @@ def _check_first_word(program: str, parsed: Arguments, environment: Mapping[str,
     if mistake is None:
         return
     if runtime is not Runtime.POD or parsed.mistakes:
-        raise OperatorError((mistake,))
+        raise UsageError((mistake,))
     note = f"{mistake.wrong}, and the gate takes it for a host"
     output.write(output.STDERR, f"{GATE}: note: {note}; if that is wrong, {mistake.right}\n")
 

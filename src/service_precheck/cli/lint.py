@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.core.project import VERSION
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.boundary import write_named
@@ -54,5 +54,5 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         print_error(f"precheck lint: {escaped(note, MAX_LINE_LENGTH)}\n")
     print(*FORMATS[parsed.options["output"]](report), sep="\n")
     if inputs.broken:
-        return OperatorError.exit_status
+        return UsageError.exit_status
     return 1 if report.count(Level.ERROR) else 0

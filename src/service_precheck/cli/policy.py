@@ -11,7 +11,7 @@ import re
 from collections.abc import Mapping
 from importlib.resources import files
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.core.project import DEFAULT_IMAGE, IS_PUBLISHED
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG, ValueKind, Wrong
@@ -61,11 +61,11 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     parsed = SYNTAX.read(arguments)
     if parsed.operands:
         advice = "write the targets into the pod's annotation service-precheck/wait-for"
-        raise OperatorError((Mistake("", "this subcommand takes only options", advice),))
+        raise UsageError((Mistake("", "this subcommand takes only options", advice),))
     if not parsed.options["image"]:
         problem = "the gate needs an image, and none is published yet"
         advice = "build one, and add --image REGISTRY/service-precheck:TAG"
-        raise OperatorError((Mistake("", problem, advice),))
+        raise UsageError((Mistake("", problem, advice),))
 
     text = files(__package__).joinpath("policy.yaml").read_text("utf-8")
     text = text.replace("{{API_VERSION}}", "v1beta1" if parsed.options["beta"] else "v1")

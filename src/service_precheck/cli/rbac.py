@@ -12,7 +12,7 @@ import sys
 from collections.abc import Mapping
 
 from service_precheck.command_line import FROM
-from service_precheck.core.errors import Mistake, NotReady, OperatorError
+from service_precheck.core.errors import Mistake, NotReady, UsageError
 from service_precheck.kubernetes import kinds
 from service_precheck.kubernetes.client import Client
 from service_precheck.kubernetes.discovery import kind_of
@@ -59,7 +59,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     namespace, account = request.options["namespace"], request.options["service-account"]
     targets = [leaf for leaf in leaves(request.root) if leaf.scheme.name == "kube"]
     if not targets:
-        raise OperatorError((Mistake("", "no target starts with kube://, so none needs rights"),))
+        raise UsageError((Mistake("", "no target starts with kube://, so none needs rights"),))
     rules = []
     for target in targets:
         try:
@@ -88,7 +88,7 @@ def _rule(target: Target, namespace: str) -> WatchRule:
 def _discover(target: Target, word: str) -> kinds.Kind:
     """Return the kind that a word names, according to the API server."""
     if missing := extras.missing("a custom kind", target.scheme.requires(target)):
-        raise OperatorError((Mistake("", missing.problem, missing.remedy),))
+        raise UsageError((Mistake("", missing.problem, missing.remedy),))
     attempt = Attempt(clock.monotonic() + DISCOVERY_TIMEOUT_SECONDS, Shared())
     try:
         with (

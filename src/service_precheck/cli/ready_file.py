@@ -17,7 +17,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from service_precheck.command_line import GATE
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.engine.state import ExitStatus, State
 from service_precheck.report import output
 from service_precheck.system import cleanup
@@ -59,7 +59,7 @@ class _Server:
 
 
 def prepare(path: str) -> None:
-    """Remove the file of an earlier run. Raises OperatorError if the path is unusable."""
+    """Remove the file of an earlier run. Raises UsageError if the path is unusable."""
     file = Path(path)
     if not file.is_absolute():
         raise _mistake(path, "the path is not absolute")
@@ -76,7 +76,7 @@ def prepare(path: str) -> None:
 def stay(path: str, states: tuple[State, ...]) -> ExitStatus:
     """Create the file until the process ends. Return when the container of a target has stopped.
 
-    Raises OperatorError if the file cannot be created.
+    Raises UsageError if the file cannot be created.
     """
     servers = list(_servers(states)) if sys.platform == "linux" else []
     cleanup.registry.files.add(path)
@@ -117,7 +117,7 @@ def _connect_half_open(address: str, port: int) -> None:
         sock.connect((address, port))
 
 
-def _mistake(path: str, problem: str) -> OperatorError:
+def _mistake(path: str, problem: str) -> UsageError:
     # The path may be a target, if somebody forgot the value of the option.
     advice = "write --ready-file=/dev/shm/ready"
-    return OperatorError((Mistake(mask(path), problem, advice, place="--ready-file"),))
+    return UsageError((Mistake(mask(path), problem, advice, place="--ready-file"),))

@@ -17,7 +17,7 @@ from service_precheck.command_line import (
     starts_with_tool,
     with_advice,
 )
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.core.text import escaped, seconds
 from service_precheck.system import extras, threads
 from service_precheck.targets.groups import Group
@@ -44,7 +44,7 @@ def read_request(
     probed: bool,
     allows_skipping: bool,
 ) -> Request:
-    """Parse the targets of a command line. Raises OperatorError with all mistakes in the input.
+    """Parse the targets of a command line. Raises UsageError with all mistakes in the input.
 
     Raises TimeoutError if reading a file takes longer than `--timeout`. `probed` and
     `allows_skipping` are as in `parse_all`.
@@ -64,18 +64,16 @@ def read_request(
             allows_skipping=allows_skipping,
             allows_exec=not annotation,
         )
-    except OperatorError as error:
+    except UsageError as error:
         mistakes += error.mistakes
     if not (texts or mistakes or parsed.options.get("allow-empty")):
         mistakes.append(_no_targets(program, parsed, environment))
     mistakes = foreign_exec(parsed) or mistakes or misplaced_commands(parsed)
     may_be_foreign = not annotation and (mistakes or starts_with_tool(parsed))
     if may_be_foreign and (suggestion := _suggest(arguments, parsed, {} if texts else environment)):
-        raise OperatorError((suggestion,))
+        raise UsageError((suggestion,))
     if mistakes or root is None:
-        raise OperatorError(
-            tuple(with_advice(mistakes, arguments) if program == GATE else mistakes)
-        )
+        raise UsageError(tuple(with_advice(mistakes, arguments) if program == GATE else mistakes))
     return Request(parsed.options, root, parsed.command)
 
 

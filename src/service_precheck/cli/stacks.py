@@ -10,7 +10,7 @@ from dataclasses import replace
 from functools import partial
 
 from service_precheck.command_line import Arguments
-from service_precheck.core.errors import Masked, Mistake, OperatorError
+from service_precheck.core.errors import Masked, Mistake, UsageError
 from service_precheck.core.project import documentation
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.boundary import read_named
@@ -81,7 +81,7 @@ _NOTES_BEFORE_PLACES = {
 def read_inputs(program: str, parsed: Arguments) -> Inputs:
     """Read the operands, and report broken files and unseen parts on standard error.
 
-    Raises OperatorError if there are neither objects nor broken files.
+    Raises UsageError if there are neither objects nor broken files.
     """
     reader = reader_for(program, parsed)
     inputs = require_objects(program, reader.paths, reader.read())
@@ -95,10 +95,10 @@ def names_cluster(parsed: Arguments) -> bool:
 
 
 def from_cluster(program: str, parsed: Arguments, more_kinds: Sequence[str] = ()) -> Stack:
-    """Read a cluster, and report what is unreadable on standard error. Raises OperatorError."""
+    """Read a cluster, and report what is unreadable on standard error. Raises UsageError."""
     if parsed.operands:
         problem, remedy = "the input is either files or a cluster", "remove the path or the option"
-        raise OperatorError((Mistake("", problem, remedy, parsed.operands[0][1]),))
+        raise UsageError((Mistake("", problem, remedy, parsed.operands[0][1]),))
     names = ("all-namespaces", "context", "kubeconfig", "namespace")
     flags = (f"--{name}={parsed.options[name]}" for name in names if parsed.options[name])
     stack, unread = read_cluster(Kubectl(tuple(flags)), more_kinds)
@@ -111,10 +111,10 @@ def from_cluster(program: str, parsed: Arguments, more_kinds: Sequence[str] = ()
 
 
 def reader_for(program: str, parsed: Arguments) -> Reader:
-    """Return the reader for the operands and the options. Raises OperatorError."""
+    """Return the reader for the operands and the options. Raises UsageError."""
     if not parsed.operands:
         advice = f"write {program} PATH..., or {program} - to read standard input"
-        raise OperatorError((Mistake("", "there is no file to read", advice),))
+        raise UsageError((Mistake("", "there is no file to read", advice),))
     # The gates run elsewhere. So the check of a `kube:` target must not see the pod of a CI job.
     os.environ.pop("KUBERNETES_SERVICE_HOST", None)
     # Nearly all objects live until the end, so frequent collections would only cost time.
@@ -140,9 +140,9 @@ def _settings(paths: list[str], values: Sequence[str], release: str) -> Settings
     option = Masked("--values" if values else "--release")
     if len(paths) > 1 or not boundary.is_file(folder / CHART_FILE):
         advice = f"name only the chart's folder, or list your charts in {FILE_NAME}"
-        raise OperatorError((Mistake(option, "this option needs a single chart", advice),))
+        raise UsageError((Mistake(option, "this option needs a single chart", advice),))
     if release and not RELEASE_NAME.fullmatch(release):
-        raise OperatorError((Mistake(mask(release), "this is not a release name", RELEASE_ADVICE),))
+        raise UsageError((Mistake(mask(release), "this is not a release name", RELEASE_ADVICE),))
     own = settings.charts.get(folder, ChartSettings())
     texts = tuple(decoded(read_named(path)) for path in values)
     chart = ChartSettings(texts or own.values, release or own.release)
@@ -156,14 +156,14 @@ def report_skipped_inputs(program: str, inputs: Inputs) -> None:
 
 
 def require_objects(program: str, paths: list[str], inputs: Inputs) -> Inputs:
-    """Return inputs with at least one stack. Raises OperatorError, like `read_inputs`."""
+    """Return inputs with at least one stack. Raises UsageError, like `read_inputs`."""
     if not inputs.stacks and not inputs.broken:
         report_skipped_inputs(program, inputs)
         problem = "there are no Kubernetes objects in the input"
         advice = "check the path, or the command that renders the manifests"
         if SkipReason.COMPOSE in inputs.unseen:
             advice = f"to add a gate to a Compose file, see {documentation('guides/compose')}"
-        raise OperatorError((Mistake(Masked(" ".join(map(mask, paths))), problem, advice),))
+        raise UsageError((Mistake(Masked(" ".join(map(mask, paths))), problem, advice),))
     return inputs if inputs.stacks else replace(inputs, stacks=[Stack([])])
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 
 from service_precheck.command_line import Arguments
-from service_precheck.core.errors import Masked, Mistake, OperatorError
+from service_precheck.core.errors import Masked, Mistake, UsageError
 from service_precheck.core.project import DEFAULT_IMAGE, IS_PUBLISHED
 from service_precheck.core.text import counted, escaped
 from service_precheck.stack.inputs.boundary import Boundary
@@ -84,7 +84,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     if names_cluster(parsed):
         if writes:
             problem = "--write and --check need files, not a cluster"
-            raise OperatorError((Mistake("", problem, "remove the option, and save the output"),))
+            raise UsageError((Mistake("", problem, "remove the option, and save the output"),))
         stack = from_cluster(SYNTAX.program, parsed, _KINDS_IN_CLUSTER)
         pods = (workload.pod for workload in stack.written_workloads)
         if any(is_gate(container) for pod in pods for container in pod.init_containers):
@@ -121,7 +121,7 @@ def _print(parsed: Arguments, inputs: Inputs, settings: Settings) -> int:
             promise = promise_of_component(plans, image)
             text = component(plans, image)
     _report(text, inputs, [*unmatched_names(settings, plans), *summary(promise, inputs)])
-    return OperatorError.exit_status if inputs.broken else 0
+    return UsageError.exit_status if inputs.broken else 0
 
 
 def _write(parsed: Arguments, reader: Reader) -> int:
@@ -145,7 +145,7 @@ def _write(parsed: Arguments, reader: Reader) -> int:
     lines = [*unmatched_names(reader.settings, result.promise.plans), *notes(result)]
     _report(text, inputs, [*lines, *note(outcome), *summary(result.promise, inputs)])
     if inputs.broken:
-        return OperatorError.exit_status
+        return UsageError.exit_status
     return 1 if result.has_failed or (parsed.options["check"] and result.files) else 0
 
 
@@ -165,7 +165,7 @@ def _check_usage_of_write(parsed: Arguments, reader: Reader, image: str) -> None
         remedy = "name a file or a folder"
     else:
         return
-    raise OperatorError((Mistake(Masked(option), problem, remedy),))
+    raise UsageError((Mistake(Masked(option), problem, remedy),))
 
 
 def _report(result: str, inputs: Inputs, lines: Iterable[str]) -> None:

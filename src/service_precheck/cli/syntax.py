@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from service_precheck.command_line import FROM, GATE, Arguments, Parser, read_arguments, variable
-from service_precheck.core.errors import Masked, Mistake, OperatorError
+from service_precheck.core.errors import Masked, Mistake, UsageError
 from service_precheck.core.text import escaped
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Option
@@ -40,10 +40,10 @@ class Syntax(NamedTuple):
         return parser
 
     def read(self, arguments: list[str]) -> Arguments:
-        """Read the command line of a subcommand. Raises HelpRequested and OperatorError."""
+        """Read the command line of a subcommand. Raises HelpRequested and UsageError."""
         parsed = self._parse(arguments, {})
         if parsed.mistakes:
-            raise OperatorError(tuple(parsed.mistakes))
+            raise UsageError(tuple(parsed.mistakes))
         return parsed
 
     def read_targets(

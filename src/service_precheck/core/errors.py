@@ -1,6 +1,6 @@
 """Errors, sorted by who can fix them.
 
-An `OperatorError` lists all mistakes in the input, and ends the gate before the first probe.
+An `UsageError` lists all mistakes in the input, and ends the gate before the first probe.
 `NotReady` is about a dependency, so the gate retries. Any other exception is a defect in
 service-precheck or in a scheme from another package.
 """
@@ -97,7 +97,7 @@ class PrecheckError(Exception):
     exit_status = 1
 
 
-class OperatorError(PrecheckError):
+class UsageError(PrecheckError):
     """Raised with all mistakes in the targets and options, before anything is probed."""
 
     exit_status = 2

@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, overload
 
-from service_precheck.core.errors import Masked, Mistake, OperatorError, closest
+from service_precheck.core.errors import Masked, Mistake, UsageError, closest
 from service_precheck.engine.state import ExitStatus, Outcome, State
 from service_precheck.engine.state import Settings as WaitSettings
 from service_precheck.library import log_notes, look, parsed, require_positive, wait_for
@@ -50,7 +50,7 @@ class Monitor:
     """Watches dependencies while the application runs.
 
     Without targets, the monitor reads them from the variable `PRECHECK_TARGETS`, one per line.
-    Mistakes in the targets raise `OperatorError`. `every` is the time between two probes of a
+    Mistakes in the targets raise `UsageError`. `every` is the time between two probes of a
     dependency, in seconds. `limits` decides when failed calls make a dependency degraded, for all
     dependencies or by name. The name `requests` selects the application's own requests and tasks.
     The monitor logs a warning for each change.
@@ -259,7 +259,7 @@ class Monitor:
     def start(self) -> None:
         """Start to watch in this process, and return at once. Further calls do nothing.
 
-        Asynchronous checks run in the caller's event loop. Without one, this raises OperatorError.
+        Asynchronous checks run in the caller's event loop. Without one, this raises UsageError.
         """
         self._require_loop()
         if not self._postpone(self.start):
@@ -365,7 +365,7 @@ class Monitor:
         while self._postponed:
             try:
                 self._postponed.pop(0)()
-            except (OSError, RuntimeError, OperatorError) as error:
+            except (OSError, RuntimeError, UsageError) as error:
                 # The application has no chance to handle this exception.
                 warn(f"the monitor cannot start in process {os.getpid()}: {error}")
 
@@ -378,7 +378,7 @@ class Monitor:
                     _require_name(name, [*self._tracked_names(), REQUESTS_KEY])
 
     def _require_loop(self) -> None:
-        """Give the caller's event loop to the checks. Raise OperatorError if they lack one."""
+        """Give the caller's event loop to the checks. Raise UsageError if they lack one."""
         self._prepare()
         self._checks.find_loop()
         if names := self._checks.lacking_loop():
@@ -410,9 +410,9 @@ def _agrees(probes: Health, outcome: Outcome) -> bool:
     return probes.was_ready and all(state.name in usable for state in outcome.states if state.ready)
 
 
-def _mistake(given: str, message: str, advice: str = "") -> OperatorError:
+def _mistake(given: str, message: str, advice: str = "") -> UsageError:
     """Return the error for a wrong argument. `given` must not contain a secret."""
-    return OperatorError((Mistake(Masked(given), message, advice),))
+    return UsageError((Mistake(Masked(given), message, advice),))
 
 
 def _require_name(name: object, names: list[str]) -> None:
@@ -437,7 +437,7 @@ def _require_listener(function: object) -> None:
 
 
 def _require(kind: ValueKind, given: str, value: object) -> None:
-    """Raise OperatorError if this kind does not allow the value."""
+    """Raise UsageError if this kind does not allow the value."""
     try:
         kind.read(str(value))
     except ValueError as error:
@@ -478,7 +478,7 @@ def _parse_app(app: str, taken_names: list[str]) -> Group:
         name = f"own-{name}"
     try:
         root = parsed((f"{address}#name={name}#on-lost=leave",))
-    except OperatorError as error:
+    except UsageError as error:
         message = error.mistakes[0].wrong
     else:
         if all(leaf.scheme.name != "dns" for leaf in leaves(root)):

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
 from tests.probing.real.databases import ShopDatabase
 from tests.probing.real.projects import (
@@ -181,7 +181,7 @@ def test_alembic_file_that_the_gate_cannot_read(database: ShopDatabase, tmp_path
     project.migrate()
     assert database.application_can("TABLE orders_2")
     (target,) = project.release(2).targets
-    with pytest.raises(OperatorError, match=r"b\.py sets revision"):
+    with pytest.raises(UsageError, match=r"b\.py sets revision"):
         grammar.parse_all([(target, "")])
 
 

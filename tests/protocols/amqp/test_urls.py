@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing.grammar import parse
 
 
@@ -38,5 +38,5 @@ def test_a_url_and_its_target(url: str, same: str) -> None:
 )
 def test_mistakes(url: str, expected_text: str) -> None:
     """The default login hides no mistake, and applies only to Celery's schemes."""
-    with pytest.raises(OperatorError, match=expected_text):
+    with pytest.raises(UsageError, match=expected_text):
         parse(url)

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.fields import blob, text
 from service_precheck.protocols.cassandra import frames
@@ -296,6 +296,6 @@ def test_damaged_frames(at: int) -> None:
 )
 def test_mistakes(target: str, words: str) -> None:
     """The parser reports a mistake in a target before the probe connects."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(target)
     assert reports(caught.value, words)

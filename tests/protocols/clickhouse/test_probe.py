@@ -2,7 +2,7 @@
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.asking import Ask
 from tests.helpers.pages import ScriptedHTTP, page
@@ -62,13 +62,13 @@ def test_urls_of_drivers(url: str, target: str) -> None:
 
 def test_unknown_tls_parameter() -> None:
     """A parameter that may require TLS is a mistake in a target without TLS."""
-    with pytest.raises(OperatorError, match="cannot honour"):
+    with pytest.raises(UsageError, match="cannot honour"):
         parse("jdbc:clickhouse://db/shop?sslmode=strict")
-    with pytest.raises(OperatorError, match="write clickhouse://HOST#tls"):
+    with pytest.raises(UsageError, match="write clickhouse://HOST#tls"):
         parse("clickhouses://db/shop")
 
 
 def test_slash_in_password() -> None:
     """The rest of a password never becomes the name of a database."""
-    with pytest.raises(OperatorError, match="not encoded"):
+    with pytest.raises(UsageError, match="not encoded"):
         parse("clickhouse://app:12/s3cret@db/shop")

@@ -9,7 +9,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.net import protobuf
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
@@ -290,7 +290,7 @@ def test_servers_without_a_cluster(first: Scripted, ask: Ask) -> None:
 )
 def test_mistakes(text: str, words: str) -> None:
     """The parser reports a mistake in a target before the probe connects."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)
 

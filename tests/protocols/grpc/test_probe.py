@@ -12,7 +12,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.net import protobuf
 from service_precheck.net.protobuf import Message
 from service_precheck.targets.parsing import grammar
@@ -239,7 +239,7 @@ def test_tls_with_http2(ask: Ask, authority: Authority) -> None:
 )
 def test_mistakes(text: str, words: str) -> None:
     """The parser reports a mistake in a target before the probe connects."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)
 

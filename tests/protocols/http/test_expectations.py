@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
 from tests.helpers.fixtures import Enter
@@ -109,5 +109,5 @@ def test_with_nginx(enter: Enter, ask: Ask) -> None:
 )
 def test_invalid_expectations(options: str, advice: str) -> None:
     """The error says what to write, and never proposes to send what the user wants to check."""
-    with pytest.raises(OperatorError, match=advice):
+    with pytest.raises(UsageError, match=advice):
         grammar.parse(f"http://api/{options}")

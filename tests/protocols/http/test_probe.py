@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
@@ -1070,7 +1070,7 @@ def test_a_small_page_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
 )
 def test_mistakes_in_options(options: str, words: str) -> None:
     """The parser reports a mistake in an option before the probe connects."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(f"http://x/{options}")
     assert reports(caught.value, words)
 
@@ -1087,7 +1087,7 @@ def test_mistakes_in_options(options: str, words: str) -> None:
 )
 def test_mistakes_in_the_url(text: str, words: str) -> None:
     """The parser reports options that contradict the URL."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)
 

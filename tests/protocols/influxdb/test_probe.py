@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
 from tests.helpers.mistakes import reports
@@ -102,6 +102,6 @@ def test_a_token_that_is_not_checked(pages: ScriptedHTTP, ask: Ask, tmp_path: Pa
 )
 def test_mistakes(text: str, words: str) -> None:
     """Each message states what is wrong and what to write instead."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import fields
 from service_precheck.net.attempt import Attempt
@@ -573,7 +573,7 @@ def test_long_replies(ask: Ask) -> None:
 )
 def test_mistakes(text: str, words: str) -> None:
     """The parser reports a mistake in a target before the probe connects."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(text)
     assert reports(caught.value, words)
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck import Monitor
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import fields
 from service_precheck.net.attempt import Attempt, Shared
@@ -199,6 +199,6 @@ def test_imports(broker: Broker) -> None:
 )
 def test_mistakes(options: str, advice: str) -> None:
     """The parser rejects a login that is incomplete or unsafe."""
-    with pytest.raises(OperatorError, match=advice) as caught:
+    with pytest.raises(UsageError, match=advice) as caught:
         parse(f"kafka://broker{options}")
     assert SECRET not in str(caught.value)

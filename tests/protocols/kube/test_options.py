@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from hypothesis import given, settings
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.protocols.kube import fields
 from service_precheck.targets.parsing.grammar import parse
@@ -146,7 +146,7 @@ from tests.kubernetes.scripted import ApiServer, listed
 )
 def test_mistake_is_explained(text: str, expected_text: str) -> None:
     """The parser reports a mistake in a target and explains it, before the probe connects."""
-    with pytest.raises(OperatorError) as error:
+    with pytest.raises(UsageError) as error:
         parse(text)
     assert reports(error.value, expected_text)
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import locate
 from service_precheck.targets.parsing.grammar import parse
@@ -434,7 +434,7 @@ def test_gate_does_not_wait_for_its_own_pod(
     parse("kube://pod#all")
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
     for text in ("kube://shop/pod#all", "kube://pod#all", "kube://pod#all-namespaces"):
-        with pytest.raises(OperatorError) as error:
+        with pytest.raises(UsageError) as error:
             parse(text)
         right = f"write {text.partition('#')[0]}#selector=..."
         assert reports(
@@ -511,7 +511,7 @@ def test_not_leaves_targets_that_must_be_ready(text: str) -> None:
 @pytest.mark.parametrize("member", ["secret/s#key=a", "daemonset/d#same-node", "service/s#min=2"])
 def test_not_rejects_options_about_the_content(member: str) -> None:
     """`not(...)` rejects the same options as `#absent`."""
-    with pytest.raises(OperatorError, match=r"not\(\) ignores the object's content"):
+    with pytest.raises(UsageError, match=r"not\(\) ignores the object's content"):
         parse(f"not(kube://{member})")
 
 

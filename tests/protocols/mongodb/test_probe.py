@@ -15,7 +15,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.protocols.mongodb import bson
 from service_precheck.protocols.mongodb.client import ServerError
 from service_precheck.protocols.mongodb.errors import explain
@@ -401,7 +401,7 @@ def test_connection_strings(rest: str, expected: dict[str, Any]) -> None:
 )
 def test_mistakes(text: str, expected_text: str) -> None:
     """The parser rejects a target that cannot work, and shows what to write instead."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, expected_text)
 
@@ -413,10 +413,10 @@ def test_only_known_parameters_are_shown() -> None:
     """
     shown = parsed("mongodb://app:hunter22@db/?replicaSet=production&appName=hunter333")
     assert str(shown) == "mongodb://app:***@db:27017/?replicaSet=production&appName=***"
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse("all(mongodb://db/?replicaSet=rs0, http://db/?token=hunter444#stat=1)")
     assert "hunter444" not in str(caught.value)
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(
             "any(http://db/?token=hunter444, mongodb://db/?x=hunter555&replicaSet=rs0#rol=1)"
         )

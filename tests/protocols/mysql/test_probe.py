@@ -20,7 +20,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.protocols.mysql import rsa as mysql_rsa
 from service_precheck.protocols.mysql import state as mysql_state
 from service_precheck.protocols.mysql.client import Fields, Greeting, ServerError
@@ -698,14 +698,14 @@ def test_missing_tls_is_retried_with_growing_delays(ask: Ask, user: str) -> None
 @pytest.mark.parametrize("text", ["mysql://db#alpn=h2", "mysql://db/?ssl-mode=REQUIERD"])
 def test_settings_that_mysql_does_not_have(text: str) -> None:
     """A MySQL target must not contain the option `alpn` or an unknown TLS mode."""
-    with pytest.raises(OperatorError):
+    with pytest.raises(UsageError):
         parse(text)
 
 
 def test_a_repeated_tls_mode() -> None:
     """A URI must not contain two TLS modes, because the drivers do not agree on which one
     counts."""
-    with pytest.raises(OperatorError, match="ssl-mode= twice"):
+    with pytest.raises(UsageError, match="ssl-mode= twice"):
         parse("mysql://db/?ssl-mode=REQUIRED&ssl-mode=DISABLED")
 
 

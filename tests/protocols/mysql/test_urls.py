@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.protocols.mysql.urls import HARMLESS
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing.grammar import parse
@@ -92,7 +92,7 @@ def test_a_url_and_its_target(url: str, same: str) -> None:
 )
 def test_mistakes(url: str, message: str) -> None:
     """There is one message, which refers to the URL and shows no secret."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(url)
     (mistake,) = caught.value.mistakes
     assert message in str(mistake)

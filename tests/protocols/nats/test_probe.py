@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.asking import Ask
 from tests.helpers.sockets import Connection, Server, flood, say
@@ -50,7 +50,7 @@ def test_list_of_urls(login: str, comma: str) -> None:
 )
 def test_mistakes(text: str, advice: str) -> None:
     """An invalid target gets advice that does not repeat its token."""
-    with pytest.raises(OperatorError, match=advice) as caught:
+    with pytest.raises(UsageError, match=advice) as caught:
         parse(text)
     assert "hidden" not in str(caught.value)
 

@@ -14,7 +14,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net import saslprep
 from service_precheck.net.attempt import Attempt, Shared
@@ -353,7 +353,7 @@ MISTAKES = {
 @pytest.mark.parametrize("text", MISTAKES)
 def test_mistakes(text: str) -> None:
     """The parser reports a mistake in a target before the probe connects."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         target(text)
     assert reports(caught.value, MISTAKES[text])
 
@@ -400,7 +400,7 @@ def test_saslprep_is_idempotent(text: str) -> None:
 def test_channel_binding_without_tls(parameter: str) -> None:
     """A URL that requires channel binding without TLS is a mistake, because no driver can
     connect."""
-    with pytest.raises(OperatorError, match="channel binding needs TLS"):
+    with pytest.raises(UsageError, match="channel binding needs TLS"):
         target(f"postgresql://app@db/shop?channel_binding=require&{parameter}")
 
 

@@ -13,7 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from psycopg.conninfo import conninfo_to_dict
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.protocols.postgresql.urls import HARMLESS
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing.grammar import parse, parse_all
@@ -145,7 +145,7 @@ def test_a_connection_string_in_a_variable() -> None:
 )
 def test_mistakes(url: str, message: str) -> None:
     """There is one message, which refers to the URL and shows no secret."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(url)
     (mistake,) = caught.value.mistakes
     assert message in str(mistake)
@@ -177,7 +177,7 @@ def test_connection_strings_agree_with_libpq(
     try:
         target = next(leaves(parse(text)))
         shown = f"{target} {target.notes}"
-    except OperatorError as error:
+    except UsageError as error:
         shown = str(error)
     assert "Zq" not in shown
     if target is None:
@@ -202,7 +202,7 @@ def test_parameters_without_effect() -> None:
 
 def test_unknown_settings_for_tls() -> None:
     """The gate does not drop a setting for TLS silently if it does not know the value."""
-    with pytest.raises(OperatorError, match="use true or false"):
+    with pytest.raises(UsageError, match="use true or false"):
         parse("postgresql://app@db/shop?ssl=yes")
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import redis
 
-from service_precheck import OperatorError, check
+from service_precheck import UsageError, check
 from tests.helpers.sockets import Server
 from tests.helpers.tls import TLS, Authority
 from tests.protocols import false_servers
@@ -46,7 +46,7 @@ def leaks(authority: Authority, monkeypatch: pytest.MonkeyPatch, tmp_path: Path)
 
 
 def gate(url: str) -> None:
-    with suppress(OperatorError):
+    with suppress(UsageError):
         assert not check(f"{url}#attempt-timeout=30s").ready
 
 

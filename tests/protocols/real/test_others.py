@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
 from tests.helpers.daemon import Daemon
@@ -135,7 +135,7 @@ def suggested(url: str, *swap: object) -> str:
 
     `swap` consists of a port in this target, and the test server's port, which replaces it.
     """
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(url)
     (mistake,) = caught.value.mistakes
     text = shlex.split(mistake.right)[1]

@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, OperatorError
+from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.core.verdict import ready
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.stream import Stream
@@ -381,7 +381,7 @@ def test_unexpected_replies(ask: Ask) -> None:
 )
 def test_mistakes(text: str, expected_text: str) -> None:
     """The parser rejects targets that can never be ready, and shows what to write instead."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, expected_text)
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.asking import Ask
 from tests.helpers.sockets import Server, say
@@ -38,6 +38,6 @@ def test_passwords_stay_apart(
 )
 def test_mistakes(options: str, words: str) -> None:
     """The parser rejects a login that cannot work, and does not repeat the password."""
-    with pytest.raises(OperatorError, match=words) as caught:
+    with pytest.raises(UsageError, match=words) as caught:
         parse(f"redis://cache{options}")
     assert OWN not in str(caught.value)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.protocols.redis.urls import HARMLESS
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing.grammar import parse
@@ -60,7 +60,7 @@ def test_unknown_parameters_are_in_the_log() -> None:
 )
 def test_mistakes(url: str, right: str) -> None:
     """The message shows what to write instead."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         parse(url)
     assert right in str(caught.value)
 

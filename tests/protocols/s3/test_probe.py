@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Shared
 from service_precheck.net.aws import sigv4
 from service_precheck.net.dns.resolver import Resolver
@@ -195,7 +195,7 @@ def test_an_invalid_session_token(
 )
 def test_mistakes(text: str, words: str) -> None:
     """The parser reports a mistake in a target before the probe connects."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)
 
@@ -259,7 +259,7 @@ def test_a_proxy_that_answers_head(pages: ScriptedHTTP, ask: Ask) -> None:
 @pytest.mark.parametrize("secret", ["/S3cretab+cd", "/S3cretab/cd"])
 def test_a_secret_key_that_starts_with_a_slash(scheme: str, secret: str) -> None:
     """The advice is to encode the slash. The access key is not a bucket or a host."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(f"{scheme}://AKIAX:{secret}@minio:9000/uploads")
     (mistake,) = caught.value.mistakes
     assert "%2F" in str(mistake)
@@ -272,7 +272,7 @@ def test_a_bucket_with_an_at_sign(scheme: str) -> None:
 
     An object's name may contain one.
     """
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(f"{scheme}://AKIAX:12/S3cretab+cd@minio:9000/uploads")
     (mistake,) = caught.value.mistakes
     assert "%2F" in str(mistake)
@@ -284,5 +284,5 @@ def test_a_bucket_with_an_at_sign(scheme: str) -> None:
 @pytest.mark.parametrize("text", ["s3://my-bucket/a/b", "s3://https://minio:9000/uploads"])
 def test_a_target_without_a_port(text: str) -> None:
     """AWS's own tools write only the bucket. The message shows where the server belongs."""
-    with pytest.raises(OperatorError, match="s3://HOST:PORT/BUCKET, or s3s://BUCKET"):
+    with pytest.raises(UsageError, match="s3://HOST:PORT/BUCKET, or s3s://BUCKET"):
         grammar.parse(text)

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.target import Target
 
@@ -104,7 +104,7 @@ def test_password_in_a_variable(url: str) -> None:
 )
 def test_mistakes(url: str, advice: str) -> None:
     """An error contains advice, but no password."""
-    with pytest.raises(OperatorError) as raised:
+    with pytest.raises(UsageError) as raised:
         read(url)
     assert advice in str(raised.value)
     assert "canary" not in str(raised.value)
@@ -132,7 +132,7 @@ def test_missing_package(
     """Only probing needs the packages. The error names the command and the image."""
     monkeypatch.setitem(sys.modules, module, None)
     read(url)
-    with pytest.raises(OperatorError, match="service-precheck:full") as raised:
+    with pytest.raises(UsageError, match="service-precheck:full") as raised:
         parse_all([(url, "")], {})
     assert f"pip install {package}" in str(raised.value)
 
@@ -158,5 +158,5 @@ def test_missing_default_driver(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
     (info / "entry_points.txt").write_text("[sqlalchemy.dialects]\ncockroachdb = roach:Dialect\n")
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setitem(sys.modules, "psycopg2", None)
-    with pytest.raises(OperatorError, match="pip install psycopg2"):
+    with pytest.raises(UsageError, match="pip install psycopg2"):
         parse_all([("cockroachdb://db/x", "")], {})

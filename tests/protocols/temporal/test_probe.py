@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.net import protobuf
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing import grammar
@@ -94,7 +94,7 @@ def test_the_reply_about_a_workflow(code: int, cause: str, ask: Ask) -> None:
 )
 def test_mistakes(text: str, words: str) -> None:
     """Each message states what is wrong and what to write instead."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)
 

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Shared
 from service_precheck.protocols.zookeeper.client import ServerError
 from service_precheck.protocols.zookeeper.probe import znode
@@ -87,7 +87,7 @@ def server(
 )
 def test_mistakes(text: str, expected_text: str) -> None:
     """The parser rejects targets that cannot work, and shows what to write instead."""
-    with pytest.raises(OperatorError) as caught:
+    with pytest.raises(UsageError) as caught:
         grammar.parse(f"zookeeper://{text}")
     assert reports(caught.value, expected_text)
 

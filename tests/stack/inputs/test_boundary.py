@@ -13,7 +13,7 @@ from unittest.mock import Mock
 import pytest
 
 from service_precheck.cli import dispatch, graph, lint, suggest
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.repository import read_stacks
 from service_precheck.stack.inputs.skipped_inputs import SkipReason
@@ -91,7 +91,7 @@ def test_links(outside: str, name: str) -> None:
     Path(link).symlink_to(Path(outside, name))
     inputs = read({})
     assert (inputs.stacks, inputs.unseen) == ([], {SkipReason.OUTSIDE: [link]})
-    with pytest.raises(OperatorError, match="out of the repository"):
+    with pytest.raises(UsageError, match="out of the repository"):
         read({}, name or "deploy/a.yaml")
 
 
@@ -128,7 +128,7 @@ def test_the_sarif_file(outside: str, name: str) -> None:
     write({"b.yaml": service("b")})
     for link, target in {"file": f"{outside}/a.yaml", "folder": outside, "inner": "b.yaml"}.items():
         Path(link).symlink_to(target)
-    with pytest.raises(OperatorError, match="cannot write"):
+    with pytest.raises(UsageError, match="cannot write"):
         lint.run(["b.yaml", f"--sarif-file={name}"], {})
     assert "kind: Service" in Path(name).read_text()
 

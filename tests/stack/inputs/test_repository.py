@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.cli import lint
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from tests.helpers.process import call
 from tests.stack.builders import service, workload
@@ -228,13 +228,13 @@ def test_an_empty_pipe(monkeypatch: pytest.MonkeyPatch) -> None:
     """If helm fails before the pipe, another path does not hide that."""
     write({"a.yaml": service("a")})
     monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO()))
-    with pytest.raises(OperatorError, match="standard input"):
+    with pytest.raises(UsageError, match="standard input"):
         lint.run(["-", "a.yaml"], {})
 
 
 def test_without_kustomize() -> None:
     """A check that silently skips the overlays would always pass."""
-    with pytest.raises(OperatorError, match="without kustomize or kubectl"):
+    with pytest.raises(UsageError, match="without kustomize or kubectl"):
         read({"./": {"resources": ["a.yaml"], "namePrefix": "x"}, "a.yaml": service("a")})
 
 

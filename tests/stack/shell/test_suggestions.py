@@ -7,7 +7,7 @@ import shlex
 import pytest
 
 from service_precheck.cli.gate import understand
-from service_precheck.core.errors import OperatorError, suggestion
+from service_precheck.core.errors import UsageError, suggestion
 from service_precheck.stack.shell.suggestions import suggest, suggest_for_variables
 from tests.protocols.kube.documented import TRANSLATIONS
 
@@ -156,7 +156,7 @@ def test_variables() -> None:
 )
 def test_a_command_that_consists_of_valid_targets(arguments: str) -> None:
     """A forgotten `--` is a mistake, and not an endless wait for DNS names."""
-    with pytest.raises(OperatorError, match="this is a command"):
+    with pytest.raises(UsageError, match="this is a command"):
         understand(arguments.split(), {})
 
 

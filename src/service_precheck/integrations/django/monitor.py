@@ -7,7 +7,7 @@ from dataclasses import replace
 from django.db import connections
 from django.utils.functional import SimpleLazyObject
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.library import log_notes
 from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.changes import warn
@@ -30,10 +30,10 @@ class ProjectMonitor(Monitor):
     """
 
     def __init__(self) -> None:
-        self._error: OperatorError | None = None
+        self._error: UsageError | None = None
         try:
             self._project = read_project()
-        except OperatorError as error:
+        except UsageError as error:
             self._project, self._error = Project(), error
         config = self._project.config
         super().__init__(**{key: config[key] for key in ("every", "limits") if key in config})

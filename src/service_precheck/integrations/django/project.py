@@ -12,7 +12,7 @@ from urllib.parse import quote
 from django.conf import settings
 from django.db import connections
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.monitor.calls import CallLimits
 from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.settings import REQUESTS_KEY
@@ -80,7 +80,7 @@ class Project:
 
 
 def read_project(*, allows_skipping: bool = False) -> Project:
-    """Read the settings, without using the network. Raises OperatorError.
+    """Read the settings, without using the network. Raises UsageError.
 
     `allows_skipping` is as in `parse_all`, for the targets that the user has written.
     """
@@ -146,11 +146,11 @@ def _add(project: Project, backend: Backend) -> None:
     except Unsupported as error:
         project.unwatched[name] = None
         project.notes.append(f"{place} is not checked, because {error}; {advice}")
-    except OperatorError as error:
+    except UsageError as error:
         place += f' with PRECHECK["options"]["{name}"]' if options else ""
         # The user has never seen the text of this target.
         mistakes = (replace(found, given="", position=None).at(place) for found in error.mistakes)
-        raise OperatorError(tuple(mistakes)) from None
+        raise UsageError(tuple(mistakes)) from None
     except Exception as error:
         # This runs the code of other packages. Their messages may contain a password.
         problem = f"reading the setting raised {type(error).__name__}"
@@ -210,12 +210,12 @@ def as_target(check: Callable[[], object], name: str, given: Given = ()) -> Node
 
 
 def require_known(names: Iterable[object], choices: Collection[str], place: str) -> None:
-    """Raise OperatorError unless each name is one of the choices."""
+    """Raise UsageError unless each name is one of the choices."""
     for name in names:
         if name not in choices:
             advice = f"use one of {', '.join(choices)}"
             raise _mistake(f"{mask(str(name))!r} is unknown", advice, place)
 
 
-def _mistake(problem: str, advice: str, place: str) -> OperatorError:
-    return OperatorError((Mistake("", problem, advice, place),))
+def _mistake(problem: str, advice: str, place: str) -> UsageError:
+    return UsageError((Mistake("", problem, advice, place),))

@@ -20,7 +20,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path, PurePath
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.system import signals
 from service_precheck.targets.masking import mask
 
@@ -50,7 +50,7 @@ class Boundary:
     """The files that a run may use, given the paths that the user has `named`.
 
     `operands` contains these paths, absolute and without links, and STDIN for `-`. The constructor
-    raises OperatorError for a path that is missing, or that leaves a repository through a link.
+    raises UsageError for a path that is missing, or that leaves a repository through a link.
 
     `pending` contains files that seem to be written already. Only `entries` does not list new ones.
     """
@@ -158,7 +158,7 @@ class Boundary:
         return found.read_bytes()
 
     def write(self, files: Mapping[Path, bytes]) -> None:
-        """Create or replace all of these files in their order, or none. Raises OperatorError."""
+        """Create or replace all of these files in their order, or none. Raises UsageError."""
         with signals.postponed(), ExitStack() as undo:
             for file, data in files.items():
                 with _as_mistake(os.path.relpath(file), "write"):
@@ -195,7 +195,7 @@ def _replace(file: Path, data: bytes) -> None:
 
 
 def read_named(given: str) -> bytes:
-    """Return the content of a file that the user has named. Raises OperatorError."""
+    """Return the content of a file that the user has named. Raises UsageError."""
     boundary = Boundary([given])
     with _as_mistake(given, "read"):
         return boundary.read(boundary.operands[0])
@@ -211,7 +211,7 @@ def _copy_owner(source: Path, target: Path) -> None:
 
 
 def write_named(given: str, data: bytes) -> None:
-    """Write a file that the user has named, unless it is a link. Raises OperatorError."""
+    """Write a file that the user has named, unless it is a link. Raises UsageError."""
     with _as_mistake(given, "write"):
         path = _named(given)
         if os.path.islink(given):
@@ -329,4 +329,4 @@ def _as_mistake(given: str, verb: str) -> Iterator[None]:
     except OSError as error:
         problem = f"cannot {verb} the file: {error.strerror}"
         remedy = "name a path without links" if isinstance(error, BeyondBoundary) else ""
-        raise OperatorError((Mistake(mask(given), problem, remedy),)) from error
+        raise UsageError((Mistake(mask(given), problem, remedy),)) from error

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from itertools import chain
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import parts
 from service_precheck.stack.model.api.documents import Document
@@ -74,11 +74,11 @@ class Kubectl:
     options: tuple[str, ...] = ()
 
     def run(self, words: tuple[str, ...]) -> Reply:
-        """Run one command. Raises OperatorError if kubectl cannot start."""
+        """Run one command. Raises UsageError if kubectl cannot start."""
         program = programs.find("kubectl")
         if program is None:
             remedy = "install it, and put it on the PATH"
-            raise OperatorError((Mistake("", "cannot find kubectl", remedy),))
+            raise UsageError((Mistake("", "cannot find kubectl", remedy),))
         limits = programs.Limits(TIMEOUT_SECONDS[words[0]], MAX_MEMORY_BYTES, MAX_OUTPUT_BYTES)
         try:
             command = [program, *words, *map(_with_absolute_path, self.options)]
@@ -86,7 +86,7 @@ class Kubectl:
         except programs.LimitExceeded as error:
             return Reply(error=str(error))
         except OSError as error:
-            raise OperatorError((Mistake("", f"cannot run kubectl: {error.strerror}"),)) from None
+            raise UsageError((Mistake("", f"cannot run kubectl: {error.strerror}"),)) from None
         if done.status == 0 and words[0] == "get" and not done.output.startswith("{"):
             return Reply(error="its output is not JSON")
         if done.status == 0:
@@ -116,7 +116,7 @@ def _is_part_of_workload(resource: Object) -> bool:
 
 
 def read_cluster(kubectl: Kubectl, more_kinds: Sequence[str] = ()) -> tuple[Stack, list[str]]:
-    """Return the stack without Secrets, and the kinds that are unreadable. Raises OperatorError."""
+    """Return the stack without Secrets, and the kinds that are unreadable. Raises UsageError."""
     optional_kinds = (*_OPTIONAL, *more_kinds)
     with ThreadPoolExecutor() as pool:
         requests = (("get", kinds, "--output=json") for kinds in (_REQUIRED, *optional_kinds))
@@ -124,7 +124,7 @@ def read_cluster(kubectl: Kubectl, more_kinds: Sequence[str] = ()) -> tuple[Stac
     if required.error:
         problem = f"kubectl failed: {without_values(required.error)}"
         remedy = "check that kubectl get pods works, and that you have the role view"
-        raise OperatorError((Mistake("", problem, remedy),))
+        raise UsageError((Mistake("", problem, remedy),))
     objects = chain.from_iterable(reply.objects for reply in replies)
     stack = Stack(resource for resource in objects if not _is_part_of_workload(resource))
     failed = zip(optional_kinds, optional, strict=True)

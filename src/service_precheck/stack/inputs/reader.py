@@ -18,7 +18,7 @@ from .settings import Settings
 
 @dataclass(frozen=True)
 class Reader:
-    """The arguments of `read_stacks` for one run. All methods raise OperatorError."""
+    """The arguments of `read_stacks` for one run. All methods raise UsageError."""
 
     paths: list[str]
     namespace: str

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import PurePath
 from typing import TypeVar
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.system import programs
 
 from .boundary import scratch, within_limits
@@ -60,14 +60,14 @@ class Renderer:
     ) -> programs.Completed:
         """Run a program on some files, from any thread. Raises LimitExceeded and OSError.
 
-        Raises OperatorError if the program fails even without any input.
+        Raises UsageError if the program fails even without any input.
         """
         program = str(words[0])
         done = self._run_once(words, list(within_limits(files)), variables, limits)
         if done.status and self._run_once([program, "--help"], [], variables, limits).status:
             problem = f"{PurePath(program).name} does not start outside the repository"
             remedy = "if it comes from a version manager such as mise or asdf, set a global version"
-            raise OperatorError((Mistake("", problem, remedy),))
+            raise UsageError((Mistake("", problem, remedy),))
         return done
 
     def _run_once(

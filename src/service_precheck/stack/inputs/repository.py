@@ -11,7 +11,7 @@ from enum import Enum, auto
 from functools import cached_property
 from pathlib import Path
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.stack.inputs.argo_cd.spec import applications
 from service_precheck.stack.inputs.flux.folders import cluster_folder
 from service_precheck.stack.inputs.flux.helm_releases import HelmController
@@ -77,7 +77,7 @@ def read_stacks(
     downloads: Downloads | None = None,
     pending: Mapping[Path, bytes] | None = None,
 ) -> Inputs:
-    """Read files and folders. `-` is standard input. Raises OperatorError.
+    """Read files and folders. `-` is standard input. Raises UsageError.
 
     `charts` is a folder with the charts that the input lacks. Several readings can share their
     `renderer` and their `downloads`.
@@ -109,7 +109,7 @@ def read_stacks(
 
 
 def boundary_for(paths: list[str], pending: Mapping[Path, bytes] | None = None) -> Boundary:
-    """Return the boundary for the paths on a command line. Raises OperatorError."""
+    """Return the boundary for the paths on a command line. Raises UsageError."""
     return Boundary(list(map(_operand, paths)), pending)
 
 
@@ -214,7 +214,7 @@ class _Repository:
         # The other operands would hide that the first command of a pipeline has failed.
         if file == STDIN and len(self._boundary.operands) > 1:
             problem = "there are no Kubernetes objects in standard input"
-            raise OperatorError((Mistake("", problem, "check the command that renders them"),))
+            raise UsageError((Mistake("", problem, "check the command that renders them"),))
 
     def _add_folder(self, top: Path) -> None:
         for path in self._files.walk(top, self.skipped_inputs, enters_kustomizations=True):

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import yaml
 
-from service_precheck.core.errors import Mistake, OperatorError, closest
+from service_precheck.core.errors import Mistake, UsageError, closest
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing.grammar import parse_all
@@ -90,7 +90,7 @@ class Settings:
 
 
 def read_settings(operands: Boundary) -> Settings:
-    """Return the settings for the first path in the input. Raises OperatorError.
+    """Return the settings for the first path in the input. Raises UsageError.
 
     The file is at the root of the Git repository. Without one, it is in the path's own folder.
     """
@@ -113,8 +113,8 @@ def read_settings(operands: Boundary) -> Settings:
     return _Reader(name, root).settings(decoded(data))
 
 
-def _error(problem: str, advice: str, source: str) -> OperatorError:
-    return OperatorError((Mistake("", problem, advice, source),))
+def _error(problem: str, advice: str, source: str) -> UsageError:
+    return UsageError((Mistake("", problem, advice, source),))
 
 
 class _Reader:
@@ -232,5 +232,5 @@ class _Reader:
     def _source(self, node: yaml.Node) -> str:
         return f"{self._name}:{node.start_mark.line + 1}"
 
-    def _error(self, problem: str, advice: str, node: yaml.Node) -> OperatorError:
+    def _error(self, problem: str, advice: str, node: yaml.Node) -> UsageError:
         return _error(problem, advice, self._source(node))

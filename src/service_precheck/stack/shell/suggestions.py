@@ -14,7 +14,7 @@ from posixpath import basename
 from service_precheck.catalogue.lookup import (
     login_rules,
 )
-from service_precheck.core.errors import Mistake, OperatorError, suggestion
+from service_precheck.core.errors import Mistake, UsageError, suggestion
 from service_precheck.core.project import documentation
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.paths import full_kind
@@ -320,6 +320,6 @@ def _is_valid(target: str) -> bool:
         return False
     try:
         parse_all([(example, "")], {}, probed=False)
-    except OperatorError:
+    except UsageError:
         return False
     return True

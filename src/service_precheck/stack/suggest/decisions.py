@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.stack.inputs.settings import FILE_NAME, Pattern, Settings, WrittenTarget
 from service_precheck.stack.model.api.sources import EnvFrom, EnvVar
 from service_precheck.stack.model.containers.gates import is_gate, written_targets
@@ -55,7 +55,7 @@ class Decisions:
         return Decision.NONE
 
     def written(self, stack: Stack) -> Iterator[Suggestion]:
-        """Yield a suggestion for each target in `wait-for`. Raises OperatorError."""
+        """Yield a suggestion for each target in `wait-for`. Raises UsageError."""
         containers = resolved_containers(self._workload, stack)
         applications = [container for container in containers if container.where is Where.MAIN]
         gates = filter(is_gate, self._workload.containers)
@@ -93,13 +93,13 @@ def _best_container(
 
 
 def _written_check(target: WrittenTarget, container: ResolvedContainer) -> TargetCheck:
-    """Return a target with the variables and mounts that it names. Raises OperatorError."""
+    """Return a target with the variables and mounts that it names. Raises UsageError."""
     names = _variable_names(target)
     for path in _FILE.findall(target.text):
         if not shared_mount(path, container) and not path.startswith(_COMMON_FOLDERS):
             problem = f"{container.workload} has no volume with a file that this target names"
             advice = "mount one in its container, because the gate cannot read its image"
-            raise OperatorError((Mistake("", problem, advice, target.source),))
+            raise UsageError((Mistake("", problem, advice, target.source),))
     if _may_be_postgresql(target.text):
         names += (name for name in LIBPQ_VARIABLES if name in container.declarations)
     variables: list[EnvVar] = []
@@ -128,7 +128,7 @@ def _variables_for(name: str, target: WrittenTarget, container: ResolvedContaine
     if variables is None or (is_password and any(item.value for item in variables)):
         problem = f"the gate of {container.workload} cannot share the variable {name}"
         advice = "read it from a Secret with a fixed name, and use the same one in all containers"
-        raise OperatorError((Mistake("", problem, advice, target.source),))
+        raise UsageError((Mistake("", problem, advice, target.source),))
     return variables
 
 
@@ -142,7 +142,7 @@ def _sources_for(name: str, target: WrittenTarget, container: ResolvedContainer)
     if not sources:
         problem = f"{container.workload} has no variable {name}"
         advice = "use one of the application's variables"
-        raise OperatorError((Mistake("", problem, advice, target.source),))
+        raise UsageError((Mistake("", problem, advice, target.source),))
     return sources
 
 

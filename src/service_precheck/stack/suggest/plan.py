@@ -65,7 +65,7 @@ def plan(
 ) -> list[Suggestion]:
     """Return a suggestion for each server that a workload names, and for each item of `wait-for`.
 
-    `timeout` replaces the usual timeouts, in seconds. Raises OperatorError for an unusable item.
+    `timeout` replaces the usual timeouts, in seconds. Raises UsageError for an unusable item.
     """
     suggestions: list[Suggestion] = []
     for workload, *_ in stack.template_users.values():

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 
-from service_precheck.core.errors import Mistake, MistakeKind, OperatorError
+from service_precheck.core.errors import Mistake, MistakeKind, UsageError
 from service_precheck.targets.drivers import driver_urls, logins
 from service_precheck.targets.groups import GROUP_START, Group, GroupKind, Node, leaves, map_leaves
 from service_precheck.targets.masking import secrets_in
@@ -29,7 +29,7 @@ TARGETS_VARIABLE = "PRECHECK_TARGETS"
 
 
 def parse(text: str) -> Node:
-    """Return the tree of one target or group. Raises OperatorError."""
+    """Return the tree of one target or group. Raises UsageError."""
     return parse_all([(text, "")], probed=False).members[0]
 
 
@@ -42,7 +42,7 @@ def parse_all(
     allows_skipping: bool = False,
     allows_exec: bool = True,
 ) -> Group:
-    """Return `all(...)` of the targets in `texts`. Raises OperatorError for all invalid texts.
+    """Return `all(...)` of the targets in `texts`. Raises UsageError for all invalid texts.
 
     Each text comes with its place, such as "argument 2". The values of variables, as in
     `env(DB_HOST):5432`, come from `environment`. If the targets will be `probed`, the variables
@@ -73,7 +73,7 @@ def parse_all(
             mistakes.append(Mistake("", message, "split them between several gates"))
             break
     if mistakes:
-        raise OperatorError(tuple(mistakes))
+        raise UsageError(tuple(mistakes))
     return Group(GroupKind.ALL, len(members), _with_distinct_names(members))
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.cli import lint
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.stack.inputs.repository import read_stacks
 from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from tests.stack.builders import service
@@ -57,7 +57,7 @@ def test_a_chart_that_is_not_read(capsys: pytest.CaptureFixture[str]) -> None:
     write({"all.yaml": [source, release]})
     assert lint.run(["."], {}) == 0
     assert "not read; add --download or --charts DIR:\n  app 1.x\n" in capsys.readouterr().err
-    with pytest.raises(OperatorError, match="cannot read the folder"):
+    with pytest.raises(UsageError, match="cannot read the folder"):
         lint.run([".", "--charts", "all.yaml"], {})
 
 

@@ -9,7 +9,7 @@ import re
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.requests import FLUX_KINDS
 from tests.stack.snapshot import Json, Snapshot
@@ -240,7 +240,7 @@ def test_permissions() -> None:
     snapshot.forbidden.add("--namespace=flux-system")
     assert FLUX_KINDS[0] in ask(snapshot).notes
     assert "namespaces" in ask(snapshot).notes
-    with pytest.raises(OperatorError, match=FLUX_KINDS[0]):
+    with pytest.raises(UsageError, match=FLUX_KINDS[0]):
         snapshot.answer("ks/apps")
 
 

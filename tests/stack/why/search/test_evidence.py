@@ -6,7 +6,7 @@ import copy
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.stack.why.answer.troubles import Trouble
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.asking import Fault, ask, causes, expect
@@ -157,7 +157,7 @@ def test_an_operators_object_with_ready_pods(phase: str, verdict: str) -> None:
     snapshot.manifest("Broker", "bus")["metadata"]["deletionTimestamp"] = ago(snapshot, 1)
     assert "deleted" in expect(snapshot, "broker/bus", Fault(Trouble.DEPENDENCY, "broker/bus")).text
     snapshot.forbidden.add("broker")
-    with pytest.raises(OperatorError, match="status"):
+    with pytest.raises(UsageError, match="status"):
         snapshot.answer("broker/bus")
 
 
@@ -168,7 +168,7 @@ def test_no_spelling_requests_a_secret(kind: str) -> None:
     owner = {"apiVersion": "v1", "kind": kind, "metadata": {"name": "a"}}
     own(owner, snapshot.manifest("Deployment", "orders"))
     for question in (f"{kind}/b", "broker/b"):
-        with pytest.raises(OperatorError):
+        with pytest.raises(UsageError):
             snapshot.answer(question)
     assert not any(request.startswith(("get sec", "get cm")) for request in snapshot.requests)
 

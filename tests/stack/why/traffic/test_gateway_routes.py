@@ -2,7 +2,7 @@
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.twins import operators, stacks
 from tests.stack.twins.cases import Case
@@ -161,5 +161,5 @@ def test_forbidden_routes() -> None:
     snapshot = bakery(REJECTION)
     snapshot.forbidden |= {"httproutes.gateway.networking.k8s.io", "httproute"}
     assert is_up_with_note(snapshot, "httproutes")
-    with pytest.raises(OperatorError, match="cannot list"):
+    with pytest.raises(UsageError, match="cannot list"):
         snapshot.answer(ROUTE)

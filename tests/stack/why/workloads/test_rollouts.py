@@ -6,7 +6,7 @@ import copy
 
 import pytest
 
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from tests.stack.snapshot import STACKS, Json, Snapshot
 from tests.stack.twins.operators import aborted_rollout, condition, healthy_rollout
 
@@ -158,5 +158,5 @@ def test_forbidden_rollouts() -> None:
     snapshot = forum(aborted_rollout())
     snapshot.forbidden = FORBIDDEN
     assert snapshot.document()["verdict"] == "unknown"
-    with pytest.raises(OperatorError, match="cannot list"):
+    with pytest.raises(UsageError, match="cannot list"):
         snapshot.answer("rollout/other")

@@ -6,7 +6,7 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.manifests import CHART_FILE
 from service_precheck.targets.masking import mask
@@ -18,7 +18,7 @@ _SUFFIX = re.compile(r"(-v?\d+(\.\d.*)?)?(\.tgz)?")
 
 
 class Library:
-    """Has folders and .tgz files, called NAME or NAME-VERSION. Raises OperatorError."""
+    """Has folders and .tgz files, called NAME or NAME-VERSION. Raises UsageError."""
 
     def __init__(self, given: str) -> None:
         self.boundary = Boundary([given])
@@ -28,7 +28,7 @@ class Library:
         except OSError as error:
             problem = f"cannot read the folder: {error.strerror}"
             remedy = "give --charts the folder that contains the charts"
-            raise OperatorError((Mistake(mask(given), problem, remedy),)) from None
+            raise UsageError((Mistake(mask(given), problem, remedy),)) from None
         self._entries = folders + others
 
     def closest(self, name: str, wanted: str) -> Path | None:

@@ -10,7 +10,7 @@ from enum import Enum
 from itertools import chain
 from pathlib import PurePath
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.kubernetes.objects import Json, part, text
 from service_precheck.stack.inputs.documents import InvalidYaml, load, with_metadata
 from service_precheck.stack.inputs.helm.render import Helm
@@ -74,7 +74,7 @@ class Kustomize:
         self._rendered: dict[Layer, Content] = {}
 
     def render(self, layers: list[Layer]) -> list[Content]:
-        """Return the content of each layer. Raises OperatorError without kustomize and kubectl."""
+        """Return the content of each layer. Raises UsageError without kustomize and kubectl."""
         self._rendered |= {layer: layer.raw for layer in layers if layer.is_plain}
         new = [layer for layer in dict.fromkeys(layers) if layer not in self._rendered]
         inflate(new, self._helm)
@@ -212,4 +212,4 @@ def _command(layer: Layer) -> tuple[str, str]:
             return path, subcommand
     problem = "cannot render a kustomization without kustomize or kubectl"
     advice = "install one of them, and put it on the PATH"
-    raise OperatorError((Mistake("", problem, advice, layer.source),))
+    raise UsageError((Mistake("", problem, advice, layer.source),))

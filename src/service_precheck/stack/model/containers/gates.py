@@ -19,7 +19,7 @@ from service_precheck.command_line import (
     starts_with_tool,
     with_advice,
 )
-from service_precheck.core.errors import Masked, Mistake, MistakeKind, OperatorError
+from service_precheck.core.errors import Masked, Mistake, MistakeKind, UsageError
 from service_precheck.core.runtime import Runtime
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import GATES, is_injected
@@ -332,7 +332,7 @@ def _parse(
             allows_skipping=allows_skipping,
             allows_exec=allows_exec,
         )
-    except OperatorError as error:
+    except UsageError as error:
         return (), error.mistakes
     return root.members, ()
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
 from service_precheck.catalogue.lookup import default_port
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols import dns, tcp
 from service_precheck.stack.model.containers.resolved import as_started
@@ -207,7 +207,7 @@ def valid_targets(texts: Iterable[str]) -> Iterator[Node]:
     for text in dict.fromkeys(texts):
         try:
             yield parse(text)
-        except OperatorError:
+        except UsageError:
             continue
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.catalogue.rows import Category
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind
 from service_precheck.stack.model.api.unknown import Unknown
 from service_precheck.stack.model.containers.gates import has_gate_image, is_gate
@@ -179,6 +179,6 @@ def _is_skippable(target: str) -> bool:
         parse_all(
             [(f"{target}#timeout=1#on-timeout=start", "")], probed=False, allows_skipping=True
         )
-    except OperatorError:
+    except UsageError:
         return False
     return True

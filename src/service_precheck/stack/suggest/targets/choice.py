@@ -9,7 +9,7 @@ import re
 from dataclasses import replace
 
 from service_precheck.catalogue.lookup import login_rules, service_named
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.stack.model.containers.resolved import VARIABLE, ResolvedContainer
 from service_precheck.stack.model.containers.secrets import revealed
 from service_precheck.stack.model.names.keys import names_scheme
@@ -93,7 +93,7 @@ def _is_valid_url(connection: Connection) -> bool:
     example = VARIABLE.sub("100", url)
     try:
         group = parse_all([("env(URL)", "")], {"URL": example}, probed=False)
-    except OperatorError:
+    except UsageError:
         return False
     return all(
         connection.server.scheme in (leaf.scheme.name, leaf.scheme.plain) for leaf in leaves(group)

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.reader import Reader
 from service_precheck.stack.inputs.repository import Inputs
@@ -44,7 +44,7 @@ class Draft:
 
 
 def draft(reader: Reader, planner: Planner, image: str) -> Draft:
-    """Return the edits for the paths of a reader. Raises OperatorError."""
+    """Return the edits for the paths of a reader. Raises UsageError."""
     scope = Scope(reader.boundary)
     reader = _with_other_users(reader, scope)
     current, bare = reader.read(), without_generated_gates(reader)
@@ -80,7 +80,7 @@ def draft(reader: Reader, planner: Planner, image: str) -> Draft:
 
 
 def without_generated_gates(reader: Reader) -> Inputs:
-    """Return the stacks as if our Components had no patches. Raises OperatorError."""
+    """Return the stacks as if our Components had no patches. Raises UsageError."""
     components = _own_components(reader.read(), reader.boundary)
     return reader.read(dict.fromkeys(components, component_with("").encode()))
 
@@ -128,7 +128,7 @@ def _try(slots: list[Slot], survey: Survey, reader: Reader) -> list[Surprise]:
 
 
 def _culprits(found: list[Surprise], survey: Survey, reader: Reader) -> list[Slot]:
-    """Return at least one slot to give up. Raises OperatorError if none explains the result."""
+    """Return at least one slot to give up. Raises UsageError if none explains the result."""
     culprits = []
     for suspects in {surprise.suspects for surprise in found if surprise.suspects}:
         culprits += _narrowed(list(suspects), survey, reader)
@@ -136,7 +136,7 @@ def _culprits(found: list[Surprise], survey: Survey, reader: Reader) -> list[Slo
         resource = found[0].resource
         problem = f"no file was written, because the gates would also change {resource}"
         remedy = "run without --write, and add the Component yourself"
-        raise OperatorError((Mistake("", problem, remedy, resource.source),))
+        raise UsageError((Mistake("", problem, remedy, resource.source),))
     return culprits
 
 

@@ -36,7 +36,7 @@ class Cluster:
     """A cluster at the time `now`. `home` is the namespace of the question."""
 
     def __init__(self, kubectl: Kubectl, namespace: str, now: float, *, logs: bool) -> None:
-        """Read a namespace, by default that of kubectl's context. Raises OperatorError."""
+        """Read a namespace, by default that of kubectl's context. Raises UsageError."""
         self.now = now
         self.requests = Requests(kubectl, namespace, logs=logs)
         self.home = self.requests.home

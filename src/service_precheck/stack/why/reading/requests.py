@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 
-from service_precheck.core.errors import Mistake, OperatorError
+from service_precheck.core.errors import Mistake, UsageError
 from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
@@ -58,7 +58,7 @@ class Requests:
     """The replies of kubectl. `home` is the namespace of the question, or "" if unknown."""
 
     def __init__(self, kubectl: Kubectl, namespace: str, *, logs: bool) -> None:
-        """Read a namespace, by default that of kubectl's context. Raises OperatorError."""
+        """Read a namespace, by default that of kubectl's context. Raises UsageError."""
         self._replies = Replies(kubectl)
         self._reads_logs = logs
         self._lacks_log = False
@@ -87,7 +87,7 @@ class Requests:
             if error:
                 problem = f"kubectl failed: {without_values(error)}"
                 remedy = "check that kubectl get pods works, and that you have the role view"
-                raise OperatorError((Mistake("", problem, remedy),))
+                raise UsageError((Mistake("", problem, remedy),))
 
     def _adopt_default_namespace(self) -> None:
         """Take `home` from the first replies, and file them under that name."""

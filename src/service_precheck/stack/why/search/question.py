@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from service_precheck.core.errors import Mistake, OperatorError, closest
+from service_precheck.core.errors import Mistake, UsageError, closest
 from service_precheck.kubernetes.kinds import built_in, split_kind
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import RELEASES, Object
@@ -71,13 +71,13 @@ def _at_home(cluster: Cluster) -> list[Workload]:
 
 
 def empty_namespace(cluster: Cluster) -> Reference:
-    """Return a namespace without workloads if Flux may explain it. Raises OperatorError if not."""
+    """Return a namespace without workloads if Flux may explain it. Raises UsageError if not."""
     problem, remedy = "there are no active workloads", "choose another with -n NAMESPACE"
     return _absent(cluster, "Namespace", cluster.home, problem, remedy)
 
 
 def asked(cluster: Cluster, text: str) -> Topic:
-    """Return the objects that `NAME` or `KIND/NAME` means. Raises OperatorError."""
+    """Return the objects that `NAME` or `KIND/NAME` means. Raises UsageError."""
     word, _, name = text.rpartition("/")
     question = _Question(word, name)
     if question.kind in RELEASE_KINDS:
@@ -228,7 +228,7 @@ def _not_found(cluster: Cluster, question: _Question) -> Reference:
 
 
 def _absent(cluster: Cluster, kind: str, name: str, problem: str, remedy: str) -> Reference:
-    """Return an object that a GitOps object may have failed to create, or raise OperatorError."""
+    """Return an object that a GitOps object may have failed to create, or raise UsageError."""
     absent = Reference(RELEASES.get(kind, ""), kind.lower(), cluster.home, name)
     if cluster.settled(lambda: Supply(cluster).steps(absent)):
         return absent
@@ -237,8 +237,8 @@ def _absent(cluster: Cluster, kind: str, name: str, problem: str, remedy: str) -
     raise _error(cluster, problem, remedy)
 
 
-def _error(cluster: Cluster, problem: str, remedy: str) -> OperatorError:
+def _error(cluster: Cluster, problem: str, remedy: str) -> UsageError:
     namespace = "of kubectl's context"
     if cluster.home:
         namespace = cluster.home
-    return OperatorError((Mistake("", f"{problem} in the namespace {namespace}", remedy),))
+    return UsageError((Mistake("", f"{problem} in the namespace {namespace}", remedy),))

@@ -21,7 +21,7 @@ from .walk import Walk, find_causes, only_broken
 
 
 def why(cluster: Cluster, question: str) -> Answer:
-    """Explain `KIND/NAME`, `NAME`, or the whole namespace for "". Raises OperatorError."""
+    """Explain `KIND/NAME`, `NAME`, or the whole namespace for "". Raises UsageError."""
     if question:
         return _about_name(cluster, question)
     return _about_namespace(cluster)

@@ -13,7 +13,7 @@ from django.db import DEFAULT_DB_ALIAS, connections
 
 from service_precheck.cli import gate
 from service_precheck.command_line import GATE, GATE_OPTIONS, read_gate_arguments
-from service_precheck.core.errors import OperatorError
+from service_precheck.core.errors import UsageError
 from service_precheck.engine.state import ExitStatus
 from service_precheck.integrations.django.databases import check_migrations
 from service_precheck.integrations.django.project import as_target, read_project, require_known
@@ -65,10 +65,10 @@ def _wait(options: Mapping[str, Any]) -> ExitStatus:
     parsed = read_gate_arguments(words + VERBOSITY.get(options["verbosity"], []), os.environ)
     try:
         if parsed.mistakes:
-            raise OperatorError(tuple(parsed.mistakes))
+            raise UsageError(tuple(parsed.mistakes))
         require_known([options["database"]], list(connections), "--database")
         project = read_project(allows_skipping=True)
-    except OperatorError as error:
+    except UsageError as error:
         return gate.report_mistakes(error, parsed.options)
     for note in project.notes:
         output.write(output.STDERR, f"{GATE}: note: {note}\n")
