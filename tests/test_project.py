@@ -299,7 +299,7 @@ def test_ci_repeats_failed_tests_alone(
 
 
 def test_the_packages() -> None:
-    """The root has at most five modules, and the `__init__.py` of a package has only a docstring."""
+    """The root has at most five modules, and a package's `__init__.py` has only a docstring."""
     package = ROOT / "src/service_precheck"
     assert len(list(package.glob("*.py"))) <= 5
     for file in package.glob("*/**/__init__.py"):

@@ -6,16 +6,16 @@ replaces everything between them:
     <!-- options:http -->
     <!-- end -->
 
-| mark             | table                                                                    |
-|------------------|--------------------------------------------------------------------------|
-| `gate`           | the options of the gate and their variables                              |
-| `subcommand:NAME`      | the options of a `precheck` command
-| | `subcommands`          | all `precheck` commands
-| | `kinds`          | the kinds of cause that `precheck why` names                             |
-| `rules`          | the rules of `precheck lint`                                             |
-| `action`         | the inputs of the GitHub Action                                          |
-| `api:NAME`       | the signature and the docstring of a public name of the library          |
-| `file:PATH`      | a file as a fenced block; PATH starts at the root of the repository      |
+| mark              | table                                                                |
+|-------------------|----------------------------------------------------------------------|
+| `gate`            | the options of the gate and their variables                          |
+| `subcommand:NAME` | the options of a `precheck` command                                  |
+| `subcommands`     | all `precheck` commands                                              |
+| `kinds`           | the kinds of cause that `precheck why` names                         |
+| `rules`           | the rules of `precheck lint`                                         |
+| `action`          | the inputs of the GitHub Action                                      |
+| `api:NAME`        | the signature and the docstring of a public name of the library      |
+| `file:PATH`       | a file as a fenced block; PATH starts at the root of the repository  |
 
 `tools.scheme_tables` has the marks for schemes and causes. `bench.docs_tables` adds the tables with
 results of the benchmark.
@@ -86,7 +86,7 @@ def content(mark: str, docs: Path) -> str:
         return subcommand_options(name)
     return {
         "gate": gate,
-        "verbs": subcommands,
+        "subcommands": subcommands,
         "kinds": kinds,
         "operators": operators,
         "rules": rules,

@@ -127,7 +127,7 @@ COMPLETED = {
 @pytest.mark.system
 @pytest.mark.parametrize("shell", SHELLS)
 def test_tab_completes_what_was_typed(shell: str, tmp_path: Path) -> None:
-    """Tab completes options, values, files, schemes and subcommands, also in quotes and in groups."""
+    """Tab completes options, values, files, schemes and subcommands, also in quotes and groups."""
     (tmp_path / "wanted.txt").write_text("")
     # In zsh, older versions of argcomplete do not complete a word that contains a space.
     expected = {
@@ -153,7 +153,7 @@ def choices(line: str, folder: Path, **variables: str) -> set[str]:
 
 
 def test_choices_come_from_the_tables(tmp_path: Path) -> None:
-    """The completion offers all subcommands, causes, options and schemes, and a scheme's options."""
+    """Completion offers all subcommands, causes, options and schemes, and a scheme's options."""
     assert choices("precheck ", tmp_path) == set(SUBCOMMANDS)
     assert choices("precheck causes ", tmp_path) == set(remedies.ADVICE)
     options = {f"--{option.name}" for option in cli.SYNTAX.options}

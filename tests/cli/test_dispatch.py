@@ -1,4 +1,4 @@
-"""`precheck` without a subcommand, with an unknown subcommand, and with each subcommand's `--help`."""
+"""`precheck` without a subcommand, with an unknown one, and with each subcommand's `--help`."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def test_every_subcommand_has_help(subcommand: str) -> None:
 
 @pytest.mark.slow
 def test_no_subcommand_is_a_mistake_that_helps() -> None:
-    """Without a subcommand, `precheck` prints its help to standard error, and exits with status 2."""
+    """Without a subcommand, `precheck` prints its help to standard error, and exits with 2."""
     done = precheck()
     assert (done.status, done.stdout) == (2, "")
     assert done.stderr == precheck("--help").stdout
@@ -73,7 +73,7 @@ OR_THE_NAME = "To wait for the name, write service-precheck"
 def test_unknown_subcommand_names_the_nearest(
     given: str, message: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """For a subcommand with a typing error, the message suggests the right one. The exit status is 2."""
+    """For a misspelled subcommand, the message suggests the right one. The exit status is 2."""
     assert dispatch.run([given, "localhost"], {}) == 2
     assert capsys.readouterr().err == f"precheck: {message}\n"
 

@@ -154,7 +154,7 @@ def test_never_ready_early(recording: Recording) -> None:
                 assert isinstance(verdict, Verdict)
                 assert not verdict.ready, (
                     f"after random changes, the probe is ready ({verdict.seen}) although the "
-                    f"replies contain {mutation}; make its check stricter. If an earlier reply rightly "
-                    "skips this step, set the mutated reply's `unless` to the start of that reply. "
+                    f"replies contain {mutation}; make its check stricter. If an earlier reply "
+                    "rightly skips this step, set `unless` to the start of that reply. "
                     f"The replies: {changed!r}"
                 )

@@ -1,4 +1,4 @@
-"""Pytest fixtures for the test helpers. `tests/conftest.py` loads them for every test.
+"""Pytest fixtures for the test bed. `tests/conftest.py` loads them for every test.
 
 | fixture     | returns                                                                        |
 |-------------|--------------------------------------------------------------------------------|
@@ -9,8 +9,8 @@
 | `pages`     | a `ScriptedHTTP` without any pages                                             |
 | `authority` | an `Authority`, shared by all tests of a process                               |
 | `one_root`  | nothing; OpenSSL trusts only the `authority`, and not the system's authorities |
-| `netns`     | a `NetworkNamespace` with the addresses 10.53.0.2 and fd00:53::2, besides 127.0.0.1
-| | `now`       | the value of `time.time()`, which then stays the same                          |
+| `netns`     | a network namespace with 10.53.0.2 and fd00:53::2, besides 127.0.0.1           |
+| `now`       | the value of `time.time()`, which then stays the same                          |
 | `folder`    | a folder with a short name, because a Unix socket's path has at most 107 bytes |
 """
 

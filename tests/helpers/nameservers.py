@@ -1,17 +1,15 @@
 """Real DNS servers, started for a test.
 
-They listen on a free port of 127.0.0.1, unless you set `host`, `port` or `place` (a
-`NetworkNamespace`).
+They listen on a free port of 127.0.0.1, unless you set `host`, `port` or `place` (a namespace).
 
 | server                            | what it does                                                 |
 |-----------------------------------|--------------------------------------------------------------|
 | `Bind(zone)`, `Knot(zone)`        | answers for a zone (default: `example`)                      |
 | `CoreDNS(zone, cache=None)`       | is the DNS server of clusters; `cache=30` caches for 30 s    |
-| `Dnsmasq(zone)`                   | answers from a hosts file; its negative answers have no SOA
-record    | | `Unbound(upstream=address)`       | forwards queries to `(host, port)` and caches the
-answers    | | `Dnsmasq(zone, upstream=address)` | forwards queries for other zones and caches the
-answers      | | `ClusterDNS(upstream=address)`    | is CoreDNS as in a cluster, with Services and
-namespaces     |
+| `Dnsmasq(zone)`                   | answers from a hosts file; negative answers have no SOA      |
+| `Unbound(upstream=address)`       | forwards queries to `(host, port)` and caches the answers    |
+| `Dnsmasq(zone, upstream=address)` | forwards queries for other zones and caches the answers      |
+| `ClusterDNS(upstream=address)`    | is CoreDNS as in a cluster, with Services and namespaces     |
 
 | on each server                                   | |
 |--------------------------------------------------|----------------------------------------------|

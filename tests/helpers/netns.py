@@ -1,9 +1,9 @@
 """A private network for a test: a namespace with any addresses, any faults, and its own /etc files.
 
-    with NetworkNamespace("10.53.0.2", "10.9.0.1") as network namespace, ScriptedDNS(
-        host="10.53.0.2", port=53, place=network namespace
+    with NetworkNamespace("10.53.0.2", "10.9.0.1") as netns, ScriptedDNS(
+        host="10.53.0.2", port=53, place=netns
     ) as dns, Etc(resolv_conf("10.53.0.2", search=["a.svc.cluster.local"])) as etc:
-        run("mysql-0.mysql", inside=[network namespace, etc])
+        run("mysql-0.mysql", inside=[netns, etc])
 
 A `NetworkNamespace(...)` has only a loopback interface, with the given addresses, 127.0.0.1 and
 ::1. No route leads to other networks. `NetworkNamespace("fd00::1", ipv4=False)` has no IPv4 at all.

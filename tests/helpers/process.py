@@ -8,16 +8,15 @@
 
 | argument of `Gate`         | effect                                                              |
 |----------------------------|---------------------------------------------------------------------|
-| `command=PIP`, `CLI`   | run pip's script, or `precheck`, instead of the fast start (`GATE`) |
+| `command=PIP`, `TOOLBOX`   | run pip's script, or `precheck`, instead of the fast start (`GATE`) |
 | `command=[...]`            | run any program                                                     |
-| `inside=[network namespace, cgroup]`   | run it in a `NetworkNamespace`, with an `Etc`, in a
-`Cgroup`, or as `PID1`     | | `env={...}`                | add variables; by default there are only
-PATH and LANG              | | `stdin=`, `stdout=`, `...` | use this descriptor or file (default: no
-input, captured output)    | | `tty=(80, 24)`             | make stdout and stderr a terminal of
-this size                      | | `user=12345`               | use this user and group id
-| | `metered=True`             | measure CPU time and peak memory, for `Finished`
-| | `defect=True`              | allow the gate to report a defect in itself
-|
+| `inside=[netns, cgroup]`   | run it in a namespace, with an `Etc`, in a `Cgroup`, or as `PID1`   |
+| `env={...}`                | add variables; by default there are only PATH and LANG              |
+| `stdin=`, `stdout=`, `...` | use this descriptor or file (default: no input, captured output)    |
+| `tty=(80, 24)`             | make stdout and stderr a terminal of this size                      |
+| `user=12345`               | use this user and group id                                          |
+| `metered=True`             | measure CPU time and peak memory, for `Finished`                    |
+| `defect=True`              | allow the gate to report a defect in itself                         |
 
 | on a running gate                         | |
 |-------------------------------------------|------------------------------------------------------|

@@ -121,9 +121,7 @@ class Recording:
         name = self.name
         if name not in entries and name.endswith("-tls"):
             name = self.scheme.plain or name.removesuffix("-tls")
-        assert name in entries, (
-            f"add {name} to `mutated_replies` in the protocol's facts.py; see tests/helpers/facts.py"
-        )
+        assert name in entries, f"add {name} to `mutated_replies` in the protocol's facts.py"
         return entries[name]
 
     def in_tls(self) -> Recording | None:

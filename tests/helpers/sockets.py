@@ -21,8 +21,8 @@ in a thread. A test can read the received data even after the server has stopped
 | `Server(b, path=...)`         | uses a Unix socket                                            |
 | `Server(b, opened=False)`     | refuses connections until `open()` or `open_after(seconds)`   |
 | `Server(b, tls=TLS(cert))`    | uses TLS (see `tls`)                                          |
-| `Server(b, place=network namespace)`      | runs in a network namespace (see `netns`)
-| | `Full()`                      | has a full connection queue: the kernel drops all packets     |
+| `Server(b, place=netns)`      | runs in a network namespace (see `netns`)                     |
+| `Full()`                      | has a full connection queue: the kernel drops all packets     |
 
 You can change `server.behaviour` at any time. The new behaviour applies to later connections.
 `server.opened_at` is the monotonic time at which the port opened.

@@ -185,7 +185,7 @@ def test_closing_a_tcp_connection(names: ScriptedDNS) -> None:
 
 
 def test_one_cache(names: ScriptedDNS) -> None:
-    """When the server acts as one cache, it hides a new record until the cached negative answer expires.
+    """As one cache, the server hides a new record until the cached negative answer expires.
 
     Until then, the negative answer's TTL counts down.
     """

@@ -48,7 +48,7 @@ def test_an_authoritative_server(enter: Enter, kind: type[Authoritative]) -> Non
 
 
 def test_dnsmasq(enter: Enter) -> None:
-    """dnsmasq sends negative answers without an SOA record, and reads new names from its hosts file."""
+    """dnsmasq sends negative answers without an SOA record, and reads new names from a file."""
     server = enter(Dnsmasq("example"))
     missing = server.ask("db.example")
     assert (missing.rcode(), missing.authority) == (dns.rcode.NXDOMAIN, [])
@@ -132,7 +132,7 @@ def test_pausing_a_server(enter: Enter) -> None:
 def test_a_server_in_a_netns(
     enter: Enter, netns: NetworkNamespace, kind: type[Bind | Knot | CoreDNS | Dnsmasq]
 ) -> None:
-    """In a `NetworkNamespace`, a DNS server can listen on port 53. Programs in the same `NetworkNamespace` can use it."""
+    """In a namespace, a DNS server can listen on port 53. Programs there can use it."""
     server: Zoned = kind("example", host="10.53.0.2", port=53, place=netns)
     enter(server)
     server.add("db.example", "A", "192.0.2.8")
@@ -142,7 +142,7 @@ def test_a_server_in_a_netns(
 
 
 def test_unbound_in_a_netns(enter: Enter, netns: NetworkNamespace) -> None:
-    """In a `NetworkNamespace`, Unbound reaches its upstream server over IPv4 and IPv6."""
+    """In a namespace, Unbound reaches its upstream server over IPv4 and IPv6."""
     upstream = enter(ScriptedDNS(host="fd00:53::2", port=5353, place=netns))
     upstream.add("db.example", "A", "192.0.2.8")
     server = enter(Unbound(upstream.address, host="fd00:53::2", port=53, place=netns))

@@ -130,7 +130,7 @@ def test_loss(netns: NetworkNamespace) -> None:
 
 
 def test_routes(netns: NetworkNamespace) -> None:
-    """A client in a `NetworkNamespace` gets ENETUNREACH for every other network. After `unroute`, it gets
+    """A client in a namespace gets ENETUNREACH for every other network. After `unroute`, it gets
     EHOSTUNREACH for the given network."""
     netns.unroute("10.8.0.0/16")
     assert failure(netns, "10.8.0.1", 80) == errno.EHOSTUNREACH
@@ -177,7 +177,7 @@ def test_missing_files() -> None:
 
 
 def test_a_name_server_without_a_netns() -> None:
-    """A DNS server does not need a `NetworkNamespace`: it can listen on port 53 of an address 127.0.53.N. A
+    """A DNS server does not need a namespace: it can listen on port 53 of an address 127.0.53.N. A
     program with its own resolv.conf then uses it."""
     host = loopback_address()
     with ScriptedDNS(host=host, port=53) as dns, Etc(resolv_conf(host)) as etc:
@@ -204,8 +204,8 @@ def test_everything_together(netns: NetworkNamespace) -> None:
 
 
 def test_cleanup() -> None:
-    """When a `NetworkNamespace` ends, the programs in it end too. The next `NetworkNamespace` removes the networks that
-    killed tests have left behind."""
+    """When a namespace ends, the programs in it end too. The next namespace removes the networks
+    that killed tests have left behind."""
     with NetworkNamespace() as netns, Gate(command=["sleep", "1000"], inside=[netns]) as gate:
         orphan = f"bed-{os.getpid() + (1 << 22)}-0"
         assert run("netns", "add", orphan, command=[need("ip", "iproute2")]).status == 0

@@ -1,4 +1,4 @@
-"""Tests for the certificates: each one has exactly the schema error that a test needs.
+"""Tests for the certificates: each one has exactly the defect that a test needs.
 
 The client comes from Python's standard library.
 """

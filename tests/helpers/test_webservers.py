@@ -102,7 +102,7 @@ def test_nginx_as_a_proxy(enter: Enter) -> None:
 def test_nginx_with_tls_and_in_a_netns(
     enter: Enter, netns: NetworkNamespace, authority: Authority
 ) -> None:
-    """nginx returns the same pages with and without TLS. It can also run in a `NetworkNamespace`."""
+    """nginx returns the same pages with and without TLS. It can also run in a namespace."""
     pages = "location / { return 200 fine; }"
     context = ssl.create_default_context(cafile=authority.file)
     nginx = enter(Nginx(pages, certificate=authority.issue()))
@@ -113,7 +113,7 @@ def test_nginx_with_tls_and_in_a_netns(
 
 
 def test_asgi_application(enter: Enter, netns: NetworkNamespace, folder: Path) -> None:
-    """An ASGI application can listen on TCP, on a Unix socket, and in a `NetworkNamespace`."""
+    """An ASGI application can listen on TCP, on a Unix socket, and in a namespace."""
     health = Health()
     server = enter(Asgi(health))
     assert get(server.url)[0] == 503

@@ -10,7 +10,7 @@ import pytest
 
 from service_precheck import WaitTimeout, wait
 from service_precheck.engine import schedule
-from service_precheck.net import poll, sockets
+from service_precheck.net import port_poll, sockets
 from service_precheck.net.attempt import Attempt
 from tests.helpers.fixtures import Enter
 from tests.helpers.mesh import SERVER, Mesh
@@ -176,18 +176,18 @@ def test_a_port_that_falls_silent(
     """Silence counts as a refusal only for a while."""
     monkeypatch.setattr(schedule, "next_wait", lambda *_: 0.2)
     monkeypatch.setattr(schedule, "POLLING_SECONDS", 0.2)
-    monkeypatch.setattr(poll, "ANSWER_SECONDS", 0.2)
-    monkeypatch.setattr(poll, "SILENCE_SECONDS", remembered)
+    monkeypatch.setattr(port_poll, "ANSWER_SECONDS", 0.2)
+    monkeypatch.setattr(port_poll, "SILENCE_SECONDS", remembered)
     server = enter(Server(hang, host=SERVER, place=network.network, opened=False))
-    first_poll = poll.PortPoller.poll
+    first_poll = port_poll.PortPoller.poll
 
     def drop_and_poll(
-        self: poll.PortPoller, polls: poll.PortPolls, stop: Callable[[], bool]
+        self: port_poll.PortPoller, polls: port_poll.PortPolls, stop: Callable[[], bool]
     ) -> None:
         network.network.drop(SERVER, server.port)
         first_poll(self, polls, stop)
 
-    monkeypatch.setattr(poll.PortPoller, "poll", drop_and_poll)
+    monkeypatch.setattr(port_poll.PortPoller, "poll", drop_and_poll)
     with pytest.raises(WaitTimeout, match=cause):
         network.pod.inside(lambda: wait(f"{server.address}#attempt-timeout=300ms", timeout=4))
 
@@ -199,15 +199,15 @@ def test_a_poll_that_a_mesh_accepts(enter: Enter, monkeypatch: pytest.MonkeyPatc
     server = enter(Server(hang, host=SERVER, place=mesh.network))
     # Make the proxy's refusal look like the server's.
     monkeypatch.setattr("service_precheck.net.mesh.explain", lambda error, *_: error)
-    first_poll = poll.PortPoller.poll
+    first_poll = port_poll.PortPoller.poll
 
     def start_and_poll(
-        self: poll.PortPoller, polls: poll.PortPolls, stop: Callable[[], bool]
+        self: port_poll.PortPoller, polls: port_poll.PortPolls, stop: Callable[[], bool]
     ) -> None:
         mesh.start_proxy()
         first_poll(self, polls, stop)
 
-    monkeypatch.setattr(poll.PortPoller, "poll", start_and_poll)
+    monkeypatch.setattr(port_poll.PortPoller, "poll", start_and_poll)
     (state,) = mesh.pod.inside(lambda: wait(server.address, timeout=30)).states
     assert state.verdict is not None
     assert "a proxy in this pod kept it open" in state.verdict.seen

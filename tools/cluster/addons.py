@@ -35,7 +35,7 @@ COREFILE = """.:53 {
     }
     cache 30 {
        disable success cluster.local
-       disable negative answer cluster.local
+       disable denial cluster.local
     }
     loop
     reload

@@ -88,7 +88,7 @@ def _refuse(message: str) -> int:
 
 
 def _similar_subcommand(word: str) -> str:
-    """Return the subcommand that a word misspells, or "". Hosts like `monitoring` must not match."""
+    """Return the subcommand that a word misspells, or "". A host like `monitoring` is not one."""
     similar = (
         subcommand for subcommand in SUBCOMMANDS if _is_one_edit_away(word.lower(), subcommand)
     )

@@ -1,4 +1,4 @@
-"""`precheck help [SCHEME|SUBCOMMAND]`: show the subcommands, or the options of a scheme or a subcommand."""
+"""`precheck help [SCHEME|SUBCOMMAND]`: list the subcommands, or show the options of one topic."""
 
 from __future__ import annotations
 

@@ -27,7 +27,7 @@ def main() -> int:
 
 
 def _unwind(number: int, _frame: object) -> None:
-    """End the programs that threads wait for, and raise an exception, so that a subcommand cleans up."""
+    """End the programs that threads wait for, and raise, so that a subcommand cleans up."""
     cleanup.before_exit()
     if number == signal.SIGINT:
         raise KeyboardInterrupt

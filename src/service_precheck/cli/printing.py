@@ -1,4 +1,4 @@
-"""Print the results and errors of subcommands. Unlike the gate, a subcommand waits for a slow reader."""
+"""Print the results and errors of subcommands. Unlike the gate, they wait for a slow reader."""
 
 from __future__ import annotations
 

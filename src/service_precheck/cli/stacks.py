@@ -74,7 +74,9 @@ _NOTES_BEFORE_PLACES = {
     SkipReason.UNLISTED: "skipped {n} manifest{s} that no kustomization lists:",
     SkipReason.UNBUILT: "cannot fully render {n} folder{s} without the skipped parts:",
     SkipReason.COMPOSE: "skipped {n} Compose file{s}:",
-    SkipReason.HELMFILE: "{n} helmfile{s} not read; pipe helmfile template into {program} - instead:",
+    SkipReason.HELMFILE: (
+        "{n} helmfile{s} not read; pipe helmfile template into {program} - instead:"
+    ),
 }
 
 

@@ -61,7 +61,12 @@ class Syntax(NamedTuple):
         """
         parsed = self._parse(arguments, {variable(FROM): environment.get(variable(FROM), "")})
         request = read_request(
-            self.program, arguments, parsed, environment, probed=probed, allows_skipping=skips
+            self.program,
+            arguments,
+            parsed,
+            environment,
+            probed=probed,
+            allows_skipping=allows_skipping,
         )
         for target in leaves(request.root):
             for note in target.notes:

@@ -274,7 +274,7 @@ class Deadlines:
         self.end = end
         self._tree = tree
         # Sorted so that the next deadline is last. With equal deadlines, members pass before their
-        # group, because their skip may save it.
+        # group, because skipping them may save it.
         self._pending = [node for node in tree.nodes() if node.deadline is not None]
         self._pending.reverse()
         self._pending.sort(key=_deadline, reverse=True)

@@ -160,7 +160,7 @@ class Scheme:
     proves: what "ready" means.
     not_proves: completes the sentence "It does not prove ...".
     cost: what an attempt costs the server.
-    minimum interval: the shortest delay after an attempt that reached the server, in seconds. The
+    min_interval: the shortest delay after an attempt that reached the server, in seconds. The
     higher the
         `cost`, the longer it is.
     port: the default port. Without one, a target must have a port. With 0, a driver finds the

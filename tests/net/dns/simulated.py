@@ -135,8 +135,8 @@ def wait(
 
 
 class Cache:
-    """A DNS cache that can store one negative answer. `style` selects how it rounds the negative answer's remaining
-    lifetime. `phase` shifts the moments at which its clock ticks."""
+    """A DNS cache that can store one negative answer. `style` selects how it rounds the negative
+    answer's remaining lifetime. `phase` shifts the moments at which its clock ticks."""
 
     def __init__(
         self, style: str, ttl: int, phase: float, authority: Callable[[float], bool]

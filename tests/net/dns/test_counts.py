@@ -156,8 +156,8 @@ def test_an_external_name_is_found_while_other_negative_answers_are_cached(
 def test_no_query_is_sent_while_all_negative_answers_are_cached(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """While DNS caches contain negative answers for all names, new queries are useless. The verdict says how
-    long the gate should wait."""
+    """While DNS caches contain negative answers for all names, new queries are useless. The verdict
+    says how long the gate should wait."""
     clock = Clock(monkeypatch)
     ends: dict[str, float] = {}
 
@@ -179,8 +179,8 @@ def test_no_query_is_sent_while_all_negative_answers_are_cached(
 def test_several_candidates_with_cached_negative_answers(
     monkeypatch: pytest.MonkeyPatch, name: str
 ) -> None:
-    """If the negative answers of several names are cached, the resolver retries each name when its negative answer is
-    about to expire."""
+    """If the negative answers of several names are cached, the resolver retries each name when its
+    negative answer is about to expire."""
     for suffix in ("shop.svc.cluster.local", "svc.cluster.local"):
         if (name, suffix) in (
             ("db", "svc.cluster.local"),

@@ -449,7 +449,7 @@ def test_a_loop_of_aliases_ends() -> None:
     ("ttl", "minimum", "expected"), [(30, 5, 5), (5, 30, 5), (0, 30, 0), (2**31, 30, 0)]
 )
 def test_the_lifetime_of_a_negative_answer(ttl: int, minimum: int, expected: int) -> None:
-    """A negative answer lasts as long as the smaller of the SOA's TTL and MINIMUM (RFC 2308 section 5).
+    """The negative TTL is the smaller of the SOA's TTL and MINIMUM (RFC 2308 section 5).
 
     A TTL of 2^31 means 0.
     """

@@ -56,10 +56,10 @@ def test_no_query_is_sent_while_a_negative_answer_is_cached(
     appears: float,
     draw: float,
 ) -> None:
-    """After three queries, the resolver knows that the negative answer comes from a cache. It sends the next
-    queries in the last two seconds of the negative answer, and finds the name within 150 ms after
-    the negative answer
-    ends. The negative answer's age and the cache's way of rounding do not matter."""
+    """After three queries, the resolver knows that the negative answer comes from a cache. It sends
+    the next queries in the last two seconds of the negative answer, and finds the name within 150
+    ms after the negative answer ends. The negative answer's age and the cache's way of rounding do
+    not matter."""
     clock = Clock(monkeypatch)
     cache = Cache(style, ttl, phase, lambda now: now >= 1000 + appears)
     if age:
@@ -181,8 +181,8 @@ def test_a_constant_lifetime_is_not_a_cache(monkeypatch: pytest.MonkeyPatch, ttl
 def test_negative_answers_with_a_short_or_unknown_lifetime_are_ignored(
     monkeypatch: pytest.MonkeyPatch, ttl: int | None
 ) -> None:
-    """If a negative answer lasts at most two seconds, or has no SOA record, the resolver follows its normal
-    schedule. Negative answers from dnsmasq never have an SOA record."""
+    """If a negative answer lasts at most two seconds, or has no SOA record, the resolver follows
+    its normal schedule. Negative answers from dnsmasq never have an SOA record."""
     clock = Clock(monkeypatch)
     zone = Zone(clock, lambda name, _, now: found(name) if now >= 1001 else negative_answer(ttl))
     result = poll(clock, zone, 10)
@@ -197,8 +197,9 @@ def test_negative_answers_with_a_short_or_unknown_lifetime_are_ignored(
 def test_a_negative_answer_that_ends_during_the_first_queries(
     monkeypatch: pytest.MonkeyPatch, style: str, ttl: int, phase: float, left: float, draw: float
 ) -> None:
-    """The cached negative answer may expire while the resolver is still finding out whether there is a
-    cache. The resolver then finds the name within 350 ms after the next negative answer ends."""
+    """The cached negative answer may expire while the resolver is still finding out whether there
+    is a cache. The resolver then finds the name within 350 ms after the next negative answer
+    ends."""
     clock = Clock(monkeypatch)
     cache = Cache(style, ttl, phase, lambda now: now >= 1006)
     cache.fill(clock.now - ttl + min(left, ttl))
@@ -235,7 +236,8 @@ def test_an_answer_ends_the_negative_answer(monkeypatch: pytest.MonkeyPatch) -> 
 
 @pytest.mark.parametrize("style", Cache.STYLES)
 def test_two_targets_with_the_same_name_share_what_they_learn(style: str) -> None:
-    """If two targets have the same name, the resolver receives each negative answer twice, a moment apart.
+    """If two targets have the same name, the resolver receives each negative answer twice, a moment
+    apart.
 
     It still recognises the cache.
     """

@@ -24,8 +24,8 @@ APPEARS = 1010.0
 def test_a_name_counts_only_when_no_replica_denies_it(
     monkeypatch: pytest.MonkeyPatch, replicas: int, seed: int
 ) -> None:
-    """Somebody has asked one replica before the gate started, so its negative answer ends first. The name
-    is found within a second after the last negative answer has ended, and not before."""
+    """Somebody has asked one replica before the gate started, so its negative answer ends first.
+    The name is found within a second after the last negative answer has ended, and not before."""
     clock = Clock(monkeypatch)
     caches = [Cache("down", 30, 0.0, lambda now: now >= APPEARS) for _ in range(replicas)]
     caches[0].fill(clock.now - 12)

@@ -340,7 +340,7 @@ def test_threads_share_a_look_up(
 
 @pytest.mark.slow
 def test_threads_share_the_end_of_a_cached_negative_answer(monkeypatch: pytest.MonkeyPatch) -> None:
-    """If two threads wait until a cached negative answer expires, only one of them then sends a query."""
+    """If two threads wait until a cached negative answer expires, only one sends a query."""
     servers = Slow(simulated.negative_answer(30))
     _note_waiting_threads(monkeypatch, servers)
     resolver = pod()
@@ -563,7 +563,8 @@ def test_a_closed_port(names: ScriptedDNS) -> None:
 @pytest.mark.slow
 def test_the_pace_of_queries_on_a_real_clock(names: ScriptedDNS) -> None:
     """If a name does not exist, the resolver waits longer before its second and third queries, to
-    see whether the negative answer's lifetime counts down. Any two queries are at least 25 ms apart."""
+    see whether the negative answer's lifetime counts down. Any two queries are at least 25 ms
+    apart."""
     resolver = pod(names, search=())
     until = time.monotonic() + 1.6
     while time.monotonic() < until:

@@ -252,8 +252,8 @@ def test_an_authoritative_server_is_not_a_cache(enter: Enter, kind: type[Authori
 
 
 def test_two_replicas_of_coredns(enter: Enter) -> None:
-    """Two CoreDNS processes share an address, and their negative answers end at different times. When a
-    gate opens, its application can resolve the name through either of them."""
+    """Two CoreDNS processes share an address, and their negative answers end at different times.
+    When a gate opens, its application can resolve the name through either of them."""
     names = [f"db-{number}.example" for number in range(12)]
     stale = enter(CoreDNS(negative_ttl=2 * TTL, cache=30))
     option = "#server={}:{}#type=A".format(*stale.address)

@@ -58,7 +58,7 @@ class Answer(NamedTuple):
     authority: tuple[Record, ...]
 
     def negative_ttl(self) -> int | None:
-        """Return how many seconds a negative answer may be cached, or None if there is no SOA record.
+        """Return the TTL of a negative answer in seconds, or None if there is no SOA record.
 
         This is the smaller of the SOA record's TTL and its MINIMUM field (RFC 2308 section 5).
         """

@@ -1,4 +1,4 @@
-"""Find out when a cached negative answer expires, so that no query is sent in vain (RFC 2308 section 5).
+"""Find out when a cached negative answer expires, to save queries (RFC 2308 section 5).
 
 A negative answer is a reply which says that a name or a record does not exist. Its SOA record
 contains the remaining lifetime in whole seconds. Three queries within about a second show whether

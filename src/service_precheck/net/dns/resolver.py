@@ -382,7 +382,7 @@ class _Poll:
     def _look_up_type(
         self, candidate: Candidate, rtype: int, negative_answers: NegativeAnswers, limit: float
     ) -> Found | None:
-        """Return a candidate's values of one type. If it has none, add the reply to `negative_answers`."""
+        """Return a candidate's values of one type. Without any, add to `negative_answers`."""
         early = self.memory.last_query + QUERY_SPACING_SECONDS - clock.monotonic()
         if early > 0:
             clock.sleep(early)

@@ -138,7 +138,7 @@ class ManifestFiles:
     def broken(
         self, path: Path, error: OSError | InvalidYaml, source: str = ""
     ) -> SkippedInput | BrokenFile:
-        """Return the skipped input for an error. With markup next to the error, the file is a template."""
+        """Return why a file is skipped. With markup next to the error, the file is a template."""
         name = self.name(path)
         if isinstance(error, BeyondBoundary):
             return SkippedInput(SkipReason.OUTSIDE, name)

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
-from service_precheck.command_line import NON_BLOCKING_VERBS
+from service_precheck.command_line import NON_BLOCKING_SUBCOMMANDS
 
 from .script import Command, Context
 from .tools import DEPENDENCY_KINDS, FILE_TESTS, UNKNOWN_TOOL, WAIT_FOR_KIND, Role, Tool, tool_named
@@ -195,7 +195,7 @@ def waits_of(command: Command) -> list[Wait]:
             program = "k8s-wait-for"
         case ["getent", database, *_] if "hosts" not in database:
             return []
-        case ["precheck", verb, *_] if verb in NON_BLOCKING_VERBS:
+        case ["precheck", verb, *_] if verb in NON_BLOCKING_SUBCOMMANDS:
             return []
     tool = tool_named(program)
     if tool is None:
@@ -250,7 +250,9 @@ def is_waiting(command: Command) -> bool:
     tool = tool_named(command.program)
     if tool is None or not tool.retries:
         return False
-    return command.program != "precheck" or NON_BLOCKING_VERBS.isdisjoint(command.arguments[:1])
+    return command.program != "precheck" or NON_BLOCKING_SUBCOMMANDS.isdisjoint(
+        command.arguments[:1]
+    )
 
 
 def waits_in_variables(variables: Mapping[str, str]) -> Iterator[Wait]:

@@ -78,7 +78,7 @@ def parse_all(
 
 
 def _read_with_skips(argument: str, environment: Mapping[str, str], *, probed: bool) -> Node:
-    """Like `_read_argument`, but let `#on-timeout=start` skip the values of variables."""
+    """Like `_read_argument`, but skip a target with `#on-timeout=start` and a bad variable."""
     read = partial(_read_argument, probed=probed)
     try:
         return read(argument, environment)

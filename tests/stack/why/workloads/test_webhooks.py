@@ -103,7 +103,7 @@ def test_other_workloads(version: str, kind: str) -> None:
     ],
 )
 def test_a_server_that_is_ready(message: str, kind: str, objects: list[str]) -> None:
-    """The error decides. Only a negative answer is the fault of the template."""
+    """The error decides. Only a refusal is the fault of the template."""
     snapshot = rejected(message)
     start_server(snapshot, 600)
     assert cause_in(snapshot) == (kind, objects)

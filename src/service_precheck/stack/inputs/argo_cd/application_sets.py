@@ -20,7 +20,7 @@ from .templates import NotGenerated, Templates, merged
 def generated_applications(
     owner: Document, checkouts: Checkouts, files: ManifestFiles, helm: Helm
 ) -> Content:
-    """Return the Applications of an ApplicationSet, and a skipped input for each unread generator."""
+    """Return the Applications of an ApplicationSet, and the generators that we skip."""
     templates = Templates(owner, helm)
     generators = Generators(owner, checkouts, files, templates)
     spec = part(owner.manifest, "spec")

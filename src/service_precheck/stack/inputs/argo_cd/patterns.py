@@ -18,7 +18,7 @@ _BRACES = re.compile(r"\{([^{}]*)\}")
 def tree(
     top: Path, files: ManifestFiles, skipped_inputs: SkippedInputs
 ) -> Iterator[tuple[PurePosixPath, list[str]]]:
-    """Yield `.` and each folder below a top, with its files. `skipped_inputs` gets unreadable folders."""
+    """Yield `.` and each folder below a top, with its files. Record the unreadable folders."""
     queue = [PurePosixPath()]
     for folder in queue:
         try:

@@ -45,7 +45,7 @@ Prepared = Layer | ChartRequest | Content
 
 
 class ApplicationSources:
-    """The sources of one Application: those that are `prepared`, and the `skipped_inputs` for the rest."""
+    """The sources of one Application: those that are `prepared`, and those that we skip."""
 
     def __init__(self, application: Document, checkouts: Checkouts, layers: Layers) -> None:
         self._checkouts = checkouts
@@ -70,7 +70,8 @@ class ApplicationSources:
         spec = self.application.read(ApplicationSpec, ["spec"], schema_errors)
         for schema_error in schema_errors:
             if schema_error.is_lost and schema_error.path.startswith("spec.source"):
-                problem = f"{self.application}: the field {schema_error.path} is not {schema_error.expected}"
+                path, expected = schema_error.path, schema_error.expected
+                problem = f"{self.application}: the field {path} is not {expected}"
                 self.skipped_inputs.add(
                     BrokenFile.at(self.application.source, problem, "correct it")
                 )

@@ -30,7 +30,7 @@ class Tolerance(IntEnum):
 def files_of(
     layer: Layer, folder: PurePath, tolerance: Tolerance, outer: SkippedInputs
 ) -> Iterator[tuple[PurePath, bytes]]:
-    """Yield the paths and contents for a layer. `outer` has the skipped inputs of the layer around it."""
+    """Yield the paths and contents for a layer. `outer` is what the outer layer skipped."""
     skipped_inputs = skipped_inputs_in_reach(layer, outer)
     # kustomize rejects an empty kustomization, unless it has a name.
     fields = {"metadata": {"name": "layer"}} | _tolerant(layer, tolerance, skipped_inputs)
@@ -53,7 +53,7 @@ def files_of(
 
 
 def skipped_inputs_in_reach(layer: Layer, outer: SkippedInputs) -> SkippedInputs:
-    """Return the skipped inputs that a layer's patches may refer to, given those of the layer around it."""
+    """Return the skipped inputs that a layer's patches may refer to, given the outer ones."""
     return outer if layer.is_component else layer.raw.skipped_inputs
 
 

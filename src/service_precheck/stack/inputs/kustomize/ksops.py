@@ -25,7 +25,7 @@ def is_ksops(plugin: Json) -> bool:
 
 
 def add_encrypted_files(plugin: Json, layer: Layer, paths: PathFinder) -> None:
-    """Add the plugin's files to a layer's resources. Record a skipped input for its other output."""
+    """Add the plugin's files to a layer's resources. Record its other output as skipped."""
     if plugin.get("secretFrom"):
         layer.raw.skipped_inputs.add(SkippedInput(SkipReason.PLUGIN, layer.source, "secretFrom"))
     for entry in listed(plugin.get("files")):

@@ -84,7 +84,7 @@ class Document:
     def read(
         self, wanted: type[Value], path: Sequence[str], schema_errors: list[SchemaError]
     ) -> Value:
-        """Return the field at a path as a type, or an empty value. `schema_errors` gets wrong fields."""
+        """Return the field at a path as a type, or an empty value. Record its schema errors."""
         value: object = self.manifest
         for depth, name in enumerate(path):
             if not isinstance(value, dict):

@@ -36,7 +36,7 @@ class Object:
     expected_from, is_complete: see `Document`.
     overlay: the outermost folder whose kustomization file includes it, or None.
     overlay_paths: the files and folders that this kustomization includes.
-    schema errors: its fields of the wrong type. The object has defaults in their place.
+    schema_errors: its fields of the wrong type. The object has defaults in their place.
     """
 
     def __init__(self, document: Document) -> None:

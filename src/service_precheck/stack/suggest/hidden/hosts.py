@@ -108,7 +108,7 @@ def _check(target: str, address: HiddenAddress) -> TargetCheck | None:
 
 
 def _through_flux(target: str, address: HiddenAddress) -> TargetCheck | None:
-    """Let Flux complete a variable. A bad value in the target itself would have no skip."""
+    """Let Flux complete a variable. A bad value in the target itself would stop the gate."""
     container = address.container
     owners = owner_chain(container.workload, container.stack)
     if not any(isinstance(owner, Release) and owner.spec.post_build for owner in owners):

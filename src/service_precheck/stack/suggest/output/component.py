@@ -95,7 +95,7 @@ def _agreed_patches(plans: Plans, image: str) -> dict[PatchKey, str]:
 
 
 def _by_overlay(patch_targets: dict[Object, Gates]) -> list[dict[Object, Gates]]:
-    """Split patch targets by their overlay, which may set their namespace only after our patches."""
+    """Split patch targets by their overlay, which may set their namespace after our patches."""
     groups = defaultdict[Path | None, dict[Object, Gates]](dict)
     for patch_target, gates in patch_targets.items():
         groups[patch_target.overlay][patch_target] = gates

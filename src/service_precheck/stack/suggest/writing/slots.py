@@ -81,7 +81,7 @@ class Slot:
 
 
 def find_slots(plans: Plans, image: str, earlier: list[tuple[Path, str]]) -> list[Slot]:
-    """Return a slot for each patch target with a gate, and for the file and key of each old patch."""
+    """Return a slot for each patch target with a gate, and for each old patch."""
     slots = {place: Slot(*place) for place in earlier}
     wanted = set(earlier)
     for stack in plans:

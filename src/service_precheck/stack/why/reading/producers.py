@@ -77,7 +77,7 @@ class Producers:
         return None
 
     def gitops_objects(self, resource: Named) -> Iterator[GitOpsObject]:
-        """Yield the GitOps object of an object. For a HelmRelease, also yield the one with its values."""
+        """Yield what applies an object. For a HelmRelease, also yield what applies its values."""
         found = self.get(self.gitops_object_of(resource))
         if not isinstance(found, GitOpsObject):
             return

@@ -122,7 +122,7 @@ class Requests:
         return not any(reply.error for reply in replies)
 
     def include(self, namespace: str) -> None:
-        """Request the objects of a namespace that a GitOps object names, even beyond MAX_NAMESPACES."""
+        """Request a namespace that a GitOps object names, even beyond MAX_NAMESPACES."""
         if is_namespace(namespace):
             self._namespaces.setdefault(namespace, _basics(namespace))
             self.can_read(namespace)

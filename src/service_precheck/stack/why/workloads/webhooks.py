@@ -46,7 +46,7 @@ class FailedCall:
 
 
 def failed_call(message: str, time: float) -> FailedCall | None:
-    """Return the call in a message of the API server, or None. A negative answer is not a failed call."""
+    """Return the call in a message of the API server, or None. A refusal is not a failed call."""
     found = _FAILED_CALL.search(message)
     if not found or "denied the request" in message:
         return None

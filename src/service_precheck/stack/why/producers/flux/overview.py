@@ -104,7 +104,7 @@ class Flux:
         return [Step(Subject(absent), words, Subject(release)) for release in suspects]
 
     def suspects(self, namespace: str, gitops_object: Reference | None) -> list[Release]:
-        """Return the blocked releases that may contain what a workload of the GitOps object lacks."""
+        """Return the blocked releases that may contain what one of its workloads lacks."""
         blocked = self._blocked_in(namespace)
         own = self._cluster.producers.get(gitops_object)
         if not isinstance(own, Release) or not self._is_checking(own):
