@@ -1,7 +1,7 @@
 # The site's navigation. `make site` fails if it lacks a page.
 nav:
-  - Get started: README.md
-  - Guides:
+  - Getting started: README.md
+  - Platforms:
       - Kubernetes: guides/kubernetes.md
       - Flux: guides/flux.md
       - Helm with Flux: guides/helm.md
@@ -10,28 +10,29 @@ nav:
       - Your own image: guides/own-image.md
       - CI: guides/ci.md
       - pytest: guides/pytest.md
+  - How-to guides:
+      - Generate init containers: guides/suggest.md
+      - Replace a wait script: guides/wait-scripts.md
+      - Wait for migrations: guides/migrations.md
+      - Configure the init container: guides/pods.md
+      - Authenticate with AWS IAM: guides/aws.md
+      - Lint your manifests: guides/lint.md
+  - Monitoring:
+      - Python applications: guides/monitor.md
       - Django: guides/django.md
       - FastAPI: guides/fastapi.md
-  - Write gates:
-      - Generate the gates: guides/suggest.md
-      - Replace a wait loop: guides/wait-scripts.md
-      - Wait for migrations: guides/migrations.md
-      - Configure the container: guides/pods.md
-      - Log in with AWS: guides/aws.md
-      - Check your manifests: guides/lint.md
-  - Find a fault:
-      - A stack is not up: guides/why.md
+      - Sidecar: guides/sidecar.md
+      - Track calls to dependencies: guides/calls.md
+  - Troubleshooting:
+      - A workload is not ready: guides/why.md
       - A gate keeps waiting: guides/troubleshooting.md
-  - Keep watching:
-      - In Python: guides/monitor.md
-      - With a sidecar: guides/sidecar.md
-      - Track your calls: guides/calls.md
+      - reference/causes.md
+  - Supported services: schemes
   - Reference:
       - reference/targets.md
       - reference/annotation.md
       - reference/migrations.md
       - reference/commands.md
-      - reference/causes.md
       - reference/output.md
       - reference/why.md
       - reference/lint.md
@@ -44,10 +45,10 @@ nav:
       - reference/action.md
       - reference/image.md
       - reference/stability.md
-  - Schemes: schemes
-  - Explanations:
-      - explanations/waiting.md
-      - explanations/benchmarks.md
+  - Comparison:
       - explanations/alternatives.md
+      - explanations/benchmarks.md
+  - Design:
+      - explanations/waiting.md
       - explanations/architecture.md
-      - Decisions: decisions
+      - Decision records: decisions
