@@ -18,11 +18,19 @@ from tools import docs_tables
 from tools.docs_tables import table
 
 from . import store
-from .competitors import DEBIAN, GATE, HEALTH_CHECK, NSLOOKUP, WAIT4X
+from .competitors import DEBIAN, GATE, HEALTH_CHECK, NSLOOKUP, WAIT4X, WAIT_FOR_IT
 from .repositories.score import Count
 from .results import Row, number
 
 # Each table maps the keys of its rows to their labels.
+DELAYS = {
+    "lateness/port/2": "delay after a port opens",
+    "lateness/name/2": "delay after a DNS name appears",
+}
+COSTS = {
+    "cpu/port": "CPU time to check a port",
+    "size/default": "compressed size",
+}
 STACKS = {
     "mysql/time": "MySQL: all pods Ready",
     "mysql/restarts": "MySQL: restarts",
@@ -40,13 +48,13 @@ AIRFLOW = {
 LATENESS = {
     "lateness/port/2": "port, after 2-8 s",
     "slow-start/port": "port, after 10-110 s",
-    "slow-start/page": "page, after 10-110 s",
+    "slow-start/page": "HTTP endpoint, after 10-110 s",
     "slow-start/postgresql": "PostgreSQL, after 10-110 s",
     "slow-start/mysql": "MySQL, after 10-110 s",
     "slow-start/service": "Kubernetes Service, after 10-110 s",
-    "services-lateness/redis": "Redis, after seconds",
-    "lateness/name/2": "name, after 2-8 s",
-    "lateness/name/60": "name, after 1-5 min",
+    "services-lateness/redis": "Redis, after a few seconds",
+    "lateness/name/2": "DNS name, after 2-8 s",
+    "lateness/name/60": "DNS name, after 1-5 min",
     "lateness/port/60": "port, after 1-5 min",
     "many/1000/late": "last of 1,000 ports",
 }
@@ -61,22 +69,16 @@ MEMORY = {
 CPU = {
     "cpu/port": "checking a port",
     "services-cpu/postgresql-tls": "PostgreSQL login over TLS",
-    "limit/10": "elapsed time, limited to `100m`",
-    "slow-start-cpu/port": "per minute: port",
-    "slow-start-cpu/page": "per minute: page",
-    "slow-start-cpu/postgresql": "per minute: PostgreSQL",
-    "slow-start-cpu/mysql": "per minute: MySQL",
-    "many/closed": "waiting 10 s: 100 ports",
+    "limit/10": "elapsed time of a check with a CPU limit of `100m`",
+    "slow-start-cpu/port": "waiting a minute for a port",
+    "slow-start-cpu/page": "waiting a minute for an HTTP endpoint",
+    "slow-start-cpu/postgresql": "waiting a minute for PostgreSQL",
+    "slow-start-cpu/mysql": "waiting a minute for MySQL",
+    "many/closed": "waiting 10 s for 100 ports",
 }
-EDGES = {
-    "edges/development": "used in development",
-    "edges/first_try": "unseen, first try",
-    "edges/held_out": "the same, after fixes",
-}
-REPOSITORIES = {
-    "repositories/first_try": "unseen, first try",
-    "repositories/organisations": "the same, after fixes",
-}
+# Only the first try counts: later fixes came from the same stacks and repositories.
+EDGES = {"edges/first_try": "public stacks"}
+REPOSITORIES = {"repositories/first_try": "six organisations"}
 SUGGESTED = {
     "suggest/mysql/restarts": "MySQL",
     "suggest/hdfs/restarts": "HDFS",
@@ -129,6 +131,8 @@ def content(mark: str, docs: Path) -> str:
     samples = Samples()
     if name == "machine":
         return machine(samples)
+    if name == "summary":
+        return f"\n{summary(samples)}\n"
     return f"\n{TABLES[name](samples)}\n{samples.runs()}\n"
 
 
@@ -160,6 +164,22 @@ def compared(
         unit = "" if row.unit in label.split() else f" ({row.unit})"
         lines.append((label + unit, *(cells.get(name, "") for name in shown)))
     return table(("", GATE, *(name or "another way" for name in competitors)), lines)
+
+
+def summary(samples: Samples) -> str:
+    """Return the short comparison with wait4x and a shell loop for the front pages."""
+    lines = []
+    for state, label in (("unusable", "wrongly ready"), ("usable", "wrongly not ready")):
+        rows = samples.below(f"verdicts/{state}/")
+        totals = (sum(row.figure(name) for row in rows) for name in (GATE, WAIT4X, "usual command"))
+        cells = best_in_bold(map(number, totals))
+        lines.append((f"{label}, of {len(rows)} {state} servers", *cells))
+    for labels, figure in ((DELAYS, "mean"), (COSTS, "median")):
+        for label, row in samples.labelled(labels):
+            shell = next(name for name in (WAIT_FOR_IT, NSLOOKUP, "busybox") if name in row.samples)
+            figures = (number(row.figure(name, figure)) for name in (GATE, WAIT4X, shell))
+            lines.append((f"{label} ({row.unit})", *best_in_bold(figures)))
+    return table(("lower is better", GATE, WAIT4X, "shell loop"), lines)
 
 
 def verdicts(samples: Samples) -> str:
@@ -244,16 +264,16 @@ def healthy(samples: Samples) -> str:
     return table(("healthy case", "time with `major` (%)", "dependencies blamed", "alerts"), lines)
 
 
-def monitor_goals(samples: Samples) -> str:
-    """Return the monitor's totals next to their goals."""
+def monitor_totals(samples: Samples) -> str:
+    """Return the monitor's totals over all outages and healthy cases."""
     lines = []
     for row in samples.below("monitor-goal/"):
         measured = f"{round(row.figure('monitor'), 1):g}"
         if "control" in row.samples:
             ours, control = sorted(row.samples["monitor"]), row.figure("control")
             measured += f" ({ours[0]:.1f} to {ours[-1]:.1f}; control: {control:.1f})"
-        lines.append((row.label, measured, number(row.goals[0].limit)))
-    return table(("", "measured", "goal: at most"), lines)
+        lines.append((row.label, measured))
+    return table(("", "monitor"), lines)
 
 
 def servers(samples: Samples) -> str:
@@ -273,7 +293,7 @@ def edges(samples: Samples) -> str:
         (label, *(f"{row.figure(part) / row.figure(whole):.0%}" for part, whole in shares))
         for label, row in samples.labelled(EDGES)
     )
-    return table(("public stacks", "dependencies found", "edges right"), lines)
+    return table(("", "dependencies found", "reported dependencies that are right"), lines)
 
 
 def repositories(samples: Samples) -> str:
@@ -289,7 +309,7 @@ def repositories(samples: Samples) -> str:
         (label, *(number(row.figure(count)) for count in columns))
         for label, row in samples.labelled(REPOSITORIES)
     )
-    return table(("organisations' repositories", *columns.values()), lines)
+    return table(("", *columns.values()), lines)
 
 
 def suggested(samples: Samples) -> str:
@@ -344,7 +364,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "published": published_port,
     "memory": partial(compared, MEMORY, (WAIT4X, "")),
     "cpu": partial(compared, CPU, (WAIT4X, "")),
-    "goals": monitor_goals,
+    "monitor": monitor_totals,
     "outages": outages,
     "healthy": healthy,
     "servers": servers,

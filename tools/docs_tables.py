@@ -100,7 +100,7 @@ def main(
     """Fill the tables of all pages. With `--check`, only return 1 if a page is outdated."""
     check = "--check" in arguments
     outdated = []
-    for page in sorted(docs.rglob("*.md")):
+    for page in (*docs.parent.glob("README.md"), *sorted(docs.rglob("*.md"))):
         text = page.read_text()
         filled = MARKS.sub(
             lambda found: f"<!-- {found[1]} -->\n{content(found[1], docs)}<!-- end -->", text

@@ -73,7 +73,7 @@ def test_lateness_shows_means(tmp_path: Path) -> None:
     )
     assert TABLES["lateness"](samples).splitlines()[2:] == [
         "| port, after 10-110 s (ms) | 4 | **3** | 9 (loop) |",
-        "| page, after 10-110 s (ms) | **2** | 3 |  |",
+        "| HTTP endpoint, after 10-110 s (ms) | **2** | 3 |  |",
     ]
     assert "2026-01-02 (`abc`)" in samples.runs()
 
@@ -123,3 +123,11 @@ def test_the_page_matches_the_samples() -> None:
     assert shown == {
         name: docs_tables.content(f"bench:{name}", DOCS) for name in (*TABLES, "machine")
     }
+
+
+@pytest.mark.parametrize(
+    "page", [DOCS.parent / "README.md", DOCS / "README.md"], ids=["readme", "site"]
+)
+def test_the_front_pages_match_the_samples(page: Path) -> None:
+    """The comparison on the first screen comes from the stored samples."""
+    assert docs_tables.content("bench:summary", DOCS) in page.read_text()

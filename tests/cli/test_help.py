@@ -64,5 +64,5 @@ def test_an_unknown_topic(topic: str, advice: str, capsys: Capture) -> None:
 def test_a_waiting_command_comes_first() -> None:
     """The overview and the README begin with a valid command that waits."""
     for text in (OVERVIEW, (SOURCE.parent / "README.md").read_text()):
-        (line,) = [line for line in text.splitlines()[:4] if " -- " in line]
+        (line,) = [line for line in text.splitlines()[:6] if " -- " in line]
         assert understand(shlex.split(line)[1:], {}).command == ("my-app",)

@@ -34,7 +34,7 @@ def test_first_success() -> None:
     """The gate on the first page waits for the server, and then runs its command."""
     port = str(free_port())
     page = (DOCS / "README.md").read_text().replace("8000", port)
-    _, (_, *arguments), (_, *server) = commands(page)
+    (_, *arguments), (_, *server) = commands(page.partition("## Try it")[2])[:2]
     with Gate(*arguments) as gate:
         gate.wait_output("[refused]")
         with Gate(*server, command=[sys.executable]):
