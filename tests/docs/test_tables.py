@@ -136,7 +136,7 @@ def test_subcommands_are_on_the_page_and_in_the_help() -> None:
     help_text = run("--help", command=CLI).stdout.partition("subcommands:")[2]
     listed = [
         subcommand.removeprefix("precheck ")
-        for subcommand in first_column(DOCS / "reference/commands.md", "verbs")
+        for subcommand in first_column(DOCS / "reference/commands.md", "subcommands")
     ]
     assert listed == list(SUBCOMMANDS)
     assert re.findall(r"^  ([a-z]+) ", help_text, re.MULTILINE) == list(SUBCOMMANDS)
