@@ -8,21 +8,21 @@ inputs:
   targets:
     description: The targets to wait for, one per line.
   timeout:
-    description: Give up waiting after this long.
+    description: Fail if the targets are not ready after this time.
     default: 5m
   lint:
     description: The files and folders to lint, one per line.
   namespace:
     description: For lint, the namespace of objects that do not name one.
   charts:
-    description: For lint, a folder with the Helm charts that the repository lacks.
+    description: For lint, a folder with Helm charts that are not in the repository.
   download:
-    description: For lint, write true to download charts and remote resources. Use it only for trusted commits.
+    description: For lint, set to true to download Helm charts and kustomize's remote resources. Do this only for commits that you trust.
     default: "false"
   sarif-file:
-    description: For lint, also write the findings to this file, for code scanning.
+    description: For lint, also write the findings to this SARIF file, for GitHub code scanning.
   full:
-    description: Write true to install the extras sql and aws, as in the image full.
+    description: Set to true to also install the extras sql and aws, which SQLAlchemy targets and IAM authentication need.
     default: "false"
 
 # Inputs reach the scripts only as environment variables, so they cannot become commands.
