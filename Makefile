@@ -120,7 +120,7 @@ names: .venv/package.stamp ## set REPOSITORY and IMAGE everywhere (see RELEASING
 	@$(BIN)/python -m tools.names "$(REPOSITORY)" "$(IMAGE)"
 
 .PHONY: release-dry-run
-release-dry-run: dist/image.stamp dist/package.stamp ## build all files in dist, and rehearse their release
+release-dry-run: dist/image.stamp dist/package.stamp ## build all files in dist, and test the release without publishing
 	@$(BIN)/python -m tools.servers image
 	$(BIN)/python -m image.release dry-run
 

@@ -11,7 +11,7 @@ body:
     id: ready
     attributes:
       label: When is it ready for your application?
-      description: For example, when it accepts a login, or when a queue exists.
+      description: For example, when your application can log in, or when a queue exists.
     validations:
       required: true
   - type: textarea
