@@ -1,6 +1,6 @@
 ---
 # A pod that meets the Pod Security level "restricted". The gate reads its targets from a ConfigMap. The
-# targets include a group and a page that needs a token. The tests run the gate with the same memory limit.
+# targets include a group and an HTTP endpoint that needs a token. The tests use the same memory limit.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -17,7 +17,7 @@ kind: Deployment
 metadata:
   name: shop
 spec:
-  # Set the time limit here, not in the gate. Kubernetes then reports the problem and restarts nothing.
+  # Set the timeout here, not in the gate. Kubernetes then reports a stuck rollout, and restarts nothing.
   progressDeadlineSeconds: 1200
   selector:
     matchLabels: {app: shop}

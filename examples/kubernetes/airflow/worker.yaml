@@ -46,7 +46,7 @@ spec:
           envFrom:
             - secretRef: {name: airflow}
           volumeMounts: [{name: migrations, mountPath: /migrations}]
-        # The monitor reports what the worker has lost. Keep it last.
+        # The monitor reports outages of the worker's dependencies. It must be the last init container.
         - name: monitor
           image: service-precheck
           imagePullPolicy: IfNotPresent
@@ -56,7 +56,7 @@ spec:
             - "env(AIRFLOW__DATABASE__SQL_ALCHEMY_CONN)#name=database#role=primary"
             - "env(AIRFLOW__CELERY__BROKER_URL)#name=queue"
             - "http://api-server.namespace.svc:8080/api/v2/version#name=api-server"
-            # The worker's own server for logs, which tasks cannot block. The pod is Ready while it listens.
+            # The worker's log server, which tasks cannot block. The pod is Ready while this port is open.
             - "127.0.0.1:8793#name=worker#interval=2s#on-lost=leave"
           envFrom:
             - secretRef: {name: airflow}

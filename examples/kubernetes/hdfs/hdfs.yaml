@@ -63,8 +63,8 @@ spec:
       automountServiceAccountToken: false
       securityContext: {runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}
       initContainers:
-        # Each journal node copies missing edits from the others. The limit lets it restart
-        # while another one has no name.
+        # Each journal node copies missing edits from the others. With the timeout, it can still
+        # restart while the name of another journal node does not resolve.
         - name: precheck
           image: service-precheck
           imagePullPolicy: IfNotPresent

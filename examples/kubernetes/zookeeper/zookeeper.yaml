@@ -64,8 +64,8 @@ spec:
     spec:
       securityContext: {runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}
       initContainers:
-        # A server exits if it cannot resolve its own name. The limit lets it restart while
-        # another server has no node, and therefore no name.
+        # A server exits if it cannot resolve its own name. With the timeout, it can still restart
+        # while another server's pod is unscheduled, and therefore has no DNS record.
         - name: precheck
           image: service-precheck
           imagePullPolicy: IfNotPresent
