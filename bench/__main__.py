@@ -32,7 +32,7 @@ from . import (
     slow_start,
     verdicts,
 )
-from .competitors import ALL, WAIT4X, Field, checkers
+from .competitors import ALL, WAIT4X, InstalledPrograms, checkers
 from .launch import Failed
 from .results import Row
 from .session import Session, parser
@@ -93,11 +93,11 @@ def main() -> int:
         return 2
     session = Session("local", options, is_trial=bool(options.competitor))
     chosen = session.chosen(measures)
-    with Field(options.competitor or ALL, options.wait4x) as field:
-        if field.missing:
-            session.failures |= field.missing
+    with InstalledPrograms(options.competitor or ALL, options.wait4x) as installed:
+        if installed.missing:
+            session.failures |= installed.missing
             return session.finish()
-        session.versions = field.versions()
+        session.versions = installed.versions()
         together = [name for name in chosen if name in TOGETHER]
         all_set_up = threading.Barrier(max(1, len(together)))
 
@@ -108,7 +108,7 @@ def main() -> int:
         def measure(name: str) -> None:
             try:
                 session.measure(
-                    name, TITLES[name], lambda: measures[name](field, quick=options.quick)
+                    name, TITLES[name], lambda: measures[name](installed, quick=options.quick)
                 )
             finally:
                 # If it failed early, the other measures must not wait for it.
@@ -118,7 +118,7 @@ def main() -> int:
         for name in chosen:
             if name in ALONE:
                 measure(name)
-        field.set_up = set_up
+        installed.set_up = set_up
         with concurrent.futures.ThreadPoolExecutor(max(1, len(together))) as pool:
             list(pool.map(measure, together))
     return session.finish()

@@ -30,7 +30,7 @@ GATE = "service-precheck"
 WAIT4X, DEBIAN = "wait4x", "wait4x (Debian)"
 NSLOOKUP, GETADDRINFO, WAIT_FOR_IT = "nslookup loop", "getaddrinfo loop", "wait-for-it"
 BLACKBOX, HEALTH_CHECK = "blackbox_exporter", "django-health-check"
-NAME, PORT, PAGE = "name", "port", "page"
+NAME, PORT, HTTP = "name", "port", "page"
 # The kind of the programs that watch ports. The first argument of their command is the port of
 # their own pages.
 WATCH = "watch"
@@ -64,7 +64,7 @@ class Competitor:
     command: Callable[..., list[str] | None]
 
 
-class Field:
+class InstalledPrograms:
     """The programs that are available on this machine, by name, and why the others are missing.
 
     `wait4x` is the path of the full build of wait4x, if there is one.
@@ -210,7 +210,7 @@ def _ours(name: str, version: str, program: str) -> Competitor:
 
 def _wait4x(name: str, program: str) -> Competitor:
     available = checkers(program)
-    words = {NAME: ["dns", "A"], PORT: ["tcp"], PAGE: ["http"]}
+    words = {NAME: ["dns", "A"], PORT: ["tcp"], HTTP: ["http"]}
 
     def command(kind: str, target: str, *others: str) -> list[str] | None:
         checker = words.get(kind, [kind])

@@ -12,10 +12,20 @@ from tests.helpers.limits import Cgroup
 from tests.helpers.tls import Authority
 from tests.helpers.webservers import Nginx
 
-from .competitors import DEBIAN, GATE, NAME, NSLOOKUP, PAGE, PORT, WAIT4X, WAIT_FOR_IT, Field
+from .competitors import (
+    DEBIAN,
+    GATE,
+    HTTP,
+    NAME,
+    NSLOOKUP,
+    PORT,
+    WAIT4X,
+    WAIT_FOR_IT,
+    InstalledPrograms,
+)
 from .launch import BASELINE, Launcher
+from .pod import HOST, Pod, Ports, simulated_pod
 from .results import MEBI, MILLI, Goal, Row
-from .scene import HOST, Pod, Ports, pod
 
 SYSTEM_ROOTS = Path("/etc/ssl/certs")
 BUNDLE = "ca-certificates.crt"
@@ -28,19 +38,19 @@ Words = list[str]
 Case = tuple[dict[str, Words], dict[str, dict[str, str]]]
 
 
-def cost(field: Field, *, quick: bool) -> Iterator[Row]:
+def cost(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Measure the CPU time and peak memory of each program, for each kind of target."""
     rounds = 9 if quick else 41
-    with cases(field) as (scene, found):
+    with cases(installed) as (pod, found):
         # Even a program that needs no memory seems to use this much, because it inherits the peak
         # of the process that starts it.
-        baseline = scene.launcher.run(BASELINE).peak * MEBI
+        baseline = pod.launcher.run(BASELINE).peak * MEBI
         note = (
             f"The measuring process itself uses {baseline:.1f} MiB. A value near that is only an "
             "upper limit."
         )
         for key, (title, (competitors, env)) in found.items():
-            cpu, peak = measured(scene.launcher, competitors, env, rounds)
+            cpu, peak = measured(pod.launcher, competitors, env, rounds)
             yield Row(
                 f"cpu/{key}", f"CPU time to check {title}", "ms", cpu, *CPU_GOALS.get(key, ())
             )
@@ -68,8 +78,8 @@ def measured(
     for name, words in competitors.items():
         launcher.run(words, env=env.get(name))
     for turn in range(rounds):
-        for place in range(len(names)):
-            name = names[(turn + place) % len(names)]
+        for index in range(len(names)):
+            name = names[(turn + index) % len(names)]
             run = launcher.run(competitors[name], env=env.get(name))
             cpu[name].append(run.cpu * MILLI)
             peak[name].append(run.peak * MEBI)
@@ -78,44 +88,44 @@ def measured(
 
 @contextlib.contextmanager
 def cases(
-    field: Field,
+    installed: InstalledPrograms,
 ) -> Iterator[tuple[Pod, dict[str, tuple[str, Case]]]]:
     """Start a ready target of each kind. Yield the title and the command lines."""
     with contextlib.ExitStack() as stack:
-        scene = stack.enter_context(pod())
-        ports = stack.enter_context(Ports(scene.netns, 1))
+        pod = stack.enter_context(simulated_pod())
+        ports = stack.enter_context(Ports(pod.netns, 1))
         ports.open(0)
-        scene.publish(READY_NAME)
+        pod.publish(READY_NAME)
         authority = stack.enter_context(Authority())
         nginx = stack.enter_context(
             Nginx(
                 "location = /healthz { return 200 ok; }",
                 certificate=authority.issue(HOST),
                 host=HOST,
-                place=scene.netns,
+                place=pod.netns,
             )
         )
         roots = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="bench-roots-")))
-        page, secure = f"{nginx.url}/healthz", f"{nginx.https_url}/healthz"
-        pages = (GATE, WAIT4X, DEBIAN)
+        plain, secure = f"{nginx.url}/healthz", f"{nginx.https_url}/healthz"
+        common = (GATE, WAIT4X, DEBIAN)
 
         def words(kind: str, target: str, *names: str) -> dict[str, Words]:
-            return {name: command(target) for name, command in field.of(kind, *names).items()}
+            return {name: command(target) for name, command in installed.of(kind, *names).items()}
 
-        named = words(NAME, READY_NAME, *pages, NSLOOKUP)
-        ported = words(PORT, ports.address(0), *pages, WAIT_FOR_IT)
-        public = words(PAGE, secure, *pages)
+        named = words(NAME, READY_NAME, *common, NSLOOKUP)
+        ported = words(PORT, ports.address(0), *common, WAIT_FOR_IT)
+        public = words(HTTP, secure, *common)
         found: dict[str, tuple[str, Case]] = {
             "name": ("a name", (named, {})),
             "port": ("a port", (ported, {})),
-            "page": ("a page", (words(PAGE, page, *pages), {})),
+            "page": ("a page", (words(HTTP, plain, *common), {})),
         }
         if SYSTEM_ROOTS.joinpath(BUNDLE).exists():
             found["https-roots"] = (
                 "a page over TLS with public CAs",
                 (public, public_roots(roots, authority)),
             )
-        yield scene, found
+        yield pod, found
 
 
 def public_roots(folder: Path, authority: Authority) -> dict[str, dict[str, str]]:
@@ -138,16 +148,16 @@ def public_roots(folder: Path, authority: Authority) -> dict[str, dict[str, str]
     return {GATE: ours, WAIT4X: theirs, DEBIAN: theirs}
 
 
-def limits(field: Field, *, quick: bool) -> Iterator[Row]:
+def limits(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Measure how long programs take to find an open port and exit, with a CPU limit of 100m."""
-    competitors = field.of(PORT, GATE, WAIT4X, WAIT_FOR_IT)
+    competitors = installed.of(PORT, GATE, WAIT4X, WAIT_FOR_IT)
     times: dict[str, list[float]] = {name: [] for name in competitors}
-    with pod() as scene, Ports(scene.netns, 1) as ports:
+    with simulated_pod() as pod, Ports(pod.netns, 1) as ports:
         ports.open(0)
         for name, command in list(competitors.items()) * (3 if quick else 9):
             # Start each program in a new control group. In a shared group, the CPU time of one
             # program would count towards the limit of the next.
             with Cgroup(cpu=0.1) as group:
-                run = scene.launcher.run(command(ports.address(0)), groups=group.folders)
+                run = pod.launcher.run(command(ports.address(0)), groups=group.folders)
             times[name].append((run.ended - run.began) * MILLI)
     yield Row("limit/10", "time from start to exit, with 10% of a CPU", "ms", times)

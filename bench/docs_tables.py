@@ -200,19 +200,19 @@ def inside(samples: Samples) -> str:
 
 def migrations(samples: Samples) -> str:
     """Return the early starts and the blocked pods of all rounds, and the steps that had any."""
-    ways: list[str] = []
+    variants: list[str] = []
     lines = []
     for kind, label in (("early", "early starts"), ("blocked", "blocked pods")):
         rows = samples.below(f"migrations/{kind}/")
-        ways = list(rows[0].samples)
+        variants = list(rows[0].samples)
         releases = sum(len(row.samples[GATE]) for row in rows)
-        counts = [[sum(row.samples[way]) for way in ways] for row in rows]
+        counts = [[sum(row.samples[variant]) for variant in variants] for row in rows]
         totals = map(sum, zip(*counts, strict=True))
         lines.append((f"*{label}, of {releases}*", *best_in_bold(map(number, totals))))
         for row, in_step in zip(rows, counts, strict=True):
             if any(in_step):
                 lines.append((row.key.rpartition("/")[2], *map(number, in_step)))
-    return table(("", *ways), lines)
+    return table(("", *variants), lines)
 
 
 def outages(samples: Samples) -> str:
@@ -294,12 +294,16 @@ def repositories(samples: Samples) -> str:
 
 def suggested(samples: Samples) -> str:
     """Return the fewest and the most restarts of a start, with each kind of gate."""
-    ways = "none", "hand-written", "suggested"
+    variants = "none", "hand-written", "suggested"
     lines = (
-        (label, str(len(row.samples["none"])), *(spread(row.samples[way]) for way in ways))
+        (
+            label,
+            str(len(row.samples["none"])),
+            *(spread(row.samples[variant]) for variant in variants),
+        )
         for label, row in samples.labelled(SUGGESTED)
     )
-    return table(("restarts in one start", "starts", "no gates", *ways[1:]), lines)
+    return table(("restarts in one start", "starts", "no gates", *variants[1:]), lines)
 
 
 def operator(samples: Samples) -> str:

@@ -18,11 +18,11 @@ from .competitors import (
     PORT,
     WAIT4X,
     WAIT_FOR_IT,
-    Field,
+    InstalledPrograms,
 )
 from .launch import Failed, Launcher, Run
+from .pod import Ports, simulated_pod
 from .results import MILLI, Goal, Row
-from .scene import Ports, pod
 
 NAMED = (GATE, WAIT4X, NSLOOKUP, GETADDRINFO)
 PORTED = (GATE, WAIT4X, WAIT_FOR_IT)
@@ -34,10 +34,10 @@ STAGGER_SECONDS = 2.0
 Steps = list[tuple[float, Callable[[], None]]]
 
 
-def play(steps: Steps) -> None:
+def run_steps(steps: Steps) -> None:
     """Run each step at its time, which is a number of seconds from now."""
     origin = time.monotonic()
-    queue = [(at, place, step) for place, (at, step) in enumerate(steps)]
+    queue = [(at, index, step) for index, (at, step) in enumerate(steps)]
     heapq.heapify(queue)
     while queue:
         at, _, step = heapq.heappop(queue)
@@ -59,37 +59,37 @@ class Moment:
         return all(self.at - run.began > 0.9 * self.after for run in self.runs.values())
 
 
-def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
+def lateness(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Measure how long programs take to exit after a name or port is ready, for waits of 2 s to 5
     minutes."""
     draw = random.Random()
     short = [draw.uniform(2, 8) for _ in range(10 if quick else 40)]
     middle = [] if quick else [draw.uniform(8, 60) for _ in range(16)]
     long = [] if quick else [draw.uniform(60, 299) for _ in range(6)]
-    kinds = {NAME: field.of(NAME, *NAMED), PORT: field.of(PORT, *PORTED)}
+    kinds = {NAME: installed.of(NAME, *NAMED), PORT: installed.of(PORT, *PORTED)}
     found: dict[str, list[Moment]] = {NAME: [], PORT: []}
     with contextlib.ExitStack() as stack:
-        scene = stack.enter_context(pod())
+        pod = stack.enter_context(simulated_pod())
         count = len(short) + len(middle) + len(long)
-        ports = stack.enter_context(Ports(scene.netns, count))
+        ports = stack.enter_context(Ports(pod.netns, count))
         steps: Steps = []
         # The launcher notices no exit while it starts programs, so few programs must start at once.
-        for place, after in enumerate([*long, *middle, *short]):
-            begins = STAGGER_SECONDS * place + draw.uniform(0, 0.2)
-            name = f"db-{place}.db.shop"
+        for index, after in enumerate([*long, *middle, *short]):
+            begins = STAGGER_SECONDS * index + draw.uniform(0, 0.2)
+            name = f"db-{index}.db.shop"
             for kind, target, up in (
-                (NAME, name, lambda name=name: scene.publish(name)),
-                (PORT, ports.address(place), lambda place=place: ports.open(place)),
+                (NAME, name, lambda name=name: pod.publish(name)),
+                (PORT, ports.address(index), lambda index=index: ports.open(index)),
             ):
                 moment = Moment(after)
                 found[kind].append(moment)
-                steps += _moment(scene.launcher, kinds[kind], target, moment, begins, up, draw)
-        field.set_up()
-        play(steps)
+                steps += _moment(pod.launcher, kinds[kind], target, moment, begins, up, draw)
+        installed.set_up()
+        run_steps(steps)
         for moments in found.values():
             for moment in moments:
                 for run in moment.runs.values():
-                    scene.launcher.good(run)
+                    pod.launcher.good(run)
     # A port is ready only after a connection has stayed open for 100 ms.
     goals_of = {
         NAME: (Goal(0.15, WAIT4X), 1000.0),
@@ -143,7 +143,7 @@ def _moment(
     return [(begins, begin), (begins + moment.after, rise)]
 
 
-def queries(field: Field, *, quick: bool) -> Iterator[Row]:
+def queries(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Count the DNS queries and connections of programs whose target never becomes ready."""
     seconds = 30 if quick else 300
     goals = [Goal(0.85, NSLOOKUP), Goal(0.22, GETADDRINFO)]
@@ -152,37 +152,37 @@ def queries(field: Field, *, quick: bool) -> Iterator[Row]:
     connected: dict[str, list[float]] = {}
     spent: dict[str, list[float]] = {}
     with contextlib.ExitStack() as stack:
-        scenes = {
-            competitor: stack.enter_context(pod())
+        pods = {
+            competitor: stack.enter_context(simulated_pod())
             for competitor in dict.fromkeys((*NAMED, *PORTED))
-            if field.of(NAME, competitor) or field.of(PORT, competitor)
+            if installed.of(NAME, competitor) or installed.of(PORT, competitor)
         }
-        field.set_up()
+        installed.set_up()
         waiting = []
-        for competitor, scene in scenes.items():
-            ports = stack.enter_context(Ports(scene.netns, COPIES))
+        for competitor, pod in pods.items():
+            ports = stack.enter_context(Ports(pod.netns, COPIES))
             on_names = [
-                scene.launcher.start(command(name))
-                for command in field.of(NAME, competitor).values()
+                pod.launcher.start(command(name))
+                for command in installed.of(NAME, competitor).values()
                 for name in names.values()
             ]
             on_ports = [
-                scene.launcher.start(command(ports.address(index)))
-                for command in field.of(PORT, competitor).values()
+                pod.launcher.start(command(ports.address(index)))
+                for command in installed.of(PORT, competitor).values()
                 for index in range(COPIES)
             ]
-            waiting.append((competitor, scene, on_names, on_ports))
+            waiting.append((competitor, pod, on_names, on_ports))
         time.sleep(seconds)
-        for competitor, scene, on_names, on_ports in waiting:
+        for competitor, pod, on_names, on_ports in waiting:
             for run in on_names + on_ports:
                 if run.status is not None:
-                    raise Failed(f"{' '.join(run.argv)} ended: {scene.launcher.tail()}")
+                    raise Failed(f"{' '.join(run.argv)} ended: {pod.launcher.tail()}")
             if on_names:
                 for text, name in names.items():
-                    asked[text][competitor] = [float(scene.queries(name))]
+                    asked[text][competitor] = [float(pod.queries(name))]
             if on_ports:
                 connected[competitor] = [connections(on_ports[0].pid) / COPIES]
-                spent[competitor] = [scene.launcher.stop(run).cpu * MILLI for run in on_ports]
+                spent[competitor] = [pod.launcher.stop(run).cpu * MILLI for run in on_ports]
     period = f"{seconds / 60:g} min" if seconds >= 60 else f"{seconds} s"
     for text, counts in asked.items():
         yield Row(

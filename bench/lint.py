@@ -13,7 +13,7 @@ import yaml
 
 from tests.stack.builders import large_stack
 
-from .competitors import Field
+from .competitors import InstalledPrograms
 from .launch import Failed
 from .results import Goal, Row
 
@@ -25,7 +25,7 @@ COMMANDS = {
 }
 
 
-def lint(_field: Field, *, quick: bool) -> Iterator[Row]:
+def lint(_installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Yield the times for 1,000 and 5,000 workloads, from the start of a process to its exit."""
     for count in (1000, 5000):
         samples: dict[str, list[float]] = {name: [] for name in COMMANDS}

@@ -7,20 +7,20 @@ import random
 import time
 from collections.abc import Iterator
 
-from .competitors import GATE, PORT, WAIT4X, Field
-from .lateness import Steps, play
+from .competitors import GATE, PORT, WAIT4X, InstalledPrograms
+from .lateness import Steps, run_steps
 from .launch import Run
+from .pod import Pod, Ports, simulated_pod
 from .results import MEBI, MILLI, Goal, Row
-from .scene import Pod, Ports, pod
 
 FIRST_OPENING_SECONDS, LAST_OPENING_SECONDS = 1.0, 4.0
 
 
-def many(field: Field, *, quick: bool) -> Iterator[Row]:
+def many(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Measure programs that wait for many ports, which open one after another."""
     rounds = 1 if quick else 5
-    competitors = field.of(PORT, GATE, WAIT4X)
-    yield closed(field, quick=quick)
+    competitors = installed.of(PORT, GATE, WAIT4X)
+    yield closed(installed, quick=quick)
     for count in (100, 1000):
         late: dict[str, list[float]] = {competitor: [] for competitor in competitors}
         after: dict[str, list[float]] = {competitor: [] for competitor in competitors}
@@ -29,9 +29,9 @@ def many(field: Field, *, quick: bool) -> Iterator[Row]:
         for turn in range(rounds):
             times = opening_times(count, turn, rounds)
             for competitor, command in competitors.items():
-                with pod() as scene, Ports(scene.netns, count) as ports:
+                with simulated_pod() as pod, Ports(pod.netns, count) as ports:
                     targets = [ports.address(index) for index in range(count)]
-                    up, seen, run = _run_round(scene, ports, command(*targets), times)
+                    up, seen, run = _run_round(pod, ports, command(*targets), times)
                     late[competitor].append((run.ended - up) * MILLI)
                     after[competitor].append((run.ended - seen) * MILLI)
                     cpu[competitor].append(run.cpu * MILLI)
@@ -56,30 +56,30 @@ def opening_times(count: int, turn: int, rounds: int) -> list[float]:
     return [*sorted(random.uniform(FIRST_OPENING_SECONDS, last) for _ in range(count - 1)), last]
 
 
-def closed(field: Field, *, quick: bool) -> Row:
+def closed(installed: InstalledPrograms, *, quick: bool) -> Row:
     """Measure the CPU time to wait for ports that never open.
 
     All programs wait at the same time.
     """
     rounds, seconds, count = 1 if quick else 5, 10, 100
-    competitors = field.of(PORT, GATE, WAIT4X)
+    competitors = installed.of(PORT, GATE, WAIT4X)
     spent: dict[str, list[float]] = {competitor: [] for competitor in competitors}
-    with pod() as scene, Ports(scene.netns, count) as ports:
+    with simulated_pod() as pod, Ports(pod.netns, count) as ports:
         targets = [ports.address(index) for index in range(count)]
         for _ in range(rounds):
             runs = {
-                competitor: scene.launcher.start(command(*targets))
+                competitor: pod.launcher.start(command(*targets))
                 for competitor, command in competitors.items()
             }
             time.sleep(seconds)
             for competitor, run in runs.items():
-                spent[competitor].append(scene.launcher.stop(run).cpu * MILLI)
+                spent[competitor].append(pod.launcher.stop(run).cpu * MILLI)
     title = f"CPU time to wait for {count} closed ports for {seconds} s"
     return Row("many/closed", title, "ms", spent)
 
 
 def _run_round(
-    scene: Pod, ports: Ports, words: list[str], times: list[float]
+    pod: Pod, ports: Ports, words: list[str], times: list[float]
 ) -> tuple[float, float, Run]:
     """Run the command line `words`, and open each port after its time.
 
@@ -91,9 +91,9 @@ def _run_round(
     def up(index: int) -> None:
         last[0] = ports.open(index)
 
-    run = scene.launcher.start(words)
+    run = pod.launcher.start(words)
     steps: Steps = [(at, functools.partial(up, index)) for index, at in enumerate(times)]
-    play(steps)
-    seen = ports.looked_at(len(times) - 1)
-    scene.launcher.good(run, 300)
+    run_steps(steps)
+    seen = ports.first_connection(len(times) - 1)
+    pod.launcher.good(run, 300)
     return last[0], seen, run

@@ -20,10 +20,10 @@ from compileall import compile_dir
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from bench.competitors import BLACKBOX, GATE, HEALTH_CHECK, PACKAGE, WATCH, Field
+from bench.competitors import BLACKBOX, GATE, HEALTH_CHECK, PACKAGE, WATCH, InstalledPrograms
 from bench.launch import Failed, Launcher, Run
+from bench.pod import HOST, SILENT, Ports
 from bench.results import MILLI, Goal, Row
-from bench.scene import HOST, SILENT, Ports
 from bench.services import PASSWORD, SCRAM
 from tests.helpers.netns import NetworkNamespace, Pod
 from tests.helpers.ports import free_port
@@ -95,7 +95,7 @@ class Program:
 class Scene:
     """All programs, by name, and the servers that they watch."""
 
-    def __init__(self, field: Field, stack: contextlib.ExitStack) -> None:
+    def __init__(self, installed: InstalledPrograms, stack: contextlib.ExitStack) -> None:
         self.netns = stack.enter_context(NetworkNamespace(HOST, SILENT))
         self.ports = stack.enter_context(Ports(self.netns, MANY))
         self.silent = stack.enter_context(Ports(self.netns, 1, SILENT))
@@ -110,13 +110,13 @@ class Scene:
         self.redis = stack.enter_context(Redis(inside=(self.netns,)))
         # The processes of an application find each other in its pod's /dev/shm.
         self._launcher = stack.enter_context(Launcher(self.netns, stack.enter_context(Pod())))
-        commands = field.of(WATCH, GATE, BLACKBOX)
+        commands = installed.of(WATCH, GATE, BLACKBOX)
         self.few = {name: self._watch(name, commands[name], FEW) for name in commands}
         self.many = {name: self._watch(name, commands[name], MANY) for name in commands}
         # Like pip, compile our package before it runs. Otherwise, this would count as memory of the
         # application.
         compile_dir(ROOT / "src", quiet=1)
-        packages = field.of(PACKAGE, HEALTH_CHECK)
+        packages = installed.of(PACKAGE, HEALTH_CHECK)
         self.apps = {GATE: self._application(GATE, ROOT / "src")}
         for name, package in packages.items():
             self.apps[name] = self._application(name, *package())
@@ -189,10 +189,10 @@ class Scene:
         return found
 
 
-def monitor(field: Field, *, quick: bool) -> Iterator[Row]:  # noqa: ARG001 it always takes two minutes
+def monitor(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:  # noqa: ARG001 it always takes two minutes
     """Measure programs that watch ports, and applications that watch their own servers."""
     with contextlib.ExitStack() as stack:
-        scene = Scene(field, stack)
+        scene = Scene(installed, stack)
         scene.netns.inside(scene.wait)
         # The first probes follow each other more quickly than later ones.
         time.sleep(INTERVAL_SECONDS)

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from tests.docker.engine import running_engine
 from tools.servers import chroot
 
-from .competitors import GATE, PORT, WAIT4X, WAIT_FOR_IT, Field
+from .competitors import GATE, PORT, WAIT4X, WAIT_FOR_IT, InstalledPrograms
 from .launch import Failed, Launcher
 from .results import Goal, Row
 
@@ -32,9 +32,9 @@ class Network:
         return ["nsenter", "--net", f"--target={self.pid}", "--"]
 
 
-def measure(field: Field, *, quick: bool) -> Iterator[Row]:
+def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Count how often each program reports the port as ready. Then check it with a server."""
-    programs = field.of(PORT, *LIMITS)
+    programs = installed.of(PORT, *LIMITS)
     commands = {name: [*command(ADDRESS), LIMITS[name]] for name, command in programs.items()}
     wrong: dict[str, list[float]] = {name: [] for name in commands}
     with running_engine() as engine, Launcher(Network(engine.init)) as launcher:

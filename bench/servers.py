@@ -10,7 +10,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from bench.competitors import Field
+from bench.competitors import InstalledPrograms
 from bench.results import Goal, Row
 from tests.monitor.servers import SERVERS, Server
 
@@ -43,7 +43,7 @@ def passed_steps(name: str) -> int:
     return passed
 
 
-def measure(_field: Field, *, quick: bool) -> Iterator[Row]:
+def measure(_installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Yield a row for each server. A sample is 1 if a start has not passed that step."""
     for name in SERVERS:
         starts = [passed_steps(name) for _ in range(QUICK_STARTS if quick else STARTS)]

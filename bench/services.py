@@ -28,7 +28,7 @@ from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 from tests.protocols.stack import Stack
 
-from .competitors import GATE, WAIT4X, Field
+from .competitors import GATE, WAIT4X, InstalledPrograms
 from .cost import measured
 from .launch import Failed, Launcher
 from .results import MEBI, MILLI, Goal, Row
@@ -115,13 +115,13 @@ class Service:
         retries."""
         return PORT_CHECK.replace("PORT", str(port)) + self._no_retries.replace("PORT", str(port))
 
-    def words(self, field: Field, port: int) -> dict[str, list[str]]:
+    def words(self, installed: InstalledPrograms, port: int) -> dict[str, list[str]]:
         """Return the command line of each program."""
         checker, target = self._wait4x
         targets = {GATE: self._target, WAIT4X: target}
         found = {
             name: command(targets[name].replace("PORT", str(port)))
-            for name, command in field.of(checker, *targets).items()
+            for name, command in installed.of(checker, *targets).items()
         }
         found[DRIVER] = [sys.executable, "-I", "-c", self.script(port) + LOOP]
         return found
@@ -235,56 +235,58 @@ def tls_services(authority: Authority) -> dict[str, Service]:
     }
 
 
-def tls_cost(field: Field, *, quick: bool) -> Iterator[Row]:
+def tls_cost(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Measure the CPU time and peak memory of a login over TLS."""
     with Authority() as authority:
-        yield from _costs(field, tls_services(authority), TLS_GOAL, quick=quick)
-        yield from _unrivalled_costs(field, authority, rounds=5 if quick else 25)
+        yield from _costs(installed, tls_services(authority), TLS_GOAL, quick=quick)
+        yield from _gate_only_costs(installed, authority, rounds=5 if quick else 25)
 
 
-def _unrivalled_costs(field: Field, authority: Authority, rounds: int) -> Iterator[Row]:
+def _gate_only_costs(
+    installed: InstalledPrograms, authority: Authority, rounds: int
+) -> Iterator[Row]:
     """Measure the logins for which wait4x has no checker."""
     note = (
         "wait4x has no checker for NATS, MQTT and ClickHouse. In these rows, it logs in to MySQL."
     )
     mysql = tls_services(authority)["mysql-tls"]
-    with mysql.server as server, _unrivalled_targets(authority) as targets, Launcher() as launcher:
+    with mysql.server as server, _gate_only_targets(authority) as targets, Launcher() as launcher:
         mysql.prepare(server)
-        commands = mysql.words(field, server.port)
+        commands = mysql.words(installed, server.port)
         del commands[DRIVER]
         for name, target in targets.items():
             commands[GATE] = (
-                field.competitors[GATE].command("", f"{target}#ca={authority.file}") or []
+                installed.competitors[GATE].command("", f"{target}#ca={authority.file}") or []
             )
             yield from _rows(name, *measured(launcher, commands, {}, rounds), TLS_GOAL, note=note)
 
 
 @contextlib.contextmanager
-def _unrivalled_targets(authority: Authority) -> Iterator[dict[str, str]]:
+def _gate_only_targets(authority: Authority) -> Iterator[dict[str, str]]:
     certificate = authority.issue()
     with (
         tempfile.TemporaryDirectory() as folder,
         brokers.Nats(Path(folder), brokers.LOGIN, certificate=certificate) as nats,
         brokers.Mosquitto(Path(folder), certificate=certificate) as mqtt,
-        clickhouse.ClickHouse(Path(folder), certificate) as store,
+        clickhouse.ClickHouse(Path(folder), certificate) as database,
     ):
-        store.wait_until(store.works)
+        database.wait_until(database.works)
         yield {
             "nats-tls": f"nats://app:{brokers.PASSWORD}@{nats.wait_listening().place}",
             "mqtt-tls": f"mqtts://app:{brokers.PASSWORD}@{mqtt.wait_listening().place}",
-            "clickhouse-tls": f"clickhouse://app:{clickhouse.PASSWORD}@127.0.0.1:{store.https}#tls",
+            "clickhouse-tls": f"clickhouse://app:{clickhouse.PASSWORD}@127.0.0.1:{database.https}#tls",
         }
 
 
 def _costs(
-    field: Field, chosen: dict[str, Service], *cpu_goals: Goal, quick: bool
+    installed: InstalledPrograms, chosen: dict[str, Service], *cpu_goals: Goal, quick: bool
 ) -> Iterator[Row]:
     rounds = 5 if quick else 25
     with Launcher() as launcher:
         for name, service in chosen.items():
             with service.server as server:
                 service.prepare(server)
-                cpu, peak = measured(launcher, service.words(field, server.port), {}, rounds)
+                cpu, peak = measured(launcher, service.words(installed, server.port), {}, rounds)
             yield from _rows(name, cpu, peak, *cpu_goals)
 
 
@@ -332,7 +334,7 @@ class Watch:
         return self._seen
 
 
-def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
+def lateness(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Measure the time from the driver's first success to the exit of each program."""
     rounds = 2 if quick else 6
     draw = random.Random()
@@ -344,7 +346,7 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
                 service.stop(server)
                 runs = {
                     competitor: launcher.started(launcher.start(words))
-                    for competitor, words in service.words(field, server.port).items()
+                    for competitor, words in service.words(installed, server.port).items()
                 }
                 time.sleep(draw.uniform(2, 6))
                 watch = Watch(service.watching(server.port))
@@ -368,7 +370,7 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
         )
 
 
-def stack(field: Field, *, quick: bool) -> Iterator[Row]:
+def stack(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Measure the delay and the memory of one gate that waits for eight servers, started in random
     order."""
     rounds = 3 if quick else 20
@@ -376,7 +378,8 @@ def stack(field: Field, *, quick: bool) -> Iterator[Row]:
     peaks: list[float] = []
     with Stack() as servers, Launcher() as launcher, tempfile.TemporaryDirectory() as scratch:
         words = (
-            field.competitors[GATE].command("", f"--from={servers.targets(Path(scratch))}") or []
+            installed.competitors[GATE].command("", f"--from={servers.targets(Path(scratch))}")
+            or []
         )
         for _ in range(rounds):
             run = launcher.started(launcher.start(words))

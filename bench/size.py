@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from .competitors import GATE, PORT, ROOT, WAIT4X, Field, debian_package
+from .competitors import GATE, PORT, ROOT, WAIT4X, InstalledPrograms, debian_package
 from .launch import Failed
 from .results import Goal, Row
 
@@ -20,9 +20,11 @@ BUSYBOX = "busybox"
 MEGA = 1e6
 
 
-def size(field: Field, *, quick: bool) -> Iterator[Row]:  # noqa: ARG001 it takes only seconds
+def size(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:  # noqa: ARG001 it takes only seconds
     """Measure the images that `make image` built, wait4x, and a shell with `nc` and `nslookup`."""
-    programs = {name: Path(command("x:1")[0]) for name, command in field.of(PORT, WAIT4X).items()}
+    programs = {
+        name: Path(command("x:1")[0]) for name, command in installed.of(PORT, WAIT4X).items()
+    }
     programs[BUSYBOX] = debian_package("busybox-static")[0] / "bin/busybox"
     sizes = {GATE: [image_bytes(ROOT / "dist/image") / MEGA]}
     for name, program in programs.items():

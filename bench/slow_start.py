@@ -12,8 +12,8 @@ from statistics import mean, stdev
 
 from tests.helpers.pages import ScriptedHTTP, page
 
-from .competitors import GATE, PAGE, PORT, WAIT4X, Field
-from .lateness import Steps, play
+from .competitors import GATE, HTTP, PORT, WAIT4X, InstalledPrograms
+from .lateness import Steps, run_steps
 from .launch import Failed, Launcher, Run
 from .results import MILLI, Goal, Row
 from .services import Watch, services
@@ -21,7 +21,7 @@ from .services import Watch, services
 MIN_WAIT_SECONDS, MAX_WAIT_SECONDS = 10.0, 110.0
 # Servers start one after another, so that they do not compete for the CPU.
 STAGGER_SECONDS = 1.5
-TITLES = {PORT: "a port", PAGE: "a page", "postgresql": "PostgreSQL", "mysql": "MariaDB"}
+TITLES = {PORT: "a port", HTTP: "a page", "postgresql": "PostgreSQL", "mysql": "MariaDB"}
 HALF = Goal(0.5, WAIT4X, figure="mean")
 
 
@@ -58,7 +58,7 @@ def draw_waits(servers: int, each: int) -> list[list[float]]:
     """Return `each` random waits for each server. Together, they cover the range evenly."""
     count = servers * each
     width = (MAX_WAIT_SECONDS - MIN_WAIT_SECONDS) / count
-    waits = [MIN_WAIT_SECONDS + width * (place + random.random()) for place in range(count)]
+    waits = [MIN_WAIT_SECONDS + width * (index + random.random()) for index in range(count)]
     return [waits[first::servers] for first in range(servers)]
 
 
@@ -88,13 +88,13 @@ def rows(kind: str, title: str, starts: Sequence[Start]) -> Iterator[Row]:
     yield Row(f"slow-start-cpu/{kind}", title, "ms", cpu, Goal(4.0, WAIT4X), paired=False)
 
 
-def measure(field: Field, *, quick: bool) -> Iterator[Row]:
+def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Measure ports, pages, PostgreSQL and MariaDB, with four waits for each start of a server."""
     servers = 2 if quick else 16
     with contextlib.ExitStack() as stack:
         launcher = stack.enter_context(Launcher())
         starts = {
-            kind: [stack.enter_context(_stopped(field, kind)) for _ in range(servers)]
+            kind: [stack.enter_context(_stopped(installed, kind)) for _ in range(servers)]
             for kind in TITLES
         }
         steps: Steps = []
@@ -103,21 +103,21 @@ def measure(field: Field, *, quick: bool) -> Iterator[Row]:
             for start, waits in zip(of_kind, draw_waits(servers, 4), strict=True):
                 steps += start.steps(at, waits, lambda: launcher)
                 at += STAGGER_SECONDS
-        play(steps)
+        run_steps(steps)
         for kind, title in TITLES.items():
             yield from rows(kind, title, starts[kind])
 
 
 @contextlib.contextmanager
-def _stopped(field: Field, kind: str) -> Iterator[Start]:
+def _stopped(installed: InstalledPrograms, kind: str) -> Iterator[Start]:
     """Set up a server that refuses connections until its launch."""
-    if kind in (PORT, PAGE):
-        with ScriptedHTTP(opened=False) as pages:
-            pages.on("*", page(200))
-            target = pages.address if kind == PORT else f"{pages.url}/"
-            programs = field.of(kind, GATE, WAIT4X)
+    if kind in (PORT, HTTP):
+        with ScriptedHTTP(opened=False) as web:
+            web.on("*", page(200))
+            target = web.address if kind == PORT else f"{web.url}/"
+            programs = installed.of(kind, GATE, WAIT4X)
             commands = {name: command(target) for name, command in programs.items()}
-            yield Start(commands, partial(_open, pages))
+            yield Start(commands, partial(_open, web))
         return
     service = services()[kind]
     with service.server as server:
@@ -129,11 +129,11 @@ def _stopped(field: Field, kind: str) -> Iterator[Start]:
             service.launch(server)
             return watch.seen()
 
-        commands = service.words(field, server.port)
+        commands = service.words(installed, server.port)
         yield Start({name: commands[name] for name in (GATE, WAIT4X) if name in commands}, launch)
 
 
-def _open(pages: ScriptedHTTP) -> float:
+def _open(web: ScriptedHTTP) -> float:
     now = time.monotonic()
-    pages.open()
+    web.open()
     return now

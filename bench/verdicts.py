@@ -19,7 +19,7 @@ from tests.protocols.postgresql.pgbouncer import PgBouncer
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 
-from .competitors import GATE, PAGE, WAIT4X, Field
+from .competitors import GATE, HTTP, WAIT4X, InstalledPrograms
 from .launch import Failed, Launcher
 from .results import Row
 from .services import PASSWORD
@@ -164,7 +164,7 @@ def redis_states() -> Iterator[State]:
         yield State("Redis: loading", checks)
 
 
-def page_states() -> Iterator[State]:
+def http_states() -> Iterator[State]:
     """Yield the states of a web server. No program gets a text to look for."""
     for title, reply in (
         ("healthy", "return 200 shop"),
@@ -179,19 +179,21 @@ def page_states() -> Iterator[State]:
             yield State(f"nginx: {title}", checks, is_usable=title == "healthy")
 
 
-def verdicts(field: Field, *, quick: bool) -> Iterator[Row]:
+def verdicts(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Yield a row for each state, with 1 for each program whose verdict is wrong."""
-    services = (postgresql_states, mysql_states, redis_states, page_states)
+    services = (postgresql_states, mysql_states, redis_states, http_states)
     with Launcher() as launcher:
-        for states in (page_states,) if quick else services:
+        for states in (http_states,) if quick else services:
             for state in states():
-                yield judged(state, field, launcher)
+                yield judged(state, installed, launcher)
 
 
-def judged(state: State, field: Field, launcher: Launcher) -> Row:
+def judged(state: State, installed: InstalledPrograms, launcher: Launcher) -> Row:
     """Run all programs at the same time. Raise `Failed` if the state is not as intended."""
     confirm(state)
-    runs = {name: launcher.start(words) for name, words in commands(state.checks, field).items()}
+    runs = {
+        name: launcher.start(words) for name, words in commands(state.checks, installed).items()
+    }
     wrong = {}
     for name, run in runs.items():
         if launcher.ended(run).status not in STATUSES.get(name, range(126)):
@@ -202,14 +204,14 @@ def judged(state: State, field: Field, launcher: Launcher) -> Row:
     return Row(f"verdicts/{kind}/{state.title}", state.title, "wrong verdicts", wrong)
 
 
-def commands(checks: Checks, field: Field) -> dict[str, list[str]]:
+def commands(checks: Checks, installed: InstalledPrograms) -> dict[str, list[str]]:
     """Return the command line of each program."""
     limit = ["--timeout", f"{WAIT_SECONDS}s"]
     found = {}
-    for gate in field.of(PAGE, GATE).values():
+    for gate in installed.of(HTTP, GATE).values():
         found[GATE] = gate(*limit, checks.url + checks.options)
         found[PLAIN] = gate(*limit, checks.url)
-    for wait4x in field.of(PAGE, WAIT4X).values():
+    for wait4x in installed.of(HTTP, WAIT4X).values():
         found[WAIT4X] = [wait4x(checks.url)[0], *checks.wait4x.split(), *limit]
     found[USUAL] = ["timeout", str(WAIT_SECONDS), *shlex.split(checks.usual)]
     found[PORT_CHECK] = ["nc", "-z", HOST, str(checks.port)]

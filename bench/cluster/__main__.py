@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
-from bench.competitors import DEBIAN, GATE, Field
+from bench.competitors import DEBIAN, GATE, InstalledPrograms
 from bench.results import Row
 from bench.session import Session, parser
 from tools.cluster import __main__ as run
@@ -63,10 +63,12 @@ def main() -> int:
         )
         return 2
     session = Session("cluster", options)
-    with Field([GATE, DEBIAN]) as field:
-        session.versions = field.versions() | parts()
+    with InstalledPrograms([GATE, DEBIAN]) as installed:
+        session.versions = installed.versions() | parts()
         for name in session.chosen(measures):
-            session.measure(name, TITLES[name], partial(measures[name], field, quick=options.quick))
+            session.measure(
+                name, TITLES[name], partial(measures[name], installed, quick=options.quick)
+            )
     return session.finish()
 
 

@@ -1,7 +1,7 @@
-"""Runs Apache Airflow from `examples/kubernetes/airflow` in two ways: with our gates, and as its
-chart does.
+"""Runs Apache Airflow from `examples/kubernetes/airflow` in two variants: with our gates, and as
+its chart does.
 
-The ways differ only in their init containers. Each way has two acts:
+The variants differ only in their init containers. Each variant has two phases:
 
 1. We apply all objects at once, and wait until a worker has run a task.
 2. In a new namespace, we hold the migration back for longer than the chart waits.
@@ -20,19 +20,19 @@ from collections.abc import Callable, Iterator
 from datetime import datetime
 
 import tools.cluster.airflow
-from bench.competitors import GATE, Field
+from bench.competitors import GATE, InstalledPrograms
 from bench.launch import Failed
 from bench.results import MEBI, Goal, Row
 from tests.cluster.helpers import EXAMPLES, Cluster, Namespace
 from tools.cluster.settings import STATE
 
-from .account import account, quiet
+from .cpu_usage import quiet, read_counters
+from .environment import running_cluster
 from .gates import Sampler
 from .outcome import Figures
-from .place import running_cluster
 from .stories import new_namespace, wanted
+from .variants import Object, is_gate, pod_spec
 from .watch import Watch
-from .ways import Object, is_gate, pod_spec
 
 STORY = EXAMPLES / "airflow"
 CHART = "Airflow's chart"
@@ -60,29 +60,29 @@ FIGURES = {
 }
 
 
-def measure(_field: Field, *, quick: bool) -> Iterator[Row]:
-    """Run both ways on the same cluster. With `quick`, do not wait until the machine is quiet."""
+def measure(_installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
+    """Run both variants on the same cluster. With `quick`, do not wait for a quiet machine."""
     image = tools.cluster.airflow.image()
     outcomes: dict[str, Figures] = {GATE: {}, CHART: {}}
     with running_cluster() as cluster:
         cluster.load(image)
-        for way, outcome in outcomes.items():
+        for variant, outcome in outcomes.items():
             if not quick:
                 quiet()
-            spent = account()
-            with prepared(cluster, way) as (namespace, objects, watch):
+            spent = read_counters()
+            with prepared(cluster, variant) as (namespace, objects, watch):
                 start(namespace, objects, watch, outcome)
-            with prepared(cluster, way) as (namespace, objects, watch):
+            with prepared(cluster, variant) as (namespace, objects, watch):
                 slow_migration(namespace, objects, watch, outcome)
             outcome["others"] = spent.others()
-            print(f"  airflow, {way}: {outcome}", file=sys.stderr, flush=True)
+            print(f"  airflow, {variant}: {outcome}", file=sys.stderr, flush=True)
     yield from rows(outcomes)
 
 
 def rows(outcomes: dict[str, Figures]) -> Iterator[Row]:
     """Yield a row for each figure."""
     for key, (title, unit) in FIGURES.items():
-        samples = {way: [outcome[key]] for way, outcome in outcomes.items()}
+        samples = {variant: [outcome[key]] for variant, outcome in outcomes.items()}
         goals = [Goal(0, figure="max")] if key in ("restarts", "slow-restarts") else []
         yield Row(f"airflow/{key}", title, unit, samples, *goals)
 
@@ -124,9 +124,9 @@ def with_volume(cluster: Cluster) -> Iterator[Namespace]:
 
 
 @contextlib.contextmanager
-def prepared(cluster: Cluster, way: str) -> Iterator[tuple[Namespace, list[Object], Watch]]:
-    """Yield a new namespace with a volume for the database, the objects of a way, and a watch on
-    the pods."""
+def prepared(cluster: Cluster, variant: str) -> Iterator[tuple[Namespace, list[Object], Watch]]:
+    """Yield a new namespace with a volume for the database, the objects of a variant, and a watch
+    on the pods."""
     with (
         with_volume(cluster) as namespace,
         Watch(
@@ -139,7 +139,7 @@ def prepared(cluster: Cluster, way: str) -> Iterator[tuple[Namespace, list[Objec
         # The worker's long grace period would delay the end of the namespace.
         for resource in objects:
             (pod_spec(resource) or {}).pop("terminationGracePeriodSeconds", None)
-        yield namespace, objects if way == GATE else as_in_the_chart(objects), watch
+        yield namespace, objects if variant == GATE else as_in_the_chart(objects), watch
 
 
 def start(namespace: Namespace, objects: list[Object], watch: Watch, outcome: Figures) -> None:

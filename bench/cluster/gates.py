@@ -84,13 +84,13 @@ class Sampler:
             self.look()
 
 
-def folders(place: Path, prefix: str = "") -> list[Path]:
-    """Return the folders in `place` whose names start with `prefix`, or none if `place` is
+def folders(parent: Path, prefix: str = "") -> list[Path]:
+    """Return the folders in `parent` whose names start with `prefix`, or none if `parent` is
     missing."""
     try:
-        with os.scandir(place) as entries:
+        with os.scandir(parent) as entries:
             return [
-                place / entry.name
+                parent / entry.name
                 for entry in entries
                 if entry.name.startswith(prefix) and entry.is_dir()
             ]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 from pathlib import Path
 
-from bench.competitors import DEBIAN, PORT, Field
+from bench.competitors import DEBIAN, PORT, InstalledPrograms
 from bench.launch import Failed
 from tools.cluster import images
 
@@ -32,24 +32,24 @@ def loop() -> Path:
     return made
 
 
-def wait4x(field: Field) -> Path:
+def wait4x(installed: InstalledPrograms) -> Path:
     """Return an image that contains only Debian's wait4x and its shared libraries."""
-    return images.archive(WAIT4X, _wait4x_files(field), ["/wait4x"])
+    return images.archive(WAIT4X, _wait4x_files(installed), ["/wait4x"])
 
 
-def application(field: Field) -> Path:
+def application(installed: InstalledPrograms) -> Path:
     """Return an image with `echo`, wait4x and the folder `/precheck`."""
-    files = _wait4x_files(field) | {"bin/echo": (images.BUSYBOX.read_bytes(), 0o755)}
-    root = Path(field.image())
+    files = _wait4x_files(installed) | {"bin/echo": (images.BUSYBOX.read_bytes(), 0o755)}
+    root = Path(installed.image())
     for path in sorted(filter(Path.is_file, root.glob("precheck/**/*"))):
         files[str(path.relative_to(root))] = (path.read_bytes(), path.stat().st_mode)
     return images.archive(APPLICATION, files, ["/bin/echo"])
 
 
-def _wait4x_files(field: Field) -> dict[str, tuple[bytes, int]]:
-    if DEBIAN not in field.competitors:
-        raise Failed(f"wait4x is missing: {field.missing.get(DEBIAN)}")
-    return wait4x_files(Path(field.of(PORT)[DEBIAN]("x:1")[0]))
+def _wait4x_files(installed: InstalledPrograms) -> dict[str, tuple[bytes, int]]:
+    if DEBIAN not in installed.competitors:
+        raise Failed(f"wait4x is missing: {installed.missing.get(DEBIAN)}")
+    return wait4x_files(Path(installed.of(PORT)[DEBIAN]("x:1")[0]))
 
 
 def wait4x_files(program: Path) -> dict[str, tuple[bytes, int]]:

@@ -1,7 +1,7 @@
 """Early starts and blocked pods in five releases with migrations, for each way to wait.
 
-Flux releases the migrations example, as in `tests.cluster.migrations.story`. Each way replaces the
-init containers of the shop. The Job keeps its own gate, which waits for the database.
+Flux releases the migrations example, as in `tests.cluster.migrations.story`. Each variant replaces
+the init containers of the shop. The Job keeps its own gate, which waits for the database.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 
 import yaml
 
-from bench.competitors import GATE, WAIT4X, Field
+from bench.competitors import GATE, WAIT4X, InstalledPrograms
 from bench.results import Goal, Row
 from tests.cluster.helpers import IMAGES, Cluster, Namespace, Object
 from tests.cluster.migrations.deployers import FluxDeployer, repository
@@ -22,7 +22,7 @@ from tools.cluster.flux import Flux
 from tools.cluster.images import REGISTRY
 
 from . import images
-from .place import running_cluster
+from .environment import running_cluster
 
 # A gate whose target is ready opens within about a second.
 PATIENCE_SECONDS = 20
@@ -68,7 +68,7 @@ def with_wait4x(version: int) -> Files:
     return with_init_containers(version, gate)
 
 
-WAYS: dict[str, Callable[[int], Files]] = {
+VARIANTS: dict[str, Callable[[int], Files]] = {
     GATE: repository,
     "Job, fixed name": with_job,
     "Job, versioned name": with_versioned_job,
@@ -77,35 +77,37 @@ WAYS: dict[str, Callable[[int], Files]] = {
 }
 
 
-def measure(field: Field, *, quick: bool) -> Iterator[Row]:
+def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Yield two rows for each step. Each sample is the number of pods in one round: 0 or 1."""
-    runs: dict[str, list[Releases]] = {way: [] for way in WAYS}
+    runs: dict[str, list[Releases]] = {variant: [] for variant in VARIANTS}
     with running_cluster() as cluster, Flux(cluster.inside()) as flux:
         cluster.load(services.archive())
-        cluster.load(images.wait4x(field))
+        cluster.load(images.wait4x(installed))
         load_images(cluster)
         for _ in range(1 if quick else ROUNDS):
-            for way in WAYS:
-                runs[way].append(run_story(cluster, flux, way))
+            for variant in VARIANTS:
+                runs[variant].append(run_story(cluster, flux, variant))
     never = Goal(0, figure="max")
     for step in Step:
         early, blocked = {}, {}
-        for way, rounds in runs.items():
-            early[way] = [float(step in releases.early_starts) for releases in rounds]
-            blocked[way] = [float(step in releases.blocked_pods) for releases in rounds]
+        for variant, rounds in runs.items():
+            early[variant] = [float(step in releases.early_starts) for releases in rounds]
+            blocked[variant] = [float(step in releases.blocked_pods) for releases in rounds]
         name = step.value
         yield Row(f"migrations/early/{name}", f"{name}: early starts", "pods", early, never)
         yield Row(f"migrations/blocked/{name}", f"{name}: blocked pods", "pods", blocked, never)
 
 
-def run_story(cluster: Cluster, flux: Flux, way: str) -> Releases:
+def run_story(cluster: Cluster, flux: Flux, variant: str) -> Releases:
     """Run the story in a new namespace, whose pods may read all its Jobs."""
-    with Namespace(cluster, way) as namespace:
+    with Namespace(cluster, variant) as namespace:
         account = f"--serviceaccount={namespace.name}:default"
         namespace.kubectl("create", "role", "jobs", "--verb=list,watch", "--resource=jobs")
         namespace.kubectl("create", "rolebinding", "jobs", "--role=jobs", account)
-        releases = Releases(namespace, FluxDeployer(flux, namespace, WAYS[way]), PATIENCE_SECONDS)
+        releases = Releases(
+            namespace, FluxDeployer(flux, namespace, VARIANTS[variant]), PATIENCE_SECONDS
+        )
         for step in releases.run():
-            print(f"  {way}: {step.value}", file=sys.stderr, flush=True)
+            print(f"  {variant}: {step.value}", file=sys.stderr, flush=True)
         namespace.kubectl("delete", "kustomization", "shop")
     return releases

@@ -21,11 +21,11 @@ from tools import fetch_wait4x
 from tools.cluster import cloudnative_pg
 from tools.cluster.images import REGISTRY, archive
 
+from .environment import running_cluster
 from .images import WAIT4X, wait4x_files
-from .place import running_cluster
 
 WITH_WAIT4X = "wait4x"
-WAYS = (ANNOTATION, WITH_WAIT4X, NO_GATE)
+VARIANTS = (ANNOTATION, WITH_WAIT4X, NO_GATE)
 HIBERNATION_SECONDS = 45
 
 
@@ -50,7 +50,7 @@ def measure(rounds: int) -> Iterator[Row]:
         install_operator(cluster)
         for _ in range(rounds):
             with with_volumes(cluster, "miniflux") as postgres, installed(postgres.namespace):
-                stories = Stories(postgres, list(map(deployment, WAYS)), HIBERNATION_SECONDS)
+                stories = Stories(postgres, list(map(deployment, VARIANTS)), HIBERNATION_SECONDS)
                 plays = {
                     "cold start": stories.cold_start,
                     "switchover": stories.switchover,
@@ -60,18 +60,20 @@ def measure(rounds: int) -> Iterator[Row]:
                 results.append({story: play() for story, play in plays.items()})
                 print(results[-1], flush=True)
     for story in results[0]:
-        outcomes = {way: [result[story][way] for result in results] for way in WAYS}
-        restarts = {way: [float(item.restarts) for item in outcomes[way]] for way in WAYS}
-        seconds = {way: [item.seconds for item in outcomes[way]] for way in WAYS}
+        outcomes = {variant: [result[story][variant] for result in results] for variant in VARIANTS}
+        restarts = {
+            variant: [float(item.restarts) for item in outcomes[variant]] for variant in VARIANTS
+        }
+        seconds = {variant: [item.seconds for item in outcomes[variant]] for variant in VARIANTS}
         yield Row(f"operator/restarts/{story}", f"{story}: restarts", "restarts", restarts)
         yield Row(f"operator/time/{story}", f"{story}: time until Ready", "s", seconds)
 
 
-def deployment(way: str) -> Object:
+def deployment(variant: str) -> Object:
     """Return Miniflux with one way to wait. wait4x gets the same URL, and no timeout."""
-    made = miniflux(way)
+    made = miniflux(variant)
     pod = made["spec"]["template"]["spec"]
-    if way == WITH_WAIT4X:
+    if variant == WITH_WAIT4X:
         waiter = {
             "name": "wait4x",
             "image": f"{REGISTRY}/{WAIT4X}",

@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from bench.competitors import GATE, Field
+from bench.competitors import GATE, InstalledPrograms
 from bench.launch import Failed
 from bench.results import Goal, Row
 from tests.cluster.helpers import Namespace
 from tests.cluster.orders import apply_one_by_one, shuffled
 from tools.cluster import services
 
-from .place import running_cluster
+from .environment import running_cluster
 
 ORDERS_AT_ONCE = 10
 
 
-def measure(_field: Field, *, quick: bool) -> Iterator[Row]:
+def measure(_installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Start copies of the example. Raises Failed, with its logs, if one does not come up."""
     count = ORDERS_AT_ONCE if quick else 3 * ORDERS_AT_ONCE
     with running_cluster() as cluster, ThreadPoolExecutor(ORDERS_AT_ONCE) as pool:

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from bench.competitors import GATE
 from bench.results import Goal, Row
 
-from .ways import WAYS
+from .variants import VARIANTS
 
 PATH = "critical path"
 # The goal: a story takes at most MAX_RATIO times its critical path, plus SPARE_SECONDS seconds.
@@ -22,18 +22,18 @@ def rows(
     """Yield the rows for the figures of all rounds."""
     paired = not failed
     note = "\n\n".join(f"{failure.rstrip('.')}." for failure in failed)
-    order = [GATE, PATH, *(way for way in WAYS if way != GATE)]
+    order = [GATE, PATH, *(variant for variant in VARIANTS if variant != GATE)]
 
-    def samples(key: str, ways: Sequence[str] = WAYS) -> dict[str, list[float]]:
+    def samples(key: str, variants: Sequence[str] = VARIANTS) -> dict[str, list[float]]:
         # A missing figure counts as zero. But runs without gates have no samples for the gates'
         # figures.
         return {
-            way: [
-                figures[way].get(key, 0.0)
+            variant: [
+                figures[variant].get(key, 0.0)
                 for figures in found
-                if way in figures and (key in figures[way] or not key.startswith("gates"))
+                if variant in figures and (key in figures[variant] or not key.startswith("gates"))
             ]
-            for way in ways
+            for variant in variants
         }
 
     yield Row(
@@ -44,13 +44,13 @@ def rows(
         note=note,
     )
     beyond = {
-        way: [
-            figures[way]["time"] - MAX_RATIO * figures[PATH]["time"]
+        variant: [
+            figures[variant]["time"] - MAX_RATIO * figures[PATH]["time"]
             for figures in found
-            if way in figures and PATH in figures
+            if variant in figures and PATH in figures
         ]
-        for way in order
-        if way != PATH
+        for variant in order
+        if variant != PATH
     }
     yield Row(
         f"{story}/beyond",
@@ -99,7 +99,7 @@ def rows(
             f"{story}/{key}",
             title,
             unit,
-            samples(key, order if key == "others" else WAYS),
+            samples(key, order if key == "others" else VARIANTS),
             paired=paired,
             note=idle if key == "kubelets" else "",
         )

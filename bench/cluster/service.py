@@ -13,8 +13,8 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
-from bench.competitors import DEBIAN, GATE, PORT, WAIT4X, Field
-from bench.lateness import Steps, play
+from bench.competitors import DEBIAN, GATE, PORT, WAIT4X, InstalledPrograms
+from bench.lateness import Steps, run_steps
 from bench.launch import Failed, Launcher
 from bench.results import Row
 from bench.slow_start import MAX_WAIT_SECONDS, Start, draw_waits, rows
@@ -22,7 +22,7 @@ from tests.cluster.helpers import IMAGES, Namespace, Object, new, until
 from tests.helpers.netns import Etc, inside, resolv_conf
 from tools.cluster.daemons import nodes
 
-from .place import Network, running_cluster
+from .environment import Network, running_cluster
 
 CLUSTER_DNS = "10.96.0.10"
 WAITS_PER_SERVICE = 4
@@ -30,11 +30,11 @@ WAITS_PER_SERVICE = 4
 STAGGER_SECONDS = 3.0
 
 
-def measure(field: Field, *, quick: bool) -> Iterator[Row]:
+def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Wait for the ports of Services whose selectors match no pod yet."""
     names = [f"web-{number}" for number in range(2 if quick else 8)]
     # As in the other measures on the cluster, wait4x is Debian's build.
-    programs = field.of(PORT, GATE) | {WAIT4X: field.of(PORT, DEBIAN)[DEBIAN]}
+    programs = installed.of(PORT, GATE) | {WAIT4X: installed.of(PORT, DEBIAN)[DEBIAN]}
     with running_cluster() as cluster, contextlib.ExitStack() as stack:
         namespace = Namespace(cluster, "service")
         namespace.create()
@@ -53,7 +53,7 @@ def measure(field: Field, *, quick: bool) -> Iterator[Row]:
             at = MAX_WAIT_SECONDS + STAGGER_SECONDS * len(starts)
             steps += start.steps(at, waits, launchers.pop)
             starts.append(start)
-        play(steps)
+        run_steps(steps)
         yield from rows("service", "a Service's port", starts)
 
 

@@ -14,15 +14,15 @@ from datetime import datetime
 from pathlib import Path
 from statistics import stdev
 
-from bench.competitors import GATE, WAIT4X, Field
+from bench.competitors import GATE, WAIT4X, InstalledPrograms
 from bench.results import Goal, Row
 from tests.cluster.helpers import IMAGES, Namespace, Object, new, until
 from tools.cluster import images
 from tools.cluster.daemons import nodes
 
 from . import images as competitor_images
-from .place import running_cluster
-from .ways import NOTHING
+from .environment import running_cluster
+from .variants import NOTHING
 
 BASELINE = "baseline"
 GATE_INSIDE, WAIT4X_INSIDE = f"{GATE} inside", f"{WAIT4X} inside"
@@ -34,10 +34,12 @@ MAX_ADDED_SECONDS = 0.1
 INTERVAL_SECONDS = 1.618
 
 
-def measure(field: Field, *, quick: bool, baseline: Path | None = None) -> Iterator[Row]:
-    """Start pods in each way in turn. `baseline` is the OCI layout of another init container."""
+def measure(
+    installed: InstalledPrograms, *, quick: bool, baseline: Path | None = None
+) -> Iterator[Row]:
+    """Start each variant's pods in turn. `baseline` is the OCI layout of another init container."""
     rounds = range(3 if quick else 41)
-    ways = {
+    variants = {
         GATE: _after(IMAGES["service-precheck"], NAME),
         WAIT4X: _after(f"{images.REGISTRY}/{competitor_images.WAIT4X}", "dns", "A", NAME),
         GATE_INSIDE: _application("/precheck/bin/service-precheck", NAME, "--"),
@@ -45,21 +47,29 @@ def measure(field: Field, *, quick: bool, baseline: Path | None = None) -> Itera
         NOTHING: _application(),
     }
     with running_cluster() as cluster:
-        cluster.load(competitor_images.wait4x(field))
-        cluster.load(competitor_images.application(field))
+        cluster.load(competitor_images.wait4x(installed))
+        cluster.load(competitor_images.application(installed))
         if baseline:
             cluster.load(images.ours(baseline, name=BASELINE))
-            ways[BASELINE] = _after(f"{images.REGISTRY}/{BASELINE}:1", NAME)
+            variants[BASELINE] = _after(f"{images.REGISTRY}/{BASELINE}:1", NAME)
         namespace = Namespace(cluster, "start")
         namespace.create()
-        pods = [_pod(_name(way, turn), spec) for turn in rounds for way, spec in ways.items()]
+        pods = [
+            _pod(_name(variant, turn), spec)
+            for turn in rounds
+            for variant, spec in variants.items()
+        ]
         seconds = _start(namespace, pods)
     # The first round only loads the images into memory.
-    samples = {way: [seconds[_name(way, turn)] for turn in rounds[1:]] for way in ways}
+    samples = {
+        variant: [seconds[_name(variant, turn)] for turn in rounds[1:]] for variant in variants
+    }
     yield Row("start/first-line", "time from creating a pod to its first line", "s", samples)
     added = {
-        way: [mine - bare for mine, bare in zip(samples[way], samples[NOTHING], strict=True)]
-        for way in (GATE_INSIDE, WAIT4X_INSIDE, GATE, WAIT4X)
+        variant: [
+            mine - bare for mine, bare in zip(samples[variant], samples[NOTHING], strict=True)
+        ]
+        for variant in (GATE_INSIDE, WAIT4X_INSIDE, GATE, WAIT4X)
     }
     goal = Goal(0.5, against=WAIT4X, figure="mean")
     yield Row("start/inside", "time that a gate adds", "s", added, goal)
@@ -101,8 +111,8 @@ def _start(namespace: Namespace, pods: list[Object]) -> dict[str, float]:
     return seconds
 
 
-def _name(way: str, turn: int) -> str:
-    return f"{way.replace(' ', '-')}-{turn}"
+def _name(variant: str, turn: int) -> str:
+    return f"{variant.replace(' ', '-')}-{turn}"
 
 
 def _application(*gate: str) -> Object:

@@ -1,4 +1,4 @@
-"""Runs the stories of `examples/kubernetes` in four ways, and measures their critical path.
+"""Runs the stories of `examples/kubernetes` in four variants, and measures their critical path.
 
 The critical path is the time that the dependencies need on their own. For MySQL, this is the
 StatefulSet without the apps. For HDFS, we apply each layer as soon as the layers that it needs are
@@ -23,7 +23,7 @@ from pathlib import Path
 
 import tools.cluster.hadoop
 import tools.cluster.services
-from bench.competitors import GATE, Field
+from bench.competitors import GATE, InstalledPrograms
 from bench.launch import Failed
 from bench.results import MEBI, MILLI, Row
 from tests.cluster.helpers import EXAMPLES, Cluster, Namespace, until
@@ -31,13 +31,13 @@ from tools import cgroups
 from tools.cluster.settings import NODES, control_group
 
 from . import images, meters
-from .account import account, quiet, undisturbed
+from .cpu_usage import quiet, read_counters, undisturbed
+from .environment import running_cluster
 from .gates import Sampler, folders
 from .meters import Audit, Meters
 from .outcome import PATH, Figures, rows
-from .place import running_cluster
+from .variants import VARIANTS, Object, pod_spec, rewritten, ungated
 from .watch import Watch
-from .ways import WAYS, Object, pod_spec, rewritten, ungated
 
 # A story is over when all pods have been Ready for this many seconds.
 SETTLE_SECONDS = 3.0
@@ -95,56 +95,57 @@ HDFS = Story(
 STORIES = {story.name: story for story in (MYSQL, HDFS)}
 
 
-def mysql(field: Field, *, quick: bool) -> Iterator[Row]:
+def mysql(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Measure apps that wait for a primary and its replicas."""
-    return measured(MYSQL, field, 1 if quick else 5)
+    return measured(MYSQL, installed, 1 if quick else 5)
 
 
-def hdfs(field: Field, *, quick: bool) -> Iterator[Row]:
+def hdfs(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Measure daemons that wait for ZooKeeper and for each other, and a Job."""
-    return measured(HDFS, field, 1 if quick else 5)
+    return measured(HDFS, installed, 1 if quick else 5)
 
 
-def measured(story: Story, field: Field, rounds: int) -> Iterator[Row]:
-    """Run the story in all ways. Each round starts with a different way.
+def measured(story: Story, installed: InstalledPrograms, rounds: int) -> Iterator[Row]:
+    """Run the story in all variants. Each round starts with a different variant.
 
     If a run fails, a note in the results gives the reason.
     """
     found: list[dict[str, Figures]] = [{} for _ in range(rounds)]
     failed: list[str] = []
-    ways = [PATH, *WAYS]
+    variants = [PATH, *VARIANTS]
     # The first run does not count. It loads the images into memory.
     turns = [(0, GATE)]
     turns += [
-        (turn, ways[(turn + place) % len(ways)])
+        (turn, variants[(turn + index) % len(variants)])
         for turn in range(1, rounds + 1)
-        for place in range(len(ways))
+        for index in range(len(variants))
     ]
     with running_cluster() as cluster:
-        give(cluster, story, field)
+        load_images(cluster, story, installed)
         gauge = Meters(cluster)
         idle = idling(gauge)
-        for turn, way in turns:
+        for turn, variant in turns:
             try:
                 figures = undisturbed(
-                    partial(played, cluster, story, way, gauge), lambda measured: measured["others"]
+                    partial(run_variant, cluster, story, variant, gauge),
+                    lambda measured: measured["others"],
                 )
             except (Failed, AssertionError, OSError, subprocess.SubprocessError) as error:
                 result = f"not measured: {' '.join(str(error).split())[:400]}"
                 if turn:
-                    failed.append(f"Round {turn}, {way}, {result}")
+                    failed.append(f"Round {turn}, {variant}, {result}")
             else:
                 result = f"{figures['time']:.1f} s, {figures['restarts']:.0f} restarts"
                 result += f", {figures['others']:.0f}% of the CPU used by other programs"
                 if turn:
-                    found[turn - 1][way] = figures
-            print(f"  {story.name}, round {turn}, {way}: {result}", file=sys.stderr, flush=True)
+                    found[turn - 1][variant] = figures
+            print(f"  {story.name}, round {turn}, {variant}: {result}", file=sys.stderr, flush=True)
     yield from rows(story.name, found, failed, idle)
 
 
-def give(cluster: Cluster, story: Story, field: Field) -> None:
+def load_images(cluster: Cluster, story: Story, installed: InstalledPrograms) -> None:
     """Make sure that the nodes have all images that the story needs."""
-    for archive in (*story.images, images.loop(), images.wait4x(field)):
+    for archive in (*story.images, images.loop(), images.wait4x(installed)):
         if not archive.exists():
             raise Failed(
                 f"{archive.name} is missing; build it with `python -m tools.servers cluster`"
@@ -208,17 +209,17 @@ def wanted(objects: list[Object]) -> Counter[str]:
     )
 
 
-def played(cluster: Cluster, story: Story, way: str, gauge: Meters) -> Figures:
+def run_variant(cluster: Cluster, story: Story, variant: str, gauge: Meters) -> Figures:
     """Run a story in a new namespace."""
-    with new_namespace(cluster, f"{story.name}-{way}") as namespace:
+    with new_namespace(cluster, f"{story.name}-{variant}") as namespace:
         objects = namespace.rendered(EXAMPLES / story.name)
-        if way == PATH:
+        if variant == PATH:
             steps = layers(story, ungated(objects))
         else:
-            objects = rewritten(objects, way)
+            objects = rewritten(objects, variant)
             steps = [(objects, wanted(objects))]
         quiet()
-        return _play(cluster, namespace, steps, story.timeout, gauge)
+        return _measure_steps(cluster, namespace, steps, story.timeout, gauge)
 
 
 @contextlib.contextmanager
@@ -241,7 +242,7 @@ def new_namespace(cluster: Cluster, name: str) -> Iterator[Namespace]:
         )
 
 
-def _play(
+def _measure_steps(
     cluster: Cluster,
     namespace: Namespace,
     steps: list[tuple[list[Object], Counter[str]]],
@@ -250,7 +251,7 @@ def _play(
 ) -> Figures:
     took = 0.0
     with Watch(cluster, namespace.name) as watch, Sampler() as sampler:
-        before, spent = gauge.read(), account()
+        before, spent = gauge.read(), read_counters()
         audit = Audit()
         events: list[meters.Event] = []
         for left, (objects, then) in enumerate(steps, 1 - len(steps)):
@@ -266,7 +267,7 @@ def _play(
     figures: Figures = {
         "time": took,
         "restarts": restarts,
-        "events": happened(namespace),
+        "events": count_events(namespace),
         "containers": used.containers,
         "kubelets": used.kubelets,
         "runtimes": used.runtimes,
@@ -303,7 +304,7 @@ def _began(audit: Audit, namespace: str) -> tuple[float, list[meters.Event]]:
     raise Failed("the audit log does not contain the applied objects")
 
 
-def happened(namespace: Namespace) -> int:
+def count_events(namespace: Namespace) -> int:
     """Return the number of Kubernetes events in the namespace, counting each repetition."""
     return sum(
         event.get("count") or (event.get("series") or {}).get("count") or 1

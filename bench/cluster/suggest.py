@@ -33,13 +33,13 @@ from tools.cluster.flux import Flux
 from tools.cluster.settings import BIN
 
 from . import airflow
-from .account import account
-from .place import running_cluster
+from .cpu_usage import read_counters
+from .environment import running_cluster
 from .stories import HDFS, new_namespace, wanted
-from .ways import pod_spec
+from .variants import pod_spec
 
 STORIES = ("mysql", "hdfs", "airflow")
-NONE, WRITTEN, SUGGESTED = WAYS = ("none", "hand-written", "suggested")
+NONE, WRITTEN, SUGGESTED = VARIANTS = ("none", "hand-written", "suggested")
 FLUX, JOURNAL_LAST = "Flux", "journal nodes last"
 LATE_SECONDS = 44
 PAUSE_SECONDS, SETTLE_SECONDS, TIMEOUT_SECONDS = 2, 5, 400
@@ -69,41 +69,41 @@ def main() -> int:
 
 def measure(story: str, orders: list[str]) -> Iterator[Row]:
     """Yield the restarts and the times of an example. A start that does not come up has no time."""
-    runs: dict[str, list[Run]] = {way: [] for way in WAYS}
+    runs: dict[str, list[Run]] = {variant: [] for variant in VARIANTS}
     orders = [*orders, JOURNAL_LAST] if story == "hdfs" else orders
     with running_cluster() as cluster, Flux(cluster.inside()) as flux:
         for image in (*HDFS.images, tools.cluster.airflow.image()):
             cluster.load(image)
-        for order, way in product(orders, WAYS):
-            runs[way].append(play(cluster, flux, story, order, way))
-            print(story, order, way, runs[way][-1], flush=True)
-    restarts = {way: [float(run.restarts) for run in runs[way]] for way in WAYS}
+        for order, variant in product(orders, VARIANTS):
+            runs[variant].append(start_example(cluster, flux, story, order, variant))
+            print(story, order, variant, runs[variant][-1], flush=True)
+    restarts = {variant: [float(run.restarts) for run in runs[variant]] for variant in VARIANTS}
     errors = Counter(
-        f"{way}, {name}: {error}"
-        for way in WAYS
-        for run in runs[way]
+        f"{variant}, {name}: {error}"
+        for variant in VARIANTS
+        for run in runs[variant]
         for name, error in run.failures.values()
     )
     note = "\n".join(f"{count} x {error}" for error, count in errors.items())
     yield Row(f"suggest/{story}/restarts", "container restarts", "restarts", restarts, note=note)
-    times = {way: [run.seconds for run in runs[way] if run.seconds] for way in WAYS}
+    times = {variant: [run.seconds for run in runs[variant] if run.seconds] for variant in VARIANTS}
     yield Row(f"suggest/{story}/time", "time until all pods are Ready", "s", times, paired=False)
 
 
-def play(cluster: Cluster, flux: Flux, story: str, order: str, way: str) -> Run:
+def start_example(cluster: Cluster, flux: Flux, story: str, order: str, variant: str) -> Run:
     """Start an example in a new namespace."""
     with ExitStack() as cleanup:
         namespace = cleanup.enter_context(
             airflow.with_volume(cluster) if story == "airflow" else new_namespace(cluster, story)
         )
-        removed = ("monitor",) if way == WRITTEN else ("monitor", "precheck", airflow.COPIER)
+        removed = ("monitor",) if variant == WRITTEN else ("monitor", "precheck", airflow.COPIER)
         objects = example(story, namespace, without=removed)
         for spec in (resource["spec"] for resource in objects if pod_spec(resource)):
             spec.pop("backoffLimit", None)
             spec["template"]["spec"]["terminationGracePeriodSeconds"] = 1
-        files = repository(objects, namespace, story if way == SUGGESTED else "")
+        files = repository(objects, namespace, story if variant == SUGGESTED else "")
         objects = built(files, namespace)
-        run, spent = Run(), account()
+        run, spent = Run(), read_counters()
         if order == FLUX:
             shop = Shop(flux, namespace)
             shop.create()

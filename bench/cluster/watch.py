@@ -13,7 +13,7 @@ from bench.launch import Failed
 from tests.cluster.helpers import Cluster
 from tools.cluster.addons import KUBECTL
 
-from .ways import is_gate
+from .variants import is_gate
 
 if TYPE_CHECKING:
     from collections.abc import Callable

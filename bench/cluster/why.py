@@ -13,14 +13,14 @@ import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from bench.competitors import Field
+from bench.competitors import InstalledPrograms
 from bench.launch import Failed
 from bench.results import Goal, Row
 from service_precheck.stack.why.reading.requests import KINDS
 from tests.cluster.helpers import IMAGES, Namespace, Object, until
 from tools.cluster.settings import BIN, STATE, kubeconfig
 
-from .place import running_cluster
+from .environment import running_cluster
 
 WORKLOADS = 100
 WHY = "precheck why"
@@ -31,7 +31,7 @@ COMMANDS = {
 }
 
 
-def measure(_field: Field, *, quick: bool) -> Iterator[Row]:
+def measure(_installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Yield the time of `precheck why`, and of kubectl commands that show the same objects."""
     samples: dict[str, list[float]] = {name: [] for name in COMMANDS}
     with running_cluster() as cluster:

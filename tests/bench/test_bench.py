@@ -14,12 +14,12 @@ from pathlib import Path
 
 import pytest
 
-from bench.competitors import PORT, WAIT4X, Field
+from bench.competitors import PORT, WAIT4X, InstalledPrograms
 from bench.launch import BASELINE, PYTHON, Failed, Launcher
 from bench.many import opening_times
 from bench.monitor import Program
 from bench.results import Goal, Row, as_json, from_json, table
-from bench.verdicts import PORT_CHECK, USUAL, judged, page_states
+from bench.verdicts import PORT_CHECK, USUAL, http_states, judged
 from tests.helpers.netns import Etc
 from tests.helpers.process import need, need_root
 
@@ -222,10 +222,10 @@ def test_wait4x_reports_its_own_checkers(tmp_path: Path) -> None:
     lines = "Version: v9", "  redis  Check Redis (disabled)", "  tcp  Check a port"
     program.write_text("#!/bin/sh\n" + "".join(f"echo '{line}'\n" for line in lines))
     program.chmod(0o755)
-    with Field([WAIT4X], str(program)) as field:
-        assert field.competitors[WAIT4X].version == "v9 with the checkers tcp"
-        assert set(field.of(PORT)) == {WAIT4X}
-        assert not field.of("redis")
+    with InstalledPrograms([WAIT4X], str(program)) as installed:
+        assert installed.competitors[WAIT4X].version == "v9 with the checkers tcp"
+        assert set(installed.of(PORT)) == {WAIT4X}
+        assert not installed.of("redis")
 
 
 @pytest.mark.parametrize("program", ["/no/such/program", "/bin/true"])
@@ -240,12 +240,12 @@ def test_the_path_of_wait4x_is_wrong(program: str) -> None:
 def test_verdicts_are_compared_with_the_real_state() -> None:
     """A verdict is wrong if it differs from the state, and the client must confirm the state."""
     wrong = []
-    with Field([]) as field, Launcher() as launcher:
-        for state in page_states():
-            row = judged(state, field, launcher)
+    with InstalledPrograms([]) as installed, Launcher() as launcher:
+        for state in http_states():
+            row = judged(state, installed, launcher)
             wrong.append((row.figure(USUAL), row.figure(PORT_CHECK)))
             with pytest.raises(Failed, match="the client ended"):
-                judged(replace(state, is_usable=not state.is_usable), field, launcher)
+                judged(replace(state, is_usable=not state.is_usable), installed, launcher)
     assert wrong == [(0, 0), (0, 1), (1, 1)]
 
 

@@ -11,11 +11,11 @@ import pytest
 import yaml
 
 from bench.cluster import airflow, meters, outcome, stories
-from bench.cluster.account import undisturbed
+from bench.cluster.cpu_usage import undisturbed
 from bench.cluster.gates import Sampler, Used
 from bench.cluster.meters import Audit, Written
+from bench.cluster.variants import VARIANTS, is_gate, pod_spec, rewritten, ungated
 from bench.cluster.watch import Pods
-from bench.cluster.ways import WAYS, is_gate, pod_spec, rewritten, ungated
 from bench.competitors import GATE, NSLOOKUP, WAIT4X
 from bench.launch import Failed
 from tests.cluster.helpers import EXAMPLES, IMAGES
@@ -182,22 +182,22 @@ def test_restarts_are_counted_and_gates_found() -> None:
 
 @pytest.mark.parametrize("story", ["mysql", "hdfs"])
 def test_every_gate_is_replaced(story: str) -> None:
-    """Each way to run an example keeps, removes or replaces the gates, and changes nothing else."""
+    """Each variant of an example keeps, removes or replaces the gates, and changes nothing else."""
     given = objects(story)
     gated = {
         resource["metadata"]["name"] for resource in given if any(map(is_gate, inits(resource)))
     }
     assert gated
-    for way in WAYS:
-        for before, after in zip(given, rewritten(given, way), strict=True):
+    for variant in VARIANTS:
+        for before, after in zip(given, rewritten(given, variant), strict=True):
             kept = [container for container in inits(before) if not is_gate(container)]
             assert [container for container in inits(after) if not is_gate(container)] == kept
             gates = [container for container in inits(after) if is_gate(container)]
-            if way == GATE:
+            if variant == GATE:
                 assert after == before
-            elif before["metadata"]["name"] in gated and pod_spec(before) and way != "no gates":
+            elif before["metadata"]["name"] in gated and pod_spec(before) and variant != "no gates":
                 assert gates
-                assert all(way.split()[0] in gate["image"] for gate in gates)
+                assert all(variant.split()[0] in gate["image"] for gate in gates)
             else:
                 assert gates == []
     assert all(not any(map(is_gate, inits(resource))) for resource in ungated(given))
@@ -304,7 +304,7 @@ def test_stories_are_compared_with_their_critical_path() -> None:
 
 
 def test_airflow_differs_only_in_its_init_containers() -> None:
-    """In the chart's way, all of Airflow's pods except the migration run the chart's command
+    """In the chart's variant, all of Airflow's pods except the migration run the chart's command
     first."""
     ours = objects("airflow")
     theirs = airflow.as_in_the_chart(ours)

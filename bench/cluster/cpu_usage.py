@@ -30,7 +30,7 @@ T = TypeVar("T")
 
 
 @contextlib.contextmanager
-def kept(cluster: Cluster) -> Iterator[None]:
+def in_cluster_cgroup(cluster: Cluster) -> Iterator[None]:
     """Move the cluster and this process into the cluster's control group, which counts their CPU
     time."""
     before = cgroups.folder("cpuacct", cgroups.own_group("cpuacct"))
@@ -50,7 +50,7 @@ def kept(cluster: Cluster) -> Iterator[None]:
         cgroups.move(os.getpid(), before)
 
 
-class Account(NamedTuple):
+class CpuCounters(NamedTuple):
     """The CPU time used until one moment, both by the whole machine and by the cluster with the
     benchmark."""
 
@@ -61,16 +61,16 @@ class Account(NamedTuple):
     def others(self) -> float:
         """Return the percentage of the machine's CPU time that other programs used since this
         moment."""
-        now = account()
+        now = read_counters()
         busy, _ = store.spent(self.jiffies)
         cores = os.cpu_count() or 1
         return max(0.0, busy - (now.own - self.own) / (now.at - self.at) / cores) * 100
 
 
-def account() -> Account:
+def read_counters() -> CpuCounters:
     """Return the current counters."""
     own = cgroups.cpu_seconds(control_group())
-    return Account(store.jiffies(), time.monotonic(), own)
+    return CpuCounters(store.jiffies(), time.monotonic(), own)
 
 
 def quiet() -> None:
@@ -81,7 +81,7 @@ def quiet() -> None:
     """
     end = time.monotonic() + TIMEOUT_SECONDS
     while time.monotonic() < end:
-        before = account()
+        before = read_counters()
         time.sleep(QUIET_SECONDS)
         if before.others() <= MAX_BUSY_PERCENT:
             return

@@ -1,4 +1,4 @@
-"""The ways to run a story: with its gates, or with something else in their place.
+"""The variants of a story: with its gates, or with something else in their place.
 
 - ours: the gate
 - `NOTHING`: nothing
@@ -31,23 +31,23 @@ from tools.cluster.images import REGISTRY
 from . import images
 
 NOTHING = "no gates"
-WAYS = (GATE, NOTHING, NSLOOKUP, WAIT4X)
+VARIANTS = (GATE, NOTHING, NSLOOKUP, WAIT4X)
 # The name of the gates in the examples. Containers that replace them have names that start with it.
 CONTAINER = "precheck"
 
 Object = dict[str, Any]
 
 
-def rewritten(objects: list[Object], way: str) -> list[Object]:
+def rewritten(objects: list[Object], variant: str) -> list[Object]:
     """Return the objects of a story with their gates replaced."""
     made = copy.deepcopy(objects)
     for resource in made:
         spec = pod_spec(resource)
-        if spec is None or way == GATE:
+        if spec is None or variant == GATE:
             continue
         containers: list[Object] = []
         for container in spec.get("initContainers", ()):
-            containers += instead(container, spec, way) if is_gate(container) else [container]
+            containers += instead(container, spec, variant) if is_gate(container) else [container]
         spec["initContainers"] = containers
         resource["spec"].pop("backoffLimit", None)
     return made
@@ -77,25 +77,25 @@ def is_gate(container: Object) -> bool:
     return str(container["name"]).partition("-")[0] == CONTAINER
 
 
-def instead(gate: Object, spec: Object, way: str) -> list[Object]:
+def instead(gate: Object, spec: Object, variant: str) -> list[Object]:
     """Return the containers that replace a gate."""
     targets = understand(gate["args"], {}).root
-    if way == NSLOOKUP:
+    if variant == NSLOOKUP:
         image = f"{REGISTRY}/{images.LOOP}"
         return [{"name": CONTAINER, "image": image, "args": names(targets)}]
-    if way == WAIT4X:
+    if variant == WAIT4X:
         image = f"{REGISTRY}/{images.WAIT4X}"
         # The arguments refer to the password as `$(MYSQL_PWD)`. The kubelet replaces this with the
         # value of the variable, so the container needs the app's environment.
         env = spec["containers"][0].get("env", [])
         return [
             {
-                "name": f"{CONTAINER}-{place}",
+                "name": f"{CONTAINER}-{index}",
                 "image": image,
                 "args": [*words, "--timeout", "0"],
                 "env": env,
             }
-            for place, words in enumerate(commands(targets))
+            for index, words in enumerate(commands(targets))
         ]
     return []
 
@@ -153,11 +153,11 @@ def _asked(node: Node) -> Iterator[list[str]]:
             raise Failed(f"no command line of wait4x is defined for {other}")
 
 
-def _found_by(page: Target) -> str:
+def _found_by(target: Target) -> str:
     """Return wait4x's query for an array element that has all the values that the target
     requires."""
     query = ""
-    for text in page.texts("json"):
+    for text in target.texts("json"):
         where, _, value = text.partition(":")
         array, _, field = where.partition("[0].")
         wanted = value if value.isdigit() else f'"{value}"'

@@ -25,7 +25,7 @@ from tests.helpers.netns import inside
 from tools.cluster import __main__ as run
 from tools.cluster.settings import BIN
 
-from . import account
+from . import cpu_usage
 
 # The DNS server in the nodes' resolv.conf.
 RESOLVER = "10.77.0.53"
@@ -61,7 +61,7 @@ def running_cluster() -> Iterator[Cluster]:
         if run.up(owner=os.getpid()) != 0:
             raise Failed("the cluster did not start")
         cluster = Cluster()
-        with account.kept(cluster), upstream(Network(cluster.first)):
+        with cpu_usage.in_cluster_cgroup(cluster), upstream(Network(cluster.first)):
             yield cluster
     finally:
         run.down()

@@ -43,7 +43,9 @@ class Pod:
 
 
 @contextlib.contextmanager
-def pod(*, servers: Sequence[str] = (RESOLVER,), resolver: str = RESOLVER) -> Iterator[Pod]:
+def simulated_pod(
+    *, servers: Sequence[str] = (RESOLVER,), resolver: str = RESOLVER
+) -> Iterator[Pod]:
     """Create a pod whose resolv.conf lists `servers`.
 
     The scripted DNS server has the address `resolver`.
@@ -88,7 +90,7 @@ class Ports:
         self._sockets[index].close()
         return time.monotonic()
 
-    def looked_at(self, index: int, timeout: float = 30.0) -> float:
+    def first_connection(self, index: int, timeout: float = 30.0) -> float:
         """Wait for the first connection to an open port and return the time."""
         poll = select.poll()
         poll.register(self._sockets[index], select.POLLIN)
