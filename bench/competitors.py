@@ -1,7 +1,7 @@
 """The measured programs: the gate in its image, and its competitors.
 
 Some competitors are short loops, like those that people paste into manifests. All programs wait
-without a time limit.
+without a timeout.
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ GATE = "service-precheck"
 WAIT4X, DEBIAN = "wait4x", "wait4x (Debian)"
 NSLOOKUP, GETADDRINFO, WAIT_FOR_IT = "nslookup loop", "getaddrinfo loop", "wait-for-it"
 BLACKBOX, HEALTH_CHECK = "blackbox_exporter", "django-health-check"
+# The keys in bench/results contain these values.
 NAME, PORT, HTTP = "name", "port", "page"
 # The kind of the programs that watch ports. The first argument of their command is the port of
-# their own pages.
+# their own HTTP endpoints.
 WATCH = "watch"
 # The kind of the packages for Django. The command only returns the folder with the package.
 PACKAGE = "package"

@@ -118,11 +118,11 @@ def cases(
         found: dict[str, tuple[str, Case]] = {
             "name": ("a name", (named, {})),
             "port": ("a port", (ported, {})),
-            "page": ("a page", (words(HTTP, plain, *common), {})),
+            "page": ("an HTTP endpoint", (words(HTTP, plain, *common), {})),
         }
         if SYSTEM_ROOTS.joinpath(BUNDLE).exists():
             found["https-roots"] = (
-                "a page over TLS with public CAs",
+                "an HTTPS endpoint with public CAs",
                 (public, public_roots(roots, authority)),
             )
         yield pod, found

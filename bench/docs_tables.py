@@ -29,31 +29,31 @@ STACKS = {
     "hdfs/time": "HDFS: all pods Ready",
     "hdfs/restarts": "HDFS: restarts",
     "hdfs/queries": "HDFS: DNS queries",
-    "start/first-line": "one pod: application starts",
+    "start/first-line": "one pod: time until the application starts",
 }
 AIRFLOW = {
     "airflow/ready": "all pods Ready",
     "airflow/task": "first task finished",
-    "airflow/peak": "largest waiting container",
+    "airflow/peak": "memory of the largest waiting container",
     "airflow/slow-restarts": "slow migration: restarts",
 }
 LATENESS = {
-    "lateness/port/2": "port, after 2-8 s",
-    "slow-start/port": "port, after 10-110 s",
-    "slow-start/page": "page, after 10-110 s",
-    "slow-start/postgresql": "PostgreSQL, after 10-110 s",
-    "slow-start/mysql": "MySQL, after 10-110 s",
-    "slow-start/service": "Kubernetes Service, after 10-110 s",
-    "services-lateness/redis": "Redis, after seconds",
-    "lateness/name/2": "name, after 2-8 s",
-    "lateness/name/60": "name, after 1-5 min",
-    "lateness/port/60": "port, after 1-5 min",
-    "many/1000/late": "last of 1,000 ports",
+    "lateness/port/2": "port, ready after 2-8 s",
+    "slow-start/port": "port, ready after 10-110 s",
+    "slow-start/page": "HTTP endpoint, ready after 10-110 s",
+    "slow-start/postgresql": "PostgreSQL, ready after 10-110 s",
+    "slow-start/mysql": "MySQL, ready after 10-110 s",
+    "slow-start/service": "Kubernetes Service, ready after 10-110 s",
+    "services-lateness/redis": "Redis, ready after a few seconds",
+    "lateness/name/2": "DNS name, ready after 2-8 s",
+    "lateness/name/60": "DNS name, ready after 1-5 min",
+    "lateness/port/60": "port, ready after 1-5 min",
+    "many/1000/late": "the last of 1,000 ports",
 }
 MEMORY = {
     "memory/port": "checking a port",
     "services-memory/postgresql-tls": "PostgreSQL login over TLS",
-    "hdfs/gates-peak": "HDFS: largest gate's container",
+    "hdfs/gates-peak": "HDFS: the largest init container that waits",
     "monitor/memory-10": "monitoring 10 ports",
     "size/default": "compressed image",
     "size/full": "compressed image `full`",
@@ -61,12 +61,12 @@ MEMORY = {
 CPU = {
     "cpu/port": "checking a port",
     "services-cpu/postgresql-tls": "PostgreSQL login over TLS",
-    "limit/10": "elapsed time, limited to `100m`",
-    "slow-start-cpu/port": "per minute: port",
-    "slow-start-cpu/page": "per minute: page",
-    "slow-start-cpu/postgresql": "per minute: PostgreSQL",
-    "slow-start-cpu/mysql": "per minute: MySQL",
-    "many/closed": "waiting 10 s: 100 ports",
+    "limit/10": "checking a port with a CPU limit of `100m`: elapsed time",
+    "slow-start-cpu/port": "waiting one minute for a port",
+    "slow-start-cpu/page": "waiting one minute for an HTTP endpoint",
+    "slow-start-cpu/postgresql": "waiting one minute for PostgreSQL",
+    "slow-start-cpu/mysql": "waiting one minute for MySQL",
+    "many/closed": "waiting 10 s for 100 closed ports",
 }
 EDGES = {
     "edges/development": "used in development",
@@ -159,7 +159,7 @@ def compared(
             cells[other] += f" ({other})"
         unit = "" if row.unit in label.split() else f" ({row.unit})"
         lines.append((label + unit, *(cells.get(name, "") for name in shown)))
-    return table(("", GATE, *(name or "another way" for name in competitors)), lines)
+    return table(("", GATE, *(name or "another tool" for name in competitors)), lines)
 
 
 def verdicts(samples: Samples) -> str:
@@ -226,7 +226,9 @@ def outages(samples: Samples) -> str:
             competitor = delay(row, HEALTH_CHECK)
         ours, competitor = best_in_bold((ours, competitor))
         lines.append((row.title, f"{row.figure('failed (%)'):.0f}%", ours, competitor, alert))
-    return table(("outage", "failed or stalled", "monitor", HEALTH_CHECK, "alert"), lines)
+    return table(
+        ("outage", "requests that failed or stalled", "monitor", HEALTH_CHECK, "alert"), lines
+    )
 
 
 def delay(row: Row, watcher: str) -> str:
@@ -241,7 +243,15 @@ def healthy(samples: Samples) -> str:
         (row.title, *(f"{round(row.figure(column), 1):g}" for column in columns))
         for row in samples.below("healthy/")
     )
-    return table(("healthy case", "time with `major` (%)", "dependencies blamed", "alerts"), lines)
+    return table(
+        (
+            "healthy case",
+            "time with the severity `major` (%)",
+            "dependencies wrongly blamed",
+            "alerts",
+        ),
+        lines,
+    )
 
 
 def monitor_goals(samples: Samples) -> str:
@@ -273,7 +283,10 @@ def edges(samples: Samples) -> str:
         (label, *(f"{row.figure(part) / row.figure(whole):.0%}" for part, whole in shares))
         for label, row in samples.labelled(EDGES)
     )
-    return table(("public stacks", "dependencies found", "edges right"), lines)
+    return table(
+        ("public stacks", "real dependencies that it finds", "reported dependencies that are real"),
+        lines,
+    )
 
 
 def repositories(samples: Samples) -> str:

@@ -13,7 +13,7 @@ from .launch import Failed, Launcher
 from .results import Goal, Row
 
 ADDRESS = "127.0.0.1:6379"
-# All three programs exit with this status at their time limit.
+# All three programs exit with this status after their timeout.
 TIMED_OUT = 124
 LIMITS = {GATE: "--timeout=3s", WAIT4X: "--timeout=3s", WAIT_FOR_IT: "--timeout=3"}
 

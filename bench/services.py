@@ -128,7 +128,7 @@ class Service:
 
 
 def services() -> dict[str, Service]:
-    """Return the services to measure, with a login where users usually have one."""
+    """Return the services to measure, with credentials where users usually have them."""
     return {
         "mysql": Service(
             MariaDB(),

@@ -21,7 +21,7 @@ from .services import Watch, services
 MIN_WAIT_SECONDS, MAX_WAIT_SECONDS = 10.0, 110.0
 # Servers start one after another, so that they do not compete for the CPU.
 STAGGER_SECONDS = 1.5
-TITLES = {PORT: "a port", HTTP: "a page", "postgresql": "PostgreSQL", "mysql": "MariaDB"}
+TITLES = {PORT: "a port", HTTP: "an HTTP endpoint", "postgresql": "PostgreSQL", "mysql": "MariaDB"}
 HALF = Goal(0.5, WAIT4X, figure="mean")
 
 
@@ -89,7 +89,7 @@ def rows(kind: str, title: str, starts: Sequence[Start]) -> Iterator[Row]:
 
 
 def measure(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
-    """Measure ports, pages, PostgreSQL and MariaDB, with four waits for each start of a server."""
+    """Measure ports, HTTP, PostgreSQL and MariaDB, with four waits for each start of a server."""
     servers = 2 if quick else 16
     with contextlib.ExitStack() as stack:
         launcher = stack.enter_context(Launcher())

@@ -1,7 +1,7 @@
 """Wrong verdicts: real servers whose ports are open, both usable and not.
 
 The service's own client decides whether a server is usable: it must be able to write, or to get the
-application's page. Each program has one command line for all states of a service. The gate and
+real HTTP response. Each program has one command line for all states of a service. The gate and
 wait4x get their strictest options for this job, and the gate also runs without options.
 """
 

@@ -112,7 +112,7 @@ def names(targets: Node) -> list[str]:
 def commands(targets: Node) -> list[list[str]]:
     """Return the closest equivalent command lines of wait4x, as few as possible.
 
-    One command line can have several addresses of one protocol, except for DNS. Each page has its
+    One command line can have several addresses of one protocol, except for DNS. Each URL has its
     own condition.
     """
     lines: dict[tuple[str, ...], list[str]] = {}

@@ -72,8 +72,8 @@ def test_lateness_shows_means(tmp_path: Path) -> None:
         Row("slow-start/page", "", "ms", {GATE: [2], WAIT4X: [3]}),
     )
     assert TABLES["lateness"](samples).splitlines()[2:] == [
-        "| port, after 10-110 s (ms) | 4 | **3** | 9 (loop) |",
-        "| page, after 10-110 s (ms) | **2** | 3 |  |",
+        "| port, ready after 10-110 s (ms) | 4 | **3** | 9 (loop) |",
+        "| HTTP endpoint, ready after 10-110 s (ms) | **2** | 3 |  |",
     ]
     assert "2026-01-02 (`abc`)" in samples.runs()
 
