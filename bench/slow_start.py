@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from statistics import mean, stdev
 
-from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.http_servers import ScriptedHTTP, respond
 
 from .competitors import GATE, PAGE, PORT, WAIT4X, Field
 from .lateness import Steps, play
@@ -112,12 +112,12 @@ def measure(field: Field, *, quick: bool) -> Iterator[Row]:
 def _stopped(field: Field, kind: str) -> Iterator[Start]:
     """Set up a server that refuses connections until its launch."""
     if kind in (PORT, PAGE):
-        with ScriptedHTTP(opened=False) as pages:
-            pages.on("*", page(200))
-            target = pages.address if kind == PORT else f"{pages.url}/"
+        with ScriptedHTTP(opened=False) as web:
+            web.on("*", respond(200))
+            target = web.address if kind == PORT else f"{web.url}/"
             programs = field.of(kind, GATE, WAIT4X)
             commands = {name: command(target) for name, command in programs.items()}
-            yield Start(commands, partial(_open, pages))
+            yield Start(commands, partial(_open, web))
         return
     service = services()[kind]
     with service.server as server:
@@ -133,7 +133,7 @@ def _stopped(field: Field, kind: str) -> Iterator[Start]:
         yield Start({name: commands[name] for name in (GATE, WAIT4X) if name in commands}, launch)
 
 
-def _open(pages: ScriptedHTTP) -> float:
+def _open(web: ScriptedHTTP) -> float:
     now = time.monotonic()
-    pages.open()
+    web.open()
     return now

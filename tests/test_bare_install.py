@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.guides import ROOT
-from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.ports import free_port
 from tests.helpers.process import Finished, run
 from tests.helpers.sockets import Server
@@ -100,20 +100,20 @@ def test_modules_load(bare: Environment) -> None:
     }
 
 
-def test_a_terminal_gets_plain_lines(bare: Environment, pages: ScriptedHTTP) -> None:
+def test_a_terminal_gets_plain_lines(bare: Environment, web: ScriptedHTTP) -> None:
     """Without `rich`, the gate prints the same lines as in a log."""
-    pages.on("*", page(200))
+    web.on("*", respond(200))
     for options in ((), ("--output", "live")):
-        done = bare.run("service-precheck", *options, pages.url, tty=(80, 24))
+        done = bare.run("service-precheck", *options, web.url, tty=(80, 24))
         assert done.status == 0
         assert "ready" in done.stdout
         assert "\x1b[?25l" not in done.stdout
 
 
-def test_library_and_monitor(bare: Environment, pages: ScriptedHTTP) -> None:
+def test_library_and_monitor(bare: Environment, web: ScriptedHTTP) -> None:
     """The library waits, and the monitor serves JSON, HTML and metrics."""
-    pages.on("*", page(200))
-    done = bare.run("python", "-c", MONITOR, pages.url, str(free_port()))
+    web.on("*", respond(200))
+    done = bare.run("python", "-c", MONITOR, web.url, str(free_port()))
     types = ["application/health+json", "text/html", "text/plain"]
     assert done.stdout.split() == types, done.stderr
 

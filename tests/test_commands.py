@@ -15,8 +15,8 @@ import pytest
 
 from service_precheck.report.display import HIDE_CURSOR, SHOW_CURSOR
 from tests.helpers.guides import ROOT
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.names import ScriptedDNS
-from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.process import PIP, Finished, Gate, run
 from tests.helpers.sockets import Server
 from tests.integrations.django_project import DjangoProject
@@ -56,12 +56,12 @@ def test_a_port_and_then_a_command(gate: Callable[..., Gate]) -> None:
     assert (done.status, done.stdout) == (7, f"{waiting.pid}\n")
 
 
-def test_a_url(gate: Callable[..., Gate], pages: ScriptedHTTP) -> None:
+def test_a_url(gate: Callable[..., Gate], web: ScriptedHTTP) -> None:
     """The gate waits until an endpoint returns 200, and can report this as JSON lines."""
-    pages.on("/healthz", page(503))
-    waiting = gate("--output", "json", f"{pages.url}/healthz", command=PIP)
+    web.on("/healthz", respond(503))
+    waiting = gate("--output", "json", f"{web.url}/healthz", command=PIP)
     waiting.wait_output("503 Service Unavailable")
-    pages.on("/healthz", page(200))
+    web.on("/healthz", respond(200))
     done = waiting.wait()
     assert done.status == 0
     assert json.loads(done.stdout.splitlines()[-1])["result"] == "open"

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.process import GATE, run
 from tests.helpers.recording import Recording, play
 from tests.helpers.sockets import Server, hang
@@ -37,10 +37,10 @@ def loaded(*arguments: str, command: list[str] = GATE) -> set[str]:
 
 
 @pytest.mark.parametrize("output", ["plain", "json"])
-def test_names_ports_and_pages(pages: ScriptedHTTP, output: str) -> None:
+def test_names_ports_and_pages(web: ScriptedHTTP, output: str) -> None:
     """The most common targets need no heavy library, and no other scheme."""
-    pages.on("*", page(200))
-    address = f"127.0.0.1:{pages.port}"
+    web.on("*", respond(200))
+    address = f"127.0.0.1:{web.port}"
     modules = loaded("--output", output, "localhost", address, f"http://{address}/")
     assert modules & HEAVY_MODULES == set()
     prefix = "service_precheck.protocols."

@@ -26,8 +26,8 @@ from service_precheck.net.dns.resolver import Resolver
 from tests.helpers import macos
 from tests.helpers.asking import Ask, probe
 from tests.helpers.fixtures import Enter
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.names import ScriptedDNS
-from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.ports import free_port
 from tests.helpers.process import CLI, GATE, SOURCE, Finished, Gate, run
 from tests.helpers.recording import all_recordings, play
@@ -80,22 +80,22 @@ def test_the_gate_waits_for_all_kinds_of_targets(
     gate: list[str],
     enter: Enter,
     names: ScriptedDNS,
-    pages: ScriptedHTTP,
+    web: ScriptedHTTP,
     authority: Authority,
     folder: Path,
 ) -> None:
     """The gate probes names, ports, pages, sockets, commands and services."""
     names.add("db.test", "A", "127.0.0.1")
-    pages.on("/", page())
+    web.on("/", respond())
     secure = enter(ScriptedHTTP(tls=TLS(authority.issue())))
-    secure.on("/", page())
+    secure.on("/", respond())
     late = enter(Server(hang, opened=False))
     recorded = {recording.name: recording for recording in all_recordings()}
     targets = [
         f"dns://db.test#server=127.0.0.1:{names.address[1]}",
         f"localhost:{enter(Server(hang)).port}",
         late.address,
-        pages.url,
+        web.url,
         f"https://localhost:{secure.port}/#ca={authority.file}",
         f"unix://{enter(Server(hang, path=folder / 'socket')).path}",
         "exec:///bin/sh#arg=-c#arg=echo ready",

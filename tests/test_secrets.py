@@ -32,7 +32,7 @@ from service_precheck.targets.target import Option, Scheme
 from service_precheck.targets.values import VARIABLE
 from tests.helpers.asking import probe
 from tests.helpers.facts import facts_of, path_of
-from tests.helpers.pages import Request, ScriptedHTTP, page
+from tests.helpers.http_servers import Request, ScriptedHTTP, respond
 from tests.helpers.process import CLI, SOURCE, Finished, Gate, run
 from tests.helpers.recording import Recording, all_recordings, at, replay, shown
 from tests.helpers.sockets import Behaviour, Connection, Server, answer, hang, say
@@ -147,12 +147,12 @@ def bench(authority: Authority, tmp_path: Path) -> Iterator[Bench]:
     secret = tmp_path / "secret"
     secret.write_text(f"{CANARY}\n")
     with ExitStack() as stack:
-        pages = stack.enter_context(ScriptedHTTP())
+        web = stack.enter_context(ScriptedHTTP())
         secure = stack.enter_context(ScriptedHTTP(tls=TLS(authority.issue())))
         for name, reply in REPLIES.items():
-            for server in (pages, secure):
+            for server in (web, secure):
                 server.on(f"/{name}", reply)
-            plain, tls = f"{pages.host}:{pages.port}", f"localhost:{secure.port}"
+            plain, tls = f"{web.host}:{web.port}", f"localhost:{secure.port}"
             path = f"/{name}?token={CANARY}&b={CANARY}"
             made.targets += [
                 f"http://user:{CANARY}@{plain}/{name}?x=1",
@@ -662,10 +662,10 @@ def test_the_search_finds_the_canary() -> None:
 def test_secret_in_a_host_from_a_server(location: str) -> None:
     """The messages about a host mask a secret in its name, although DNS changes the name to lower
     case."""
-    with ScriptedHTTP() as pages:
+    with ScriptedHTTP() as web:
         reply = f"HTTP/1.1 302 Found\r\nLocation: {location}\r\nContent-Length: 0\r\n\r\n"
-        pages.on("/", lambda _: reply.encode())
-        verdict = probe(f"http://user:{CANARY}@{pages.host}:{pages.port}/#redirects=any", Shared())
+        web.on("/", lambda _: reply.encode())
+        verdict = probe(f"http://user:{CANARY}@{web.host}:{web.port}/#redirects=any", Shared())
     assert "***" in verdict.seen
     assert found(verdict.seen + verdict.hint) == []
 
@@ -696,11 +696,11 @@ def test_masking_searches_only_for_the_secrets_of_one_target(
 
     monkeypatch.setattr(Secrets, "redact", counting)
     totals = []
-    with ScriptedHTTP() as pages:
-        pages.on("*", page(200))
+    with ScriptedHTTP() as web:
+        web.on("*", respond(200))
         for count in (1, 20):
             searched.clear()
-            targets = (f"http://me:pass-{n}-word@{pages.address}/{n}" for n in range(count))
+            targets = (f"http://me:pass-{n}-word@{web.address}/{n}" for n in range(count))
             assert check(*targets).ready
             totals.append(sum(searched))
     assert totals[1] == 20 * totals[0] > 0

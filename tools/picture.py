@@ -27,9 +27,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.process import Gate
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.redis.server import Redis
@@ -111,7 +111,7 @@ def stack() -> Iterator[tuple[tuple[NetworkNamespace, Etc], Steps]]:
         names.negative_ttl = 1
         for name, address in (("db", DATABASE), ("cache", CACHE), ("auth", WEB)):
             names.add(f"{name}", "A", address)
-        web.on("/healthz", page(503))
+        web.on("/healthz", respond(503))
         database.sql("CREATE USER app", "CREATE DATABASE orders", "GRANT SELECT ON orders.* TO app")
         database.stop()
         cache.stop()
@@ -122,7 +122,7 @@ def stack() -> Iterator[tuple[tuple[NetworkNamespace, Etc], Steps]]:
                 (3.0, database.launch),
                 (4.5, lambda: names.add("mysql-0.mysql", "A", DATABASE)),
                 (6.5, lambda: database.sql("SET GLOBAL read_only = OFF")),
-                (8.0, lambda: web.on("/healthz", page(200))),
+                (8.0, lambda: web.on("/healthz", respond(200))),
             ),
         )
 

@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, field
 from functools import partial
 
-from tests.helpers.pages import HOLD, Answer, page
+from tests.helpers.http_servers import HOLD, Answer, respond
 from tests.helpers.ports import free_port
 from tests.monitor.shop.outages import (
     break_api,
@@ -156,8 +156,8 @@ CASES = (
     Case(HORIZON, "table locked", lock_table, "db"),
     Case(HORIZON, "lock timeouts", lock_table_with_timeout, "db"),
     Case(HORIZON, "pool leaks", culprit="db", paths=LEAKS),
-    Case(HORIZON, "API returns 401", partial(answer_with, page(401))),
-    Case(HORIZON, "API returns 429", partial(answer_with, page(429)), "api"),
+    Case(HORIZON, "API returns 401", partial(answer_with, respond(401))),
+    Case(HORIZON, "API returns 429", partial(answer_with, respond(429)), "api"),
     Case(HORIZON, "API hangs, timeout of 3 s", partial(answer_with, [HOLD]), "api"),
     Case(HORIZON, "event loop blocked", seconds=ALERT_SECONDS, paths=HANGS),
     healthy(WAGTAIL, "tasks of 7 s", before=(PAGE,), paths=every(7, "/queue_report")),

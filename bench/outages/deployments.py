@@ -14,7 +14,7 @@ from pathlib import Path
 from urllib.request import urlopen
 
 from bench.launch import Failed
-from tests.helpers.pages import page
+from tests.helpers.http_servers import respond
 from tests.helpers.ports import free_port
 from tests.helpers.process import SOURCE
 from tests.monitor.replicas import Replica
@@ -92,8 +92,8 @@ class Deployment(Servers):
         self.application = application
         self.dump = folder / f"{application.name}.sql"
         self.broker = stack.enter_context(Redis())
-        self.api.on("/missing", page(404))
-        self.api.on("/poll", [8.0, page(200)])
+        self.api.on("/missing", respond(404))
+        self.api.on("/poll", [8.0, respond(200)])
         self.database.sql("GRANT ALL ON SCHEMA public TO app")
         self.url = f"postgresql://app:{PASSWORD}@{self.database.address}/postgres"
         self.env = {

@@ -26,7 +26,7 @@ from tests.helpers.aws import (
     use,
 )
 from tests.helpers.fixtures import Enter
-from tests.helpers.pages import HOLD, ScriptedHTTP, page
+from tests.helpers.http_servers import HOLD, ScriptedHTTP, respond
 from tests.helpers.process import Gate, run
 from tests.helpers.tls import Authority
 
@@ -40,7 +40,7 @@ EVERY_ATTEMPT = "--verbose"
 def error(code: str, message: str) -> bytes:
     """Return an error of STS or S3."""
     body = f"<Response><Error><Code>{code}</Code><Message>{message}</Message></Error></Response>"
-    return page(400, body.encode(), OF_S3)
+    return respond(400, body.encode(), OF_S3)
 
 
 def wait_until(condition: Callable[[], object]) -> None:
@@ -82,13 +82,13 @@ def test_a_profile_that_appears_later(cloud: Cloud, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "variable", ["AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_EC2_METADATA_SERVICE_ENDPOINT"]
 )
-def test_agents(cloud: Cloud, pages: ScriptedHTTP, variable: str) -> None:
+def test_agents(cloud: Cloud, web: ScriptedHTTP, variable: str) -> None:
     """The keys can come from Pod Identity's agent or from the instance's metadata."""
     keys = {"AccessKeyId": ACCESS, "SecretAccessKey": SECRET, "Token": SESSION}
-    pages.on("*", page(200, json.dumps(keys | {"Expiration": expiry()}).encode()))
-    pages.on("/latest/api/token", page(200, b"ticket"))
-    pages.on("/latest/meta-data/iam/security-credentials/", page(200, b"app"))
-    env = {variable: pages.url, "AWS_EC2_METADATA_DISABLED": str("EC2" not in variable)}
+    web.on("*", respond(200, json.dumps(keys | {"Expiration": expiry()}).encode()))
+    web.on("/latest/api/token", respond(200, b"ticket"))
+    web.on("/latest/meta-data/iam/security-credentials/", respond(200, b"app"))
+    env = {variable: web.url, "AWS_EC2_METADATA_DISABLED": str("EC2" not in variable)}
     assert run(cloud.target, env=ISOLATED | env).status == 0
     assert cloud.sessions() == {SESSION}
 
@@ -123,7 +123,7 @@ def test_a_failed_renewal(cloud: Cloud, ask: Ask, monkeypatch: pytest.MonkeyPatc
     ("reply", "cause"),
     [
         (error("InvalidIdentityToken", f"cannot parse {IDENTITY}"), "auth-refused"),
-        (page(200, f"<Response><SecretAccessKey>{SECRET}".encode()), "local"),
+        (respond(200, f"<Response><SecretAccessKey>{SECRET}".encode()), "local"),
     ],
     ids=["repeated", "damaged"],
 )
@@ -136,11 +136,11 @@ def test_errors_of_sts_are_masked(cloud: Cloud, ask: Ask, reply: bytes, cause: s
     assert SECRET not in verdict.seen
 
 
-def test_errors_of_the_agent_are_masked(cloud: Cloud, pages: ScriptedHTTP) -> None:
+def test_errors_of_the_agent_are_masked(cloud: Cloud, web: ScriptedHTTP) -> None:
     """Pod Identity's agent may repeat the pod's token."""
-    pages.on("*", page(400, f"bad token {IDENTITY}".encode()))
+    web.on("*", respond(400, f"bad token {IDENTITY}".encode()))
     env = ISOLATED | {
-        "AWS_CONTAINER_CREDENTIALS_FULL_URI": pages.url,
+        "AWS_CONTAINER_CREDENTIALS_FULL_URI": web.url,
         "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": str(cloud.token),
     }
     with Gate(cloud.target, EVERY_ATTEMPT, env=env) as gate:
@@ -172,15 +172,15 @@ def test_cached_keys_are_masked(cloud: Cloud, ask: Ask) -> None:
         assert ask(cloud.target, 30).seen.endswith("InvalidToken: *** and ***")
 
 
-def test_sts_needs_verified_tls(cloud: Cloud, pages: ScriptedHTTP) -> None:
+def test_sts_needs_verified_tls(cloud: Cloud, web: ScriptedHTTP) -> None:
     """The identity never reaches a server without TLS, or with an untrusted certificate."""
     for change, message in (
-        ({"AWS_ENDPOINT_URL_STS": pages.url}, "use https://"),
+        ({"AWS_ENDPOINT_URL_STS": web.url}, "use https://"),
         ({"AWS_CA_BUNDLE": "", "REQUESTS_CA_BUNDLE": ""}, "CERTIFICATE_VERIFY_FAILED"),
     ):
         with Gate(cloud.target, EVERY_ATTEMPT, env=cloud.env | change) as gate:
             gate.wait_output(message)
-    assert pages.requests == cloud.sts.requests == []
+    assert web.requests == cloud.sts.requests == []
 
 
 def test_s3_needs_verified_tls(cloud: Cloud, ask: Ask) -> None:

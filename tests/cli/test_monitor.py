@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.fixtures import Enter
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.limits import PID1, Cgroup
 from tests.helpers.netns import Pod
-from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.ports import free_port
 from tests.helpers.process import CLI, Gate, Wrapper, run
 from tests.helpers.sockets import Full, Server, hang
@@ -66,22 +66,22 @@ def test_log_has_a_line_for_each_change(enter: Enter) -> None:
 
     In between, it stays silent.
     """
-    good, pages = enter(Server(hang)), enter(ScriptedHTTP())
-    pages.on("/", page(200))
+    good, web = enter(Server(hang)), enter(ScriptedHTTP())
+    web.on("/", respond(200))
     port = free_port()
-    target = f"{pages.url}/#name=api"
+    target = f"{web.url}/#name=api"
     monitor = start(enter, port, "--every=100ms", good.address, target)
     until_ready(port)
-    pages.on("/", page(401))
+    web.on("/", respond(401))
     monitor.wait_output("down: api")
-    probed = len(pages.requests)
-    while len(pages.requests) < probed + 10:
+    probed = len(web.requests)
+    while len(web.requests) < probed + 10:
         time.sleep(0.02)
-    pages.on("/", page(200))
+    web.on("/", respond(200))
     monitor.wait_output("up: api")
     assert log(monitor) == [
         f"watching 2 targets; see http://localhost:{port}/",
-        f"down: api: GET / returned 401 Unauthorized [auth-required] {{host={pages.address}}}",
+        f"down: api: GET / returned 401 Unauthorized [auth-required] {{host={web.address}}}",
         "  hint: log in with #user= and #password-file= (Basic), or with #token-file= (Bearer)",
         "up: api: GET / returned 200",
     ]
@@ -127,16 +127,16 @@ def test_log_after_a_restart_names_what_is_still_down(enter: Enter) -> None:
 @pytest.mark.system
 def test_log_after_a_late_restart(enter: Enter) -> None:
     """The log also repeats an outage if the old results have expired, and a new one takes long."""
-    pages, pod, port = enter(ScriptedHTTP()), enter(Pod()), free_port()
-    pages.on("/", page(503))
-    words = ("--every=100ms", f"{pages.url}/")
+    web, pod, port = enter(ScriptedHTTP()), enter(Pod()), free_port()
+    web.on("/", respond(503))
+    words = ("--every=100ms", f"{web.url}/")
     first = start(enter, port, *words, pod=pod)
     first.wait_output("down: ")
     # By the next attempt but one, the monitor has saved the outage.
-    pages.wait_requests(pages.count() + 2)
+    web.wait_requests(web.count() + 2)
     first.signal(signal.SIGTERM)
     first.wait()
-    pages.on("/", [1.0, page(503)])
+    web.on("/", [1.0, respond(503)])
     # Results expire after three intervals.
     time.sleep(0.3)
     second = start(enter, port, *words, pod=pod)
@@ -148,10 +148,10 @@ def test_log_after_a_late_restart(enter: Enter) -> None:
 def test_a_group_is_not_down_before_its_members_have_answered(enter: Enter) -> None:
     """While one member of `any` is down and the other one has not answered yet, nobody knows the
     group's state."""
-    pages = enter(ScriptedHTTP())
-    pages.on("/", [0.5, page(200)])
+    web = enter(ScriptedHTTP())
+    web.on("/", [0.5, respond(200)])
     port = free_port()
-    monitor = start(enter, port, f"any(127.0.0.1:1, {pages.url}/)")
+    monitor = start(enter, port, f"any(127.0.0.1:1, {web.url}/)")
     until_ready(port)
     assert len(log(monitor)) == 1
 

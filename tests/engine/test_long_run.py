@@ -14,8 +14,8 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.state import ExitStatus
 from tests.engine.simulated import DOWN, UP, Record, Simulation
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.names import ScriptedDNS
-from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.process import SOURCE
 from tests.helpers.sockets import Server, hang
 
@@ -60,10 +60,10 @@ def test_many_attempts() -> None:
     with ExitStack() as stack:
         closed = stack.enter_context(Server(hang, opened=False)).address
         names = stack.enter_context(ScriptedDNS())
-        pages = stack.enter_context(ScriptedHTTP())
-        pages.on("/", page(503))
+        web = stack.enter_context(ScriptedHTTP())
+        web.on("/", respond(503))
         targets = [f"{closed}#name=n{number}" for number in range(50)]
-        targets += [f"{pages.url}/#interval=200ms", "file:///nothing#interval=200ms"]
+        targets += [f"{web.url}/#interval=200ms", "file:///nothing#interval=200ms"]
         targets += [f"dns://db.shop#interval=200ms#server=127.0.0.1:{names.port}"]
         done = subprocess.run([sys.executable, "-I", "-c", SCRIPT, *targets], capture_output=True)
     early, late = (tuple(map(int, line.split())) for line in done.stdout.splitlines())

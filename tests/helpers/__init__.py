@@ -7,7 +7,7 @@
 | `tls`         | a certificate authority, good and bad certificates, TLS for any server   |
 | `names`       | `ScriptedDNS`, a DNS server with exact answers that counts its queries   |
 | `nameservers` | BIND, Knot, Unbound, dnsmasq, CoreDNS                                    |
-| `pages`       | a scripted HTTP server, a proxy                                          |
+| `http_servers`| a scripted HTTP server, a proxy                                          |
 | `webservers`  | nginx, an ASGI server                                                    |
 | `keycloak`    | an identity provider that issues tokens                                  |
 | `asking`      | functions that make one attempt on a target                              |

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.fixtures import Enter
-from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.tls import TLS, Authority
 
 ISOLATED = {
@@ -59,7 +59,7 @@ def granted(session: str = SESSION, seconds: int = 3600) -> bytes:
     <AccessKeyId>{ACCESS}</AccessKeyId><SecretAccessKey>{SECRET}</SecretAccessKey>
     <SessionToken>{session}</SessionToken><Expiration>{expiry(seconds)}</Expiration>
     </Credentials></AssumeRoleWithWebIdentityResult></Response>"""
-    return page(200, body.encode())
+    return respond(200, body.encode())
 
 
 class Cloud:
@@ -67,7 +67,7 @@ class Cloud:
 
     def __init__(self, enter: Enter, authority: Authority, folder: Path) -> None:
         self.s3, self.sts = (enter(ScriptedHTTP(tls=TLS(authority.issue()))) for _ in range(2))
-        self.s3.on("*", page(200, b"", OF_S3))
+        self.s3.on("*", respond(200, b"", OF_S3))
         self.sts.on("*", granted())
         self.token = folder / "token"
         self.token.write_text(IDENTITY)

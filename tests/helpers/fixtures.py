@@ -6,7 +6,7 @@
 | `enter`     | a function that enters a context manager until the test ends                   |
 | `gate`      | a function like `process.Gate(...)`; the gate ends with the test               |
 | `names`     | a `ScriptedDNS` without any names                                              |
-| `pages`     | a `ScriptedHTTP` without any pages                                             |
+| `web`       | a `ScriptedHTTP` without any answers                                           |
 | `authority` | an `Authority`, shared by all tests of a process                               |
 | `one_root`  | nothing; OpenSSL trusts only the `authority`, and not the system's authorities |
 | `netns`     | a network namespace with 10.53.0.2 and fd00:53::2, besides 127.0.0.1           |
@@ -29,9 +29,9 @@ import pytest
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
 from tests.helpers.asking import Ask, probe
+from tests.helpers.http_servers import ScriptedHTTP
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.netns import NetworkNamespace
-from tests.helpers.pages import ScriptedHTTP
 from tests.helpers.process import Gate
 from tests.helpers.tls import Authority
 
@@ -82,8 +82,8 @@ def names() -> Iterator[ScriptedDNS]:
 
 
 @pytest.fixture
-def pages() -> Iterator[ScriptedHTTP]:
-    """Return a scripted HTTP server without any pages."""
+def web() -> Iterator[ScriptedHTTP]:
+    """Return a scripted HTTP server without any answers."""
     with ScriptedHTTP() as server:
         yield server
 

@@ -103,12 +103,12 @@ def test_nginx_with_tls_and_in_a_netns(
     enter: Enter, netns: NetworkNamespace, authority: Authority
 ) -> None:
     """nginx returns the same pages with and without TLS. It can also run in a namespace."""
-    pages = "location / { return 200 fine; }"
+    locations = "location / { return 200 fine; }"
     context = ssl.create_default_context(cafile=authority.file)
-    nginx = enter(Nginx(pages, certificate=authority.issue()))
+    nginx = enter(Nginx(locations, certificate=authority.issue()))
     assert get(nginx.https_url, context=context) == (200, b"fine")
     for host in ("10.53.0.2", "fd00:53::2"):
-        inside = enter(Nginx(pages, host=host, place=netns))
+        inside = enter(Nginx(locations, host=host, place=netns))
         assert netns.inside(partial(get, inside.url)) == (200, b"fine")
 
 

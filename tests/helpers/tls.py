@@ -16,7 +16,7 @@
 contains the root certificate, for OpenSSL's `-CApath`. `chain` and `key` of a certificate are the
 paths of two PEM files.
 
-Any server of `sockets` or `pages` accepts `TLS(certificate)`, like `Server(echo, tls=TLS(cert))`.
+Any server of `sockets` or `http_servers` accepts `TLS`, like `Server(echo, tls=TLS(certificate))`.
 You can replace `tls.certificate` at any time, for all later handshakes. `alpn`, `demand`, `minimum`
 and `maximum` set what the server supports and requires. `tls.failures`, `tls.seen` and `tls.names`
 list the errors, the connections and the requested names. For a server that hangs during the

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.fixtures import Enter
+from tests.helpers.http_servers import HOLD, Answer, ScriptedHTTP, respond
 from tests.helpers.netns import NetworkNamespace
-from tests.helpers.pages import HOLD, Answer, ScriptedHTTP, page
 from tests.image.containers import LIMIT_BYTES, Container, Image
 
 pytestmark = pytest.mark.timeout(300)
@@ -37,7 +37,9 @@ def read(netns: NetworkNamespace, path: str) -> str:
     return netns.inside(request)
 
 
-@pytest.mark.parametrize("answer", [page(200), page(503), [HOLD]], ids=["up", "down", "silent"])
+@pytest.mark.parametrize(
+    "answer", [respond(200), respond(503), [HOLD]], ids=["up", "down", "silent"]
+)
 @pytest.mark.parametrize("count", [10, 100])
 def test_needs_at_most_48_mib(
     answer: Answer, count: int, own_image: Image, root: Path, tmp_path: Path, enter: Enter
@@ -48,9 +50,9 @@ def test_needs_at_most_48_mib(
     container, which includes the page cache and the files in /dev/shm.
     """
     netns = enter(NetworkNamespace())
-    pages = enter(ScriptedHTTP(place=netns))
-    pages.on("*", answer)
-    targets = [f"{pages.url}/{number}#attempt-timeout=1s#optional" for number in range(count)]
+    web = enter(ScriptedHTTP(place=netns))
+    web.on("*", answer)
+    targets = [f"{web.url}/{number}#attempt-timeout=1s#optional" for number in range(count)]
     shared = tmp_path / "shm"
     shared.mkdir()
     shared.chmod(0o1777)

@@ -13,9 +13,9 @@ from pathlib import Path
 import pytest
 
 from service_precheck.command_line import SUBCOMMANDS
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.netns import NetworkNamespace, resolv_conf
-from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.tls import TLS, Authority
 from tests.image.containers import LIMIT_BYTES, SMALL_LIMIT_BYTES, Container, Image
 
@@ -192,17 +192,17 @@ def test_a_page_over_tls_within_48_mib(
 
     Your own root certificates can replace the public ones.
     """
-    pages = ScriptedHTTP(
+    web = ScriptedHTTP(
         host="10.9.0.1", place=netns, tls=TLS(authority.issue("10.9.0.1", "api.namespace"))
     )
     files = pod_files | {"/etc/ssl/certs": authority.directory}
-    with pages:
-        pages.on("/healthz", page(503), page(200, b"ok"))
-        target = f"{pages.url}/healthz"
+    with web:
+        web.on("/healthz", respond(503), respond(200, b"ok"))
+        target = f"{web.url}/healthz"
         with start(target, netns=netns, files=files, memory=LIMIT_BYTES) as gate:
             done = gate.wait()
     assert done.status == 0, done
-    assert len(pages.requests) >= 2
+    assert len(web.requests) >= 2
 
 
 def test_both_commands_are_on_the_path(start: Start, own_image: Image) -> None:

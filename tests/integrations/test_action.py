@@ -15,7 +15,7 @@ import yaml
 from service_precheck.core.project import REPOSITORY
 from tests.helpers.action import ACTION, ROOT, Runner
 from tests.helpers.fixtures import Enter
-from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.process import need, need_cached
 from tests.helpers.sockets import Server, hang
 from tests.stack.inputs.helm.charts import SOURCES, archive, chart, chart_spec, helm_release
@@ -60,13 +60,13 @@ def test_actionlint(tmp_path: Path) -> None:
 
 
 @pytest.mark.system
-def test_wait(runner: Runner, pages: ScriptedHTTP, enter: Enter, tmp_path: Path) -> None:
+def test_wait(runner: Runner, web: ScriptedHTTP, enter: Enter, tmp_path: Path) -> None:
     """The step waits for each line, takes secrets from its environment, and can give up."""
-    pages.on("/", page(503), page(200))
+    web.on("/", respond(503), respond(200))
     port = enter(Server(hang)).address
-    targets = f"{pages.url}/#user=app#password-env=PASSWORD\n\n# a comment\n{port}\n"
+    targets = f"{web.url}/#user=app#password-env=PASSWORD\n\n# a comment\n{port}\n"
     status, log = runner.run({"targets": targets}, tmp_path, {"PASSWORD": "hunter2"})
-    assert (status, len(pages.requests)) == (0, 2), log
+    assert (status, len(web.requests)) == (0, 2), log
     assert "both dependencies are ready" in log
     closed = enter(Server(hang, opened=False)).address
     status, log = runner.run({"targets": closed, "timeout": "1s"}, tmp_path)
@@ -92,12 +92,12 @@ def test_lint(runner: Runner, tmp_path: Path) -> None:
 
 
 @pytest.mark.system
-def test_remote_charts(runner: Runner, pages: ScriptedHTTP, tmp_path: Path) -> None:
+def test_remote_charts(runner: Runner, web: ScriptedHTTP, tmp_path: Path) -> None:
     """The action finds a deadlock in a chart from `charts`. Only `download` uses the network."""
     deadlock = (STACKS / "33-two-wait-for-each-other/manifests.yaml").read_text()
     (tmp_path / "charts").mkdir()
     (tmp_path / "charts/app.tgz").write_bytes(archive(chart("app", deadlock)))
-    source = manifest("HelmRepository", "flux-system", SOURCES, spec={"url": pages.url})
+    source = manifest("HelmRepository", "flux-system", SOURCES, spec={"url": web.url})
     release = helm_release("shop", chart=chart_spec("app", "HelmRepository"))
     (tmp_path / "all.yaml").write_text(yaml.safe_dump_all([source, release]))
     path = f"{Path(need_cached('helm')).parent}{os.pathsep}{os.environ['PATH']}"
@@ -105,9 +105,9 @@ def test_remote_charts(runner: Runner, pages: ScriptedHTTP, tmp_path: Path) -> N
 
     assert runner.run({"lint": "all.yaml"}, tmp_path, env)[0] == 0
     status, log = runner.run({"lint": "all.yaml", "charts": "charts"}, tmp_path, env)
-    assert (status, len(pages.requests)) == (1, 0), log
+    assert (status, len(web.requests)) == (1, 0), log
     _, log = runner.run({"lint": "all.yaml", "download": "true"}, tmp_path, env)
-    assert pages.requests, log
+    assert web.requests, log
 
 
 @pytest.mark.system

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.fixtures import Enter
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.lateness import as_if_punctual
-from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.sockets import Server, hang
 
 pytestmark = pytest.mark.slow
@@ -58,62 +58,62 @@ def run(tmp_path: Path) -> Run:
 
 
 @pytest.mark.parametrize("workers", ["0", "2"])
-def test_tests_wait_once(run: Run, pages: ScriptedHTTP, workers: str) -> None:
+def test_tests_wait_once(run: Run, web: ScriptedHTTP, workers: str) -> None:
     """All tests and workers share one visible wait, which ends before the first fixture."""
-    pages.on("/ready", page(503), page(503), page(200))
-    pages.on("/fixture", page(200))
+    web.on("/ready", respond(503), respond(503), respond(200))
+    web.on("/fixture", respond(200))
     fixture = f"""
 import urllib.request
 
 @pytest.fixture(scope="session")
 def client():
-    urllib.request.urlopen("{pages.url}/fixture").close()
+    urllib.request.urlopen("{web.url}/fixture").close()
 """
-    tests = MANY.format(marker=repr(f"{pages.url}/ready")).replace("(number)", "(number, client)")
+    tests = MANY.format(marker=repr(f"{web.url}/ready")).replace("(number)", "(number, client)")
     done = run(tests + fixture, "-n", workers)
     assert "7 passed" in done.stdout
-    assert done.stdout.count(f"precheck: waiting up to 60 s for {pages.url}/ready\n") == 1
-    paths = [request.target for request in pages.requests]
+    assert done.stdout.count(f"precheck: waiting up to 60 s for {web.url}/ready\n") == 1
+    paths = [request.target for request in web.requests]
     assert paths[:3] == ["/ready"] * 3
     assert set(paths[3:]) == {"/fixture"}
 
 
 @pytest.mark.parametrize("workers", ["0", "2"])
-def test_a_failure_is_shared(run: Run, pages: ScriptedHTTP, workers: str) -> None:
+def test_a_failure_is_shared(run: Run, web: ScriptedHTTP, workers: str) -> None:
     """Each marked test reports the cause and the remedy. The server refuses only one login."""
-    pages.on("*", page(401))
-    target = f"{pages.url}/#user=app#password-env=PASSWORD#on-auth-refused=fail"
+    web.on("*", respond(401))
+    target = f"{web.url}/#user=app#password-env=PASSWORD#on-auth-refused=fail"
     done = run(MANY.format(marker=repr(target)), "-n", workers, "--showlocals", "--tb=long")
     assert "1 passed, 6 errors" in done.stdout
     assert "[auth-refused]" in done.stdout
     assert "What to do: Compare the user and the password" in done.stdout
     assert "plugin.py" not in done.stdout
-    assert len(pages.requests) == 1
+    assert len(web.requests) == 1
 
 
-def test_each_target_has_its_own_result(run: Run, pages: ScriptedHTTP, enter: Enter) -> None:
+def test_each_target_has_its_own_result(run: Run, web: ScriptedHTTP, enter: Enter) -> None:
     """A target that is down fails only the tests that name it. A module's marker counts, too."""
-    pages.on("*", page(200))
+    web.on("*", respond(200))
     closed = enter(Server(hang, opened=False)).address
     tests = f"""
 import pytest
-pytestmark = pytest.mark.precheck("{pages.url}/a")
+pytestmark = pytest.mark.precheck("{web.url}/a")
 
-@pytest.mark.precheck("{pages.url}/b", "{closed}", timeout=2)
+@pytest.mark.precheck("{web.url}/b", "{closed}", timeout=2)
 def test_both(): pass
 
-@pytest.mark.precheck("{pages.url}/b", "{closed}#optional", timeout="2s")
+@pytest.mark.precheck("{web.url}/b", "{closed}#optional", timeout="2s")
 def test_one(): pass
 
 @pytest.mark.skip
-@pytest.mark.precheck("{pages.url}/skipped")
+@pytest.mark.precheck("{web.url}/skipped")
 def test_skipped(): pass
 """
     assert run(tests, "--setup-plan").returncode == 0
     done = run(tests)
     assert "1 passed, 1 skipped, 1 error" in done.stdout
     assert f"gave up after 2 s: {closed} is not ready" in as_if_punctual(done.stdout, 2)
-    assert [request.target for request in pages.requests] == ["/b", "/a"]
+    assert [request.target for request in web.requests] == ["/b", "/a"]
 
 
 @pytest.mark.parametrize(
@@ -125,12 +125,12 @@ def test_skipped(): pass
     ],
     ids=lambda settings: settings[0],
 )
-def test_the_setting(run: Run, pages: ScriptedHTTP, settings: tuple[str, str]) -> None:
+def test_the_setting(run: Run, web: ScriptedHTTP, settings: tuple[str, str]) -> None:
     """If a target of all tests is not ready, the run stops. A `#` does not start a comment."""
-    pages.on("*", page(200, b"down"))
+    web.on("*", respond(200, b"down"))
     name, text = settings
     tests = "def test_one(): pass\ndef test_two(): pass"
-    settings = name, text.replace("TARGET", f"{pages.url}/#contains=up")
+    settings = name, text.replace("TARGET", f"{web.url}/#contains=up")
     done = run(tests, settings=settings)
     assert done.returncode == pytest.ExitCode.TESTS_FAILED
     assert "[unexpected-body]" in done.stdout
@@ -157,23 +157,23 @@ def test_xfail_does_not_hide_the_reason(run: Run, enter: Enter) -> None:
     assert f"{closed} is not ready" in done.stdout
 
 
-def test_a_class_whose_first_test_is_skipped(run: Run, pages: ScriptedHTTP) -> None:
+def test_a_class_whose_first_test_is_skipped(run: Run, web: ScriptedHTTP) -> None:
     """pytest runs `setUpClass` even for a test that unittest skips, so the wait comes first."""
-    pages.on("/ready", page(200))
-    pages.on("/use", page(200))
+    web.on("/ready", respond(200))
+    web.on("/use", respond(200))
     tests = f"""
 import pytest, unittest, urllib.request
 
-@pytest.mark.precheck("{pages.url}/ready")
+@pytest.mark.precheck("{web.url}/ready")
 class Tests(unittest.TestCase):
     @classmethod
-    def setUpClass(cls): urllib.request.urlopen("{pages.url}/use").close()
+    def setUpClass(cls): urllib.request.urlopen("{web.url}/use").close()
     @unittest.skip("no")
     def test_a(self): pass
     def test_b(self): pass
 """
     assert "1 passed, 1 skipped" in run(tests).stdout
-    assert [request.target for request in pages.requests] == ["/ready", "/use"]
+    assert [request.target for request in web.requests] == ["/ready", "/use"]
 
 
 def test_a_frozen_clock(run: Run, enter: Enter) -> None:
@@ -199,13 +199,13 @@ def test_long(): pass
     assert "2 passed, 1 error" in run(tests).stdout
 
 
-def test_another_value_has_its_own_result(run: Run, pages: ScriptedHTTP) -> None:
+def test_another_value_has_its_own_result(run: Run, web: ScriptedHTTP) -> None:
     """After a variable has changed, the same text means another target."""
-    pages.on("*", page(200))
+    web.on("*", respond(200))
     tests = f"""
 import os, pytest
 os.environ["PAGE"] = "a"
-pytestmark = pytest.mark.precheck("{pages.url}/$(PAGE)#user=app#password-env=PASSWORD")
+pytestmark = pytest.mark.precheck("{web.url}/$(PAGE)#user=app#password-env=PASSWORD")
 
 def test_first(): os.environ["PAGE"] = "b"
 def test_other_page(): os.environ["PASSWORD"] = "another"
@@ -213,7 +213,7 @@ def test_other_password(): os.environ["UNRELATED"] = "1"
 def test_same(): pass
 """
     assert "4 passed" in run(tests).stdout
-    assert [request.target for request in pages.requests] == ["/a", "/b", "/b"]
+    assert [request.target for request in web.requests] == ["/a", "/b", "/b"]
 
 
 def test_an_interrupted_wait(run: Run, enter: Enter) -> None:
@@ -287,11 +287,11 @@ def test_unused(tmp_path: Path) -> None:
     assert modules == ["integrations", "integrations.pytest", "integrations.pytest.plugin"]
 
 
-def test_a_test_removes_a_variable(run: Run, pages: ScriptedHTTP) -> None:
+def test_a_test_removes_a_variable(run: Run, web: ScriptedHTTP) -> None:
     """The targets of all tests need their variables only before the first test."""
-    pages.on("/", page(200))
+    web.on("/", respond(200))
     tests = "import os\ndef test_first(): del os.environ['PASSWORD']\ndef test_second(): pass"
-    target = pages.url.replace("://", "://app:env(PASSWORD)@")
+    target = web.url.replace("://", "://app:env(PASSWORD)@")
     assert "2 passed" in run(tests, "-o", f"precheck_targets={target}").stdout
 
 

@@ -14,8 +14,8 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.fixtures import Enter
+from tests.helpers.http_servers import Request, ScriptedHTTP, respond
 from tests.helpers.netns import Pod
-from tests.helpers.pages import Request, ScriptedHTTP, page
 from tests.helpers.ports import free_port
 from tests.helpers.process import CLI, SOURCE, Gate, run
 from tests.helpers.sockets import Server
@@ -67,7 +67,7 @@ def test_return(enter: Enter) -> None:
 
     def answer(_request: Request) -> bytes:
         answering.wait(30)
-        return page()
+        return respond()
 
     server = enter(ScriptedHTTP())
     server.on("/", answer)

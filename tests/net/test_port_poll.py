@@ -13,10 +13,10 @@ from service_precheck.engine import schedule
 from service_precheck.net import port_poll, sockets
 from service_precheck.net.attempt import Attempt
 from tests.helpers.fixtures import Enter
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.mesh import SERVER, Mesh
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.netns import PORT, Etc, resolv_conf
-from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.process import Gate, own_threads
 from tests.helpers.sockets import Server, close, hang
 from tests.monitor.running import until
@@ -48,11 +48,11 @@ def dialled(monkeypatch: pytest.MonkeyPatch) -> list[int]:
 
 def test_a_poll_ends_the_pause(enter: Enter) -> None:
     """The attempt uses the poll's connection, so the server gets only this one."""
-    pages = enter(ScriptedHTTP(opened=False))
-    pages.on("*", page(200))
-    pages.open_after(0.5)
-    assert wait(f"{pages.url}/", timeout=30).ready
-    assert (len(pages.connections), len(pages.requests)) == (1, 1)
+    web = enter(ScriptedHTTP(opened=False))
+    web.on("*", respond(200))
+    web.open_after(0.5)
+    assert wait(f"{web.url}/", timeout=30).ready
+    assert (len(web.connections), len(web.requests)) == (1, 1)
 
 
 def test_polls_replace_short_pauses(
@@ -85,12 +85,12 @@ def test_a_server_with_several_addresses(enter: Enter, monkeypatch: pytest.Monke
 
 def test_a_starting_server_gets_the_whole_pause(enter: Enter) -> None:
     """Once the port is open, the gate stops polling."""
-    pages = enter(ScriptedHTTP(opened=False))
-    pages.on("*", page(503))
-    pages.open_after(0.3)
+    web = enter(ScriptedHTTP(opened=False))
+    web.on("*", respond(503))
+    web.open_after(0.3)
     with pytest.raises(WaitTimeout, match="503"):
-        wait(f"{pages.url}/", timeout=2)
-    assert len(pages.connections) == 1
+        wait(f"{web.url}/", timeout=2)
+    assert len(web.connections) == 1
 
 
 def test_a_poll_does_not_trust_a_proxy(enter: Enter) -> None:
@@ -105,11 +105,11 @@ def test_a_poll_does_not_trust_a_proxy(enter: Enter) -> None:
 def test_no_polls_after_another_server_was_reached(enter: Enter, dialled: list[int]) -> None:
     """Each attempt costs the first server a request, so a closed port must not hasten it."""
     closed = enter(Server(hang, opened=False))
-    pages = enter(ScriptedHTTP())
-    pages.on("*", page(302, b"", ("Location", f"http://{closed.address}/")))
+    web = enter(ScriptedHTTP())
+    web.on("*", respond(302, b"", ("Location", f"http://{closed.address}/")))
     with pytest.raises(WaitTimeout, match="refused"):
-        wait(f"{pages.url}/#redirects=any", timeout=1)
-    assert dialled == [pages.port, closed.port]
+        wait(f"{web.url}/#redirects=any", timeout=1)
+    assert dialled == [web.port, closed.port]
 
 
 def test_no_polls_for_many_targets(enter: Enter, dialled: list[int]) -> None:

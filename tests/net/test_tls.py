@@ -18,7 +18,7 @@ from service_precheck.net.tls import Contexts
 from service_precheck.net.tls_settings import Settings
 from tests.helpers.asking import probe
 from tests.helpers.fixtures import Enter
-from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.sockets import Server, echo
 from tests.helpers.tls import TLS, Authority
 
@@ -36,7 +36,7 @@ def test_forty_handshakes_at_once(enter: Enter, authority: Authority) -> None:
     for n in range(40):
         secured = TLS(certificate, demand=authority if n % 2 else None)
         servers.append(enter(ScriptedHTTP(tls=secured)))
-        servers[n].on("/", page())
+        servers[n].on("/", respond())
     verdicts: list[Verdict | None] = [None] * 40
     together = threading.Barrier(40)
 

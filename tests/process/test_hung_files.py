@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.netns import HUNG
-from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.process import CLI, Gate, run
 from tests.helpers.sockets import Server, hang
 
@@ -91,9 +91,9 @@ def test_a_credential_file_that_hangs_later(tmp_path: Path) -> None:
     (tmp_path / "real").write_text("wrong")
     secret.symlink_to("real")
     other.symlink_to("/mnt/secret")
-    with ScriptedHTTP() as pages:
-        pages.on("/", page(401))
-        target = f"{pages.url}/#user=me#password-file={secret}"
+    with ScriptedHTTP() as web:
+        web.on("/", respond(401))
+        target = f"{web.url}/#user=me#password-file={secret}"
         with Gate(target, inside=[HUNG]) as gate:
             gate.wait_output("[auth-refused]")
             other.rename(secret)

@@ -18,11 +18,11 @@ from pathlib import Path
 
 import pytest
 
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.lateness import as_if_punctual
 from tests.helpers.limits import PID1, Cgroup
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.pages import ScriptedHTTP, page
 from tests.helpers.process import GATE, SOURCE, Gate, Wrapper, need_root, run
 from tests.helpers.sockets import Connection, Full, Server, hang
 from tests.helpers.tls import TLS, Authority
@@ -59,14 +59,14 @@ def test_48_mib_of_memory(open_port: str, authority: Authority) -> None:
     """48 MiB of memory is enough to probe names, ports, pages and TLS, even with the memory that
     the kernel uses for the gate."""
     with ExitStack() as stack:
-        pages = stack.enter_context(ScriptedHTTP())
-        pages.on("/", page(200, b"x" * 100_000))
+        web = stack.enter_context(ScriptedHTTP())
+        web.on("/", respond(200, b"x" * 100_000))
         secure = stack.enter_context(ScriptedHTTP(tls=TLS(authority.issue())))
-        secure.on("/", page(200))
+        secure.on("/", respond(200))
         names = stack.enter_context(ScriptedDNS())
         names.add("db.shop", "A", "10.0.0.1")
         targets = [
-            *("localhost", f"dns://db.shop#server=127.0.0.1:{names.port}", open_port, pages.url),
+            *("localhost", f"dns://db.shop#server=127.0.0.1:{names.port}", open_port, web.url),
             f"https://localhost:{secure.port}/#ca={authority.file}",
             *("exec:///bin/true", "file:///etc/passwd"),
         ]
@@ -269,11 +269,11 @@ def test_no_descriptor_leaks(closed: str) -> None:
     with ExitStack() as stack:
         hanging = stack.enter_context(Server(hang))
         names = stack.enter_context(ScriptedDNS())
-        pages = stack.enter_context(ScriptedHTTP())
-        pages.on("/", page(503))
+        web = stack.enter_context(ScriptedHTTP())
+        web.on("/", respond(503))
         gate = stack.enter_context(
             Gate(
-                *(closed, f"dns://x.shop#server=127.0.0.1:{names.port}", f"{pages.url}/"),
+                *(closed, f"dns://x.shop#server=127.0.0.1:{names.port}", f"{web.url}/"),
                 f"tls://127.0.0.1:{hanging.port}#attempt-timeout=20ms",
                 "exec:///bin/false",
                 *("--interval=30ms", "-v"),
@@ -468,12 +468,12 @@ def test_the_number_of_requests() -> None:
 
     If the first attempt succeeds, the server gets no further requests.
     """
-    with ScriptedHTTP() as pages:
-        pages.on("/", page(503))
-        pages.on("/ready", page(200))
-        words = [f"{pages.url}/#name=down", f"{pages.url}/ready#name=up", "-v", "--timeout=1s"]
+    with ScriptedHTTP() as web:
+        web.on("/", respond(503))
+        web.on("/ready", respond(200))
+        words = [f"{web.url}/#name=down", f"{web.url}/ready#name=up", "-v", "--timeout=1s"]
         done = run(*words)
-        paths = [request.target for request in pages.requests]
+        paths = [request.target for request in web.requests]
     lines = [line for line in done.stderr.splitlines() if "(attempt " in line]
     down = sum("waiting: down" in line for line in lines)
     # When the time limit passes, one more attempt may be running. The gate does not report it.

@@ -14,9 +14,9 @@ from service_precheck.engine.state import ExitStatus
 from service_precheck.library import check
 from service_precheck.targets import schemes
 from tests.helpers.fixtures import Enter
+from tests.helpers.http_servers import Proxy, ScriptedHTTP, redirect, respond
 from tests.helpers.names import Reply, ScriptedDNS
 from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.pages import Proxy, ScriptedHTTP, page, redirect
 from tests.helpers.ports import free_port
 from tests.helpers.process import run
 from tests.helpers.sockets import Server, hang
@@ -64,33 +64,33 @@ def test_an_object_outlasts_its_server(server: str, inside: str) -> None:
     assert not is_gone(f"any({server}, all({server}{inside}))")
 
 
-def test_a_wrong_name_in_a_query_of_clickhouse(pages: ScriptedHTTP) -> None:
+def test_a_wrong_name_in_a_query_of_clickhouse(web: ScriptedHTTP) -> None:
     """The error proves that a table is gone, but not that the rows of a query are."""
-    pages.on("*", page(404, b"Code: 60. DB::Exception: Unknown table"))
-    assert is_gone(f"clickhouse://{pages.address}#table=locks")
-    assert not is_gone(f"clickhouse://{pages.address}#query=SELECT 1 FROM lokcs")
+    web.on("*", respond(404, b"Code: 60. DB::Exception: Unknown table"))
+    assert is_gone(f"clickhouse://{web.address}#table=locks")
+    assert not is_gone(f"clickhouse://{web.address}#query=SELECT 1 FROM lokcs")
 
 
 @pytest.mark.parametrize("status", [200, 401, 403, 429, 500, 502, 503, 504])
-def test_page_with_an_error_is_not_gone(pages: ScriptedHTTP, status: int) -> None:
+def test_page_with_an_error_is_not_gone(web: ScriptedHTTP, status: int) -> None:
     """A server that returns an error still runs, or a proxy in front of it does."""
-    pages.on("/", page(status))
-    assert not is_gone(f"{pages.url}/")
+    web.on("/", respond(status))
+    assert not is_gone(f"{web.url}/")
 
 
 @pytest.mark.parametrize("status", [404, 410])
-def test_missing_page_is_gone(pages: ScriptedHTTP, status: int) -> None:
+def test_missing_page_is_gone(web: ScriptedHTTP, status: int) -> None:
     """The statuses 404 and 410 mean that there is no such page."""
-    pages.on("/", page(status))
-    assert is_gone(f"{pages.url}/")
+    web.on("/", respond(status))
+    assert is_gone(f"{web.url}/")
 
 
-def test_value_that_cannot_be_compared_is_not_gone(pages: ScriptedHTTP, tmp_path: Path) -> None:
+def test_value_that_cannot_be_compared_is_not_gone(web: ScriptedHTTP, tmp_path: Path) -> None:
     """Only a value that refutes the rule is a proof, in a page and in a file."""
     body = b'{"lock": {"by": "x"}, "jobs": [1], "d": "99.5", "c": "-3", "no": null, "n": NaN}'
-    pages.on("/", page(200, body))
+    web.on("/", respond(200, body))
     (tmp_path / "state").write_bytes(body)
-    for target in (f"{pages.url}/", f"file://{tmp_path}/state"):
+    for target in (f"{web.url}/", f"file://{tmp_path}/state"):
         for rule in (
             *(".lock!=null", ".lock | length > 0", "lock.length:>0", "lock:x", "jobs:![]"),
             *("jobs.id", "d:>90", "c:<0", "no:!x", "no:<1", "n:>0", "other:!x", "other:null"),
@@ -100,53 +100,53 @@ def test_value_that_cannot_be_compared_is_not_gone(pages: ScriptedHTTP, tmp_path
             assert is_gone(f"{target}#json={rule}"), rule
 
 
-def test_missing_text_is_gone(pages: ScriptedHTTP) -> None:
+def test_missing_text_is_gone(web: ScriptedHTTP) -> None:
     """If a target requires a text or a value, a page without it proves that it is gone.
 
     A page that the gate cannot read proves nothing.
     """
-    pages.on("/", page(200, b'{"role": "replica"}'))
-    pages.on("/error", page(200, b"<h1>Please wait</h1>"))
-    pages.on("/zip", page(200, b"\x1f\x8b", ("Content-Encoding", "gzip")))
-    assert is_gone(f"{pages.url}/#json=role:primary")
-    assert is_gone(f"{pages.url}/#contains=primary")
-    assert not is_gone(f"{pages.url}/#contains=replica")
-    assert not is_gone(f"{pages.url}/error#json=role:primary")
-    assert not is_gone(f"{pages.url}/zip#contains=primary")
-    assert not is_gone(f"{pages.url}/missing#status=404")
+    web.on("/", respond(200, b'{"role": "replica"}'))
+    web.on("/error", respond(200, b"<h1>Please wait</h1>"))
+    web.on("/zip", respond(200, b"\x1f\x8b", ("Content-Encoding", "gzip")))
+    assert is_gone(f"{web.url}/#json=role:primary")
+    assert is_gone(f"{web.url}/#contains=primary")
+    assert not is_gone(f"{web.url}/#contains=replica")
+    assert not is_gone(f"{web.url}/error#json=role:primary")
+    assert not is_gone(f"{web.url}/zip#contains=primary")
+    assert not is_gone(f"{web.url}/missing#status=404")
 
 
-def test_encoded_page_is_not_gone(pages: ScriptedHTTP) -> None:
+def test_encoded_page_is_not_gone(web: ScriptedHTTP) -> None:
     """The gate cannot find a text in a page that is in UTF-16, or compressed for the transfer."""
-    pages.on("/wide", page(200, "running".encode("utf-16")))
-    pages.on("/zip", page(200, b"\x1f\x8b", ("Transfer-Encoding", "gzip")))
-    pages.on("/chunks", page(200, b"4\r\ndone\r\n0\r\n\r\n", ("Transfer-Encoding", "chunked")))
-    assert not is_gone(f"{pages.url}/wide#contains=running")
-    assert not is_gone(f"{pages.url}/zip#contains=running")
-    assert is_gone(f"{pages.url}/chunks#contains=running")
+    web.on("/wide", respond(200, "running".encode("utf-16")))
+    web.on("/zip", respond(200, b"\x1f\x8b", ("Transfer-Encoding", "gzip")))
+    web.on("/chunks", respond(200, b"4\r\ndone\r\n0\r\n\r\n", ("Transfer-Encoding", "chunked")))
+    assert not is_gone(f"{web.url}/wide#contains=running")
+    assert not is_gone(f"{web.url}/zip#contains=running")
+    assert is_gone(f"{web.url}/chunks#contains=running")
 
 
-def test_last_page_of_a_redirect_counts(pages: ScriptedHTTP) -> None:
+def test_last_page_of_a_redirect_counts(web: ScriptedHTTP) -> None:
     """A redirect to a missing page proves that the page is gone, unless the target allows no
     redirects."""
-    pages.on("/old", redirect("/new"))
-    pages.on("/new", page(404))
-    assert is_gone(f"{pages.url}/old")
-    assert not is_gone(f"{pages.url}/old#redirects=none")
+    web.on("/old", redirect("/new"))
+    web.on("/new", respond(404))
+    assert is_gone(f"{web.url}/old")
+    assert not is_gone(f"{web.url}/old#redirects=none")
 
 
-def test_redirect_to_a_closed_port_is_not_gone(pages: ScriptedHTTP) -> None:
+def test_redirect_to_a_closed_port_is_not_gone(web: ScriptedHTTP) -> None:
     """The server that sends the redirect still answers."""
-    pages.on("/", redirect(f"http://127.0.0.1:{free_port()}/"))
-    assert not is_gone(f"{pages.url}/#redirects=any")
+    web.on("/", redirect(f"http://127.0.0.1:{free_port()}/"))
+    assert not is_gone(f"{web.url}/#redirects=any")
 
 
-def test_proxy_that_is_down_proves_nothing(enter: Enter, pages: ScriptedHTTP) -> None:
+def test_proxy_that_is_down_proves_nothing(enter: Enter, web: ScriptedHTTP) -> None:
     """If the proxy in `proxy` refuses connections, nobody knows whether the page exists.
 
     If the proxy cannot reach the server, the proxy may be the problem.
     """
-    assert not is_gone(f"{pages.url}/#proxy=http://127.0.0.1:{free_port()}")
+    assert not is_gone(f"{web.url}/#proxy=http://127.0.0.1:{free_port()}")
     proxy = enter(Proxy())
     for scheme in ("http", "https"):
         assert not is_gone(f"{scheme}://127.0.0.1:{free_port()}/#proxy={proxy.url}")

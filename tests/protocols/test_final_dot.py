@@ -16,8 +16,8 @@ from service_precheck.targets.groups import Group
 from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.asking import probe
 from tests.helpers.facts import protocol_of
+from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
 from tests.helpers.names import ScriptedDNS
-from tests.helpers.pages import ScriptedHTTP, page, redirect
 from tests.helpers.recording import all_recordings
 from tests.helpers.sockets import Connection, Server
 from tests.net.dns.simulated import Set
@@ -90,17 +90,15 @@ def test_every_scheme_accepts_a_final_dot(names: ScriptedDNS, scheme: str) -> No
     assert b"db.example.com." not in sent
 
 
-def test_a_redirect_to_the_same_host_without_the_dot(
-    names: ScriptedDNS, pages: ScriptedHTTP
-) -> None:
+def test_a_redirect_to_the_same_host_without_the_dot(names: ScriptedDNS, web: ScriptedHTTP) -> None:
     """Servers redirect to their name without the dot.
 
     This is still the same origin, and the gate still looks up only the name as written.
     """
     names.add("example.com", "A", "127.0.0.1")
-    pages.on("/", redirect(f"http://example.com:{pages.port}/login"))
-    pages.on("/login", page())
-    verdict = probe(f"http://example.com.:{pages.port}/", pod(names))
+    web.on("/", redirect(f"http://example.com:{web.port}/login"))
+    web.on("/login", respond())
+    verdict = probe(f"http://example.com.:{web.port}/", pod(names))
     assert verdict.ready, verdict
     assert {query.name for query in names.queries} == {"example.com."}
 

@@ -11,7 +11,7 @@ from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
 from tests.helpers.facts import protocol_of
 from tests.helpers.fixtures import Enter
-from tests.helpers.pages import Proxy, ScriptedHTTP, page, redirect
+from tests.helpers.http_servers import Proxy, ScriptedHTTP, redirect, respond
 from tests.helpers.ports import free_port
 from tests.helpers.process import run
 from tests.helpers.recording import Recording, all_recordings, play, steady_random
@@ -73,33 +73,33 @@ def test_bad_variable(value: str) -> None:
     assert "c4nary" not in done.stderr
 
 
-def test_login_in_variable(pages: ScriptedHTTP, ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_login_in_variable(web: ScriptedHTTP, ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
     """The gate decodes and masks the login in a variable. The word `env` is not a secret."""
-    monkeypatch.setenv("HTTP_PROXY", f"me:c4nary%40v4lue@{pages.address}")
-    pages.on("*", page(503, b"denied: c4nary@v4lue"))
+    monkeypatch.setenv("HTTP_PROXY", f"me:c4nary%40v4lue@{web.address}")
+    web.on("*", respond(503, b"denied: c4nary@v4lue"))
     assert "denied: ***" in ask("http://x.example#proxy=env").seen
     login = base64.b64encode(b"me:c4nary@v4lue").decode()
-    assert pages.requests[0].header("Proxy-Authorization") == f"Basic {login}"
+    assert web.requests[0].header("Proxy-Authorization") == f"Basic {login}"
     assert str(grammar.parse("http://x.example#proxy=env")).endswith("#proxy=env")
 
 
 def test_redirects(
-    enter: Enter, pages: ScriptedHTTP, ask: Ask, monkeypatch: pytest.MonkeyPatch
+    enter: Enter, web: ScriptedHTTP, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each redirect has its own choice of proxy, and only the proxy gets the proxy's login."""
     proxy, other = enter(Proxy()), enter(ScriptedHTTP())
     monkeypatch.setenv("HTTP_PROXY", f"me:pr0xy-pass@{proxy.address}")
-    monkeypatch.setenv("NO_PROXY", pages.address)
-    pages.on("/", redirect(f"{other.url}/"))
-    other.on("/", redirect(f"{pages.url}/end"))
-    pages.on("/end", page())
-    assert ask(f"{pages.url}#proxy=env#redirects=any").ready
+    monkeypatch.setenv("NO_PROXY", web.address)
+    web.on("/", redirect(f"{other.url}/"))
+    other.on("/", redirect(f"{web.url}/end"))
+    web.on("/end", respond())
+    assert ask(f"{web.url}#proxy=env#redirects=any").ready
     assert [request.target for request in proxy.requests] == [f"{other.url}/"]
     assert proxy.requests[0].header("Cache-Control") == "no-cache"
-    assert pages.requests[-1].header("Proxy-Authorization") is None
+    assert web.requests[-1].header("Proxy-Authorization") is None
     monkeypatch.setenv("HTTPS_PROXY", "socks5://proxy")
-    pages.on("/tls", redirect("https://x.example/"))
-    assert ask(f"{pages.url}/tls#proxy=env#redirects=any").cause == "local"
+    web.on("/tls", redirect("https://x.example/"))
+    assert ask(f"{web.url}/tls#proxy=env#redirects=any").cause == "local"
 
 
 @pytest.mark.parametrize("scheme", OVER_HTTP)
@@ -114,59 +114,59 @@ def test_ignored_variable(scheme: str, ask: Ask, monkeypatch: pytest.MonkeyPatch
 
 
 @pytest.mark.parametrize("scheme", OVER_HTTP)
-def test_proxy_proves_no_absence(scheme: str, pages: ScriptedHTTP) -> None:
+def test_proxy_proves_no_absence(scheme: str, web: ScriptedHTTP) -> None:
     """Neither a proxy that is down nor its error page makes `not(...)` ready."""
     target = f"{scheme}://127.0.0.1:{free_port()}"
-    pages.on("*", page(404))
+    web.on("*", respond(404))
     assert is_gone(target)
     assert not is_gone(f"{target}#proxy=http://127.0.0.1:{free_port()}")
-    assert not is_gone(f"{target}#proxy={pages.url}")
+    assert not is_gone(f"{target}#proxy={web.url}")
 
 
 @pytest.mark.parametrize(
     "reply",
     [
-        page(502),
-        page(403),
-        page(200, b"", ("Via", "1.1 proxy"), ("Server", "squid/5.7")),
-        page(403, b"", ("Via", "1.1 proxy"), ("X-Squid-Error", "ERR_ACCESS_DENIED 0")),
-        page(503, b"", ("Via", "1.1 proxy"), ("Server", "squid/5.7")),
-        page(404, b"", ("Via", "1.1 proxy"), ("Proxy-Status", "proxy; error=dns_error")),
+        respond(502),
+        respond(403),
+        respond(200, b"", ("Via", "1.1 proxy"), ("Server", "squid/5.7")),
+        respond(403, b"", ("Via", "1.1 proxy"), ("X-Squid-Error", "ERR_ACCESS_DENIED 0")),
+        respond(503, b"", ("Via", "1.1 proxy"), ("Server", "squid/5.7")),
+        respond(404, b"", ("Via", "1.1 proxy"), ("Proxy-Status", "proxy; error=dns_error")),
     ],
 )
-def test_error_page_is_not_ready(reply: bytes, pages: ScriptedHTTP, ask: Ask) -> None:
+def test_error_page_is_not_ready(reply: bytes, web: ScriptedHTTP, ask: Ask) -> None:
     """A proxy's error page does not count, even if the target expects its status."""
-    pages.on("*", reply)
-    assert ask(f"http://x.example#status=200-599#proxy={pages.url}").cause == "unreachable"
+    web.on("*", reply)
+    assert ask(f"http://x.example#status=200-599#proxy={web.url}").cause == "unreachable"
 
 
 @pytest.mark.parametrize("option", ["#contains=maintenance", "#json=state:maintenance"])
-def test_other_content_proves_no_absence(option: str, pages: ScriptedHTTP) -> None:
+def test_other_content_proves_no_absence(option: str, web: ScriptedHTTP) -> None:
     """A page with the status 200 counts in `not(...)` only if the proxy has forwarded it."""
-    target, body = f"http://x.example{option}#proxy={pages.url}", b'{"state": "other"}'
-    pages.on("*", page(200, body))
+    target, body = f"http://x.example{option}#proxy={web.url}", b'{"state": "other"}'
+    web.on("*", respond(200, body))
     assert not is_gone(target)
-    pages.on("*", page(200, body, ("Via", "1.1 proxy")))
+    web.on("*", respond(200, body, ("Via", "1.1 proxy")))
     assert is_gone(target)
 
 
-def test_data_after_the_reply_to_connect(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_data_after_the_reply_to_connect(web: ScriptedHTTP, ask: Ask) -> None:
     """The server's first bytes may arrive together with the proxy's reply."""
-    pages.on("*", b"HTTP/1.1 200 OK\r\n\r\nSSH-2.0-OpenSSH\r\n")
-    assert "SSH-2.0" in ask(f"grpc://x.example:1#proxy={pages.url}").seen
+    web.on("*", b"HTTP/1.1 200 OK\r\n\r\nSSH-2.0-OpenSSH\r\n")
+    assert "SSH-2.0" in ask(f"grpc://x.example:1#proxy={web.url}").seen
 
 
 @pytest.mark.system
 def test_tinyproxy(
-    enter: Enter, pages: ScriptedHTTP, authority: Authority, ask: Ask, tmp_path: Path
+    enter: Enter, web: ScriptedHTTP, authority: Authority, ask: Ask, tmp_path: Path
 ) -> None:
     """A real proxy checks the login and forwards the server's errors. Its own do not count."""
     proxy = enter(Tinyproxy(tmp_path, "BasicAuth me pr0xy-pass"))
     secure = enter(ScriptedHTTP(tls=TLS(authority.issue())))
-    pages.on("*", page(500))
-    secure.on("*", page(500))
+    web.on("*", respond(500))
+    secure.on("*", respond(500))
     options = f"#status=200-599#proxy=http://me:pr0xy-pass@{proxy.address}"
-    for target in (pages.url, f"https://{secure.address}#ca={authority.file}"):
+    for target in (web.url, f"https://{secure.address}#ca={authority.file}"):
         assert ask(target + options).ready
         assert ask(target + options.replace("me:pr0xy-pass@", "")).cause == "auth-required"
         assert not ask(target + options.replace("pr0xy", "wrong")).ready

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 import psycopg
 
-from tests.helpers.pages import page
+from tests.helpers.http_servers import respond
 from tests.monitor.shop.scene import PASSWORD, POLL_SECONDS, Report, Servers, Shop
 
 TIMEOUT_SECONDS = 60.0
@@ -85,9 +85,9 @@ def kill_redis(servers: Servers) -> Iterator[None]:
 
 @contextmanager
 def break_api(servers: Servers) -> Iterator[None]:
-    servers.api.on("/pay", page(500), page(200), cycle=True)
+    servers.api.on("/pay", respond(500), respond(200), cycle=True)
     yield
-    servers.api.on("/pay", page(200))
+    servers.api.on("/pay", respond(200))
 
 
 @dataclass(frozen=True)

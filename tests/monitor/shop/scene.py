@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Generic, NamedTuple, TypeVar
 
 from service_precheck import CallLimits
-from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.ports import free_port
 from tests.helpers.process import SOURCE
 from tests.monitor.replicas import Replica
@@ -81,7 +81,7 @@ class Servers:
         self.database.sql(f"CREATE USER app PASSWORD '{PASSWORD}'")
         self.redis = stack.enter_context(Redis())
         self.api = stack.enter_context(ScriptedHTTP())
-        self.api.on("*", page(200))
+        self.api.on("*", respond(200))
         self.targets = (
             f"postgresql://app:{PASSWORD}@{self.database.address}/postgres#name=db",
             f"redis://{self.redis.place}#name=cache",

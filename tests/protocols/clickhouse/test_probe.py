@@ -5,7 +5,7 @@ import pytest
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.asking import Ask
-from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.http_servers import ScriptedHTTP, respond
 
 START = b'{"meta": [{"name": "a"}], "data": '
 
@@ -29,12 +29,10 @@ START = b'{"meta": [{"name": "a"}], "data": '
         (502, b"", "not-ready"),
     ],
 )
-def test_replies(
-    pages: ScriptedHTTP, ask: Ask, status: int, body: bytes, cause: str | None
-) -> None:
+def test_replies(web: ScriptedHTTP, ask: Ask, status: int, body: bytes, cause: str | None) -> None:
     """Only a complete result is ready: not a late exception, and not another server's page."""
-    pages.on("*", page(status, body))
-    assert ask(f"clickhouse://app:s3cret@{pages.address}/shop").cause == cause
+    web.on("*", respond(status, body))
+    assert ask(f"clickhouse://app:s3cret@{web.address}/shop").cause == cause
 
 
 @pytest.mark.parametrize(

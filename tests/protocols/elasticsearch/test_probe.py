@@ -18,8 +18,8 @@ from service_precheck.protocols.elasticsearch.health import check_health, check_
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.asking import Ask
+from tests.helpers.http_servers import ScriptedHTTP, later, respond
 from tests.helpers.mistakes import reports
-from tests.helpers.pages import ScriptedHTTP, later, page
 from tests.helpers.tls import TLS, Authority
 from tests.net.test_http1 import read
 
@@ -37,7 +37,7 @@ PEER = "127.0.0.1:9200"
 
 def reply(value: object, status: int = 200) -> bytes:
     """Return an HTTP response with this value as JSON."""
-    return page(status, json.dumps(value).encode())
+    return respond(status, json.dumps(value).encode())
 
 
 def exception(kind: str, reason: str | None, status: int) -> bytes:
@@ -47,18 +47,18 @@ def exception(kind: str, reason: str | None, status: int) -> bytes:
 
 def verdict_on(response: bytes, ask: Ask, options: str = "") -> tuple[str | None, str]:
     """Return the cause and the text of the verdict on a server that always sends this response."""
-    with ScriptedHTTP() as pages:
-        pages.on("*", response)
-        verdict = ask(f"elasticsearch://127.0.0.1:{pages.port}{options}")
+    with ScriptedHTTP() as web:
+        web.on("*", response)
+        verdict = ask(f"elasticsearch://127.0.0.1:{web.port}{options}")
     return verdict.cause, verdict.seen
 
 
-def test_one_request(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_one_request(web: ScriptedHTTP, ask: Ask) -> None:
     """If the target names no index and the cluster is green, the probe sends only one request."""
-    pages.on("*", reply(HEALTH))
-    verdict = ask(f"elasticsearch://127.0.0.1:{pages.port}")
+    web.on("*", reply(HEALTH))
+    verdict = ask(f"elasticsearch://127.0.0.1:{web.port}")
     assert verdict.seen.endswith(": cluster logs is green (12 of 12 shards active, 3 nodes)")
-    (request,) = pages.requests
+    (request,) = web.requests
     assert request.target == "/_cluster/health?timeout=1s"
     assert request.header("Authorization") is None
 
@@ -73,7 +73,7 @@ def test_one_request(pages: ScriptedHTTP, ask: Ask) -> None:
     ],
 )
 def test_logins(
-    login: str, rest: str, sent: str, pages: ScriptedHTTP, tmp_path: Path, ask: Ask
+    login: str, rest: str, sent: str, web: ScriptedHTTP, tmp_path: Path, ask: Ask
 ) -> None:
     """The probe supports every kind of login.
 
@@ -81,24 +81,24 @@ def test_logins(
     """
     secret = tmp_path / "secret"
     secret.write_text("s3cret-word\n")
-    text = f"elasticsearch://{login}127.0.0.1:{pages.port}{rest.format(secret=secret)}"
+    text = f"elasticsearch://{login}127.0.0.1:{web.port}{rest.format(secret=secret)}"
     denied = exception("security_exception", "no: s3cret-word", 401)
-    pages.on("*", page(), reply(HEALTH), page(), denied)
+    web.on("*", respond(), reply(HEALTH), respond(), denied)
     assert ask(text).ready
-    assert pages.requests[-1].header("Authorization") == sent
+    assert web.requests[-1].header("Authorization") == sent
     refused = ask(text)
     assert refused.cause == "auth-refused"
     assert "s3cret-word" not in refused.seen
 
 
-def test_login_without_tls(pages: ScriptedHTTP, authority: Authority, ask: Ask) -> None:
+def test_login_without_tls(web: ScriptedHTTP, authority: Authority, ask: Ask) -> None:
     """Without TLS, the probe first sends a request without the login.
 
     It sends the login only if the server replies in HTTP.
     """
-    pages.on("*", page(405), reply(HEALTH))
-    assert ask(f"elasticsearch://me:s3cret-word@127.0.0.1:{pages.port}").ready
-    first, second = pages.requests
+    web.on("*", respond(405), reply(HEALTH))
+    assert ask(f"elasticsearch://me:s3cret-word@127.0.0.1:{web.port}").ready
+    first, second = web.requests
     assert (first.method, first.header("Authorization")) == ("OPTIONS", None)
     assert second.header("Authorization") is not None
     with ScriptedHTTP(tls=TLS(authority.issue())) as secure:
@@ -109,21 +109,21 @@ def test_login_without_tls(pages: ScriptedHTTP, authority: Authority, ask: Ask) 
 
 
 @pytest.mark.parametrize("response", [b"", b"\x15\x03\x03\x00\x02\x02\x0a", b"220 mail\r\n"])
-def test_login_and_another_protocol(response: bytes, pages: ScriptedHTTP, ask: Ask) -> None:
+def test_login_and_another_protocol(response: bytes, web: ScriptedHTTP, ask: Ask) -> None:
     """The probe never sends the login to a server that does not speak HTTP."""
-    pages.on("*", response)
-    assert not ask(f"elasticsearch://me:s3cret-word@127.0.0.1:{pages.port}").ready
-    (request,) = pages.requests
+    web.on("*", response)
+    assert not ask(f"elasticsearch://me:s3cret-word@127.0.0.1:{web.port}").ready
+    (request,) = web.requests
     assert request.header("Authorization") is None
 
 
-def test_invalid_token(tmp_path: Path, pages: ScriptedHTTP, ask: Ask) -> None:
+def test_invalid_token(tmp_path: Path, web: ScriptedHTTP, ask: Ask) -> None:
     """If a token contains a line break, the cause is `local`, and the probe sends nothing."""
     secret = tmp_path / "secret"
     secret.write_text("one\ntwo")
-    verdict = ask(f"elasticsearch://127.0.0.1:{pages.port}#token-file={secret}")
+    verdict = ask(f"elasticsearch://127.0.0.1:{web.port}#token-file={secret}")
     assert verdict.cause == "local"
-    assert not pages.requests
+    assert not web.requests
 
 
 @pytest.mark.parametrize(
@@ -164,23 +164,23 @@ def test_invalid_token(tmp_path: Path, pages: ScriptedHTTP, ask: Ask) -> None:
             "state not recovered",
         ),
         (
-            page(503, b"OpenSearch Security not initialized."),
+            respond(503, b"OpenSearch Security not initialized."),
             "starting",
             "Security not initialized",
         ),
         (reply({"error": "overwhelmed", "status": 500}, 500), "not-ready", "overwhelmed"),
         (
-            page(502, b"<html>no</html>"),
+            respond(502, b"<html>no</html>"),
             "not-ready",
             ("returned 502 Bad Gateway for /_cluster/health"),
         ),
-        (page(404, b"<html>no</html>"), "protocol", "not a reply of Elasticsearch"),
-        (page(200, b"<html>hello</html>"), "protocol", "not a reply of Elasticsearch"),
-        (page(200, b"[1]"), "protocol", "not a reply of Elasticsearch"),
-        (page(200, b"{" * 5000), "protocol", "not a reply of Elasticsearch"),
+        (respond(404, b"<html>no</html>"), "protocol", "not a reply of Elasticsearch"),
+        (respond(200, b"<html>hello</html>"), "protocol", "not a reply of Elasticsearch"),
+        (respond(200, b"[1]"), "protocol", "not a reply of Elasticsearch"),
+        (respond(200, b"{" * 5000), "protocol", "not a reply of Elasticsearch"),
         (reply({"status": "UP"}), "protocol", "returned no cluster status"),
-        (page(200, b'{"a": "' + b"x" * 70_000 + b'"}'), "protocol", "returned more than 64 KiB"),
-        (page(408, b""), "protocol", "not a reply of Elasticsearch"),
+        (respond(200, b'{"a": "' + b"x" * 70_000 + b'"}'), "protocol", "returned more than 64 KiB"),
+        (respond(408, b""), "protocol", "not a reply of Elasticsearch"),
     ],
 )
 def test_errors(response: bytes, cause: str, words: str, ask: Ask) -> None:
@@ -192,11 +192,11 @@ def test_errors(response: bytes, cause: str, words: str, ask: Ask) -> None:
 @pytest.mark.parametrize(
     ("login", "response", "cause", "hint"),
     [
-        ("", page(401, b"Unauthorized"), "auth-required", "#password-file="),
-        ("me:s3cret-word@", page(401, b"Unauthorized"), "auth-refused", ""),
+        ("", respond(401, b"Unauthorized"), "auth-required", "#password-file="),
+        ("me:s3cret-word@", respond(401, b"Unauthorized"), "auth-refused", ""),
         (
             "me:s3cret-word@",
-            page(401, b"Authentication finally failed"),
+            respond(401, b"Authentication finally failed"),
             "auth-refused",
             "blocks an address",
         ),
@@ -212,16 +212,21 @@ def test_errors(response: bytes, cause: str, words: str, ask: Ask) -> None:
             "forbidden",
             "privilege `monitor`",
         ),
-        ("", page(503, b"OpenSearch Security not initialized."), "starting", "`securityadmin.sh`"),
+        (
+            "",
+            respond(503, b"OpenSearch Security not initialized."),
+            "starting",
+            "`securityadmin.sh`",
+        ),
     ],
 )
 def test_hints(
-    login: str, response: bytes, cause: str, hint: str, pages: ScriptedHTTP, ask: Ask
+    login: str, response: bytes, cause: str, hint: str, web: ScriptedHTTP, ask: Ask
 ) -> None:
     """Hints about logins and permissions use the terms of the product: Elasticsearch or
     OpenSearch."""
-    pages.on("*", response)
-    verdict = ask(f"elasticsearch://{login}127.0.0.1:{pages.port}")
+    web.on("*", response)
+    verdict = ask(f"elasticsearch://{login}127.0.0.1:{web.port}")
     assert (verdict.cause, hint in verdict.hint) == (cause, True), verdict.hint
     assert bool(hint) == bool(verdict.hint)
     # OpenSearch counts a request without a login as a failed login, so the gate waits longer before
@@ -229,11 +234,11 @@ def test_hints(
     assert verdict.retry_after == (30 if cause == "auth-required" else None)
 
 
-def test_retry_after(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_retry_after(web: ScriptedHTTP, ask: Ask) -> None:
     """The gate waits as long as the header Retry-After requires, but only a few seconds after the
     status 503."""
-    pages.on("*", later(7), later(7000, 503))
-    text = f"elasticsearch://127.0.0.1:{pages.port}"
+    web.on("*", later(7), later(7000, 503))
+    text = f"elasticsearch://127.0.0.1:{web.port}"
     assert ask(text).retry_after == 7
     assert ask(text).retry_after == 3
 
@@ -278,22 +283,22 @@ def test_huge_numbers(number: str, ask: Ask) -> None:
     """If a reply contains an impossible number of shards, the cause is `protocol`."""
     shards = f'"active_shards":{number},"initializing_shards":{number},"unassigned_shards":0'
     raw = f'{{"cluster_name":"x","status":"yellow","number_of_nodes":1,{shards}}}'
-    cause, seen = verdict_on(page(200, raw.encode()), ask)
+    cause, seen = verdict_on(respond(200, raw.encode()), ask)
     assert (cause, "returned an invalid number for active_shards" in seen) == ("protocol", True), (
         seen
     )
 
 
-def test_index_deleted_between_requests(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_index_deleted_between_requests(web: ScriptedHTTP, ask: Ask) -> None:
     """If an index disappears between the probe's two requests, the cause is `missing-object`.
 
     The second reply then has the status 408.
     """
     gone = HEALTH | {"status": "red", "timed_out": True, "active_shards": 0}
-    pages.on("*", reply({"metadata": {"indices": {"a": {"state": "open"}}}}), reply(gone, 408))
-    verdict = ask(f"elasticsearch://127.0.0.1:{pages.port}#index=a")
+    web.on("*", reply({"metadata": {"indices": {"a": {"state": "open"}}}}), reply(gone, 408))
+    verdict = ask(f"elasticsearch://127.0.0.1:{web.port}#index=a")
     assert verdict.cause == "missing-object"
-    assert [request.target.partition("?")[0] for request in pages.requests] == [
+    assert [request.target.partition("?")[0] for request in web.requests] == [
         "/_cluster/state/metadata,blocks/a",
         "/_cluster/health/a",
     ]
@@ -304,15 +309,15 @@ def test_index_deleted_between_requests(pages: ScriptedHTTP, ask: Ask) -> None:
     [(10_000, 20_000, None), (10_000, 19_999, "starting"), (0, 0, "starting")],
 )
 def test_primaries_of_yellow_indexes(
-    indexes: int, active: int, cause: str | None, pages: ScriptedHTTP, ask: Ask
+    indexes: int, active: int, cause: str | None, web: ScriptedHTTP, ask: Ask
 ) -> None:
     """If the status is yellow, the indexes must still exist, and each of their primary shards must
     be active."""
     indices = {f"logs-2026.11.23-{number:06}": {"number_of_shards": 2} for number in range(indexes)}
     state = {"metadata": {"indices": {"logs-1": {"state": "open"}}}}
     counts = {"status": "yellow", "active_primary_shards": active, "indices": indices}
-    pages.on("*", *map(reply, (state, HEALTH | {"status": "yellow"}, counts)))
-    assert ask(f"elasticsearch://127.0.0.1:{pages.port}#index=logs-*").cause == cause
+    web.on("*", *map(reply, (state, HEALTH | {"status": "yellow"}, counts)))
+    assert ask(f"elasticsearch://127.0.0.1:{web.port}#index=logs-*").cause == cause
 
 
 @pytest.mark.parametrize(
@@ -325,7 +330,7 @@ def test_primaries_of_yellow_indexes(
     ],
 )
 def test_data_streams(
-    name: str, marks: dict[str, object], cause: str | None, pages: ScriptedHTTP, ask: Ask
+    name: str, marks: dict[str, object], cause: str | None, web: ScriptedHTTP, ask: Ask
 ) -> None:
     """Only the newest index of a data stream must accept writes.
 
@@ -339,11 +344,11 @@ def test_data_streams(
     }
     aliases = {stream: {"aliases": {name: mark}} for stream, mark in marks.items()}
     replies = [{"metadata": {"indices": indices}}, *[aliases] * (name == "all"), HEALTH]
-    pages.on("*", *map(reply, replies))
-    assert ask(f"elasticsearch://127.0.0.1:{pages.port}#index={name}#writable").cause == cause
+    web.on("*", *map(reply, replies))
+    assert ask(f"elasticsearch://127.0.0.1:{web.port}#index={name}#writable").cause == cause
 
 
-def test_pattern_with_many_indexes(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_pattern_with_many_indexes(web: ScriptedHTTP, ask: Ask) -> None:
     """A pattern in #index may match 10,000 indexes.
 
     If the reply is longer than 1 MiB, the hint suggests a pattern that matches fewer.
@@ -351,8 +356,8 @@ def test_pattern_with_many_indexes(pages: ScriptedHTTP, ask: Ask) -> None:
     indices = {f"logs-2026.11.23-{number:06}": {"state": "open"} for number in range(10_000)}
     state = json.dumps({"metadata": {"indices": indices}}, separators=(",", ":")).encode()
     assert 400_000 < len(state) < 1 << 20
-    pages.on("*", page(200, state), reply(HEALTH), page(200, state + b" " * (1 << 20)))
-    text = f"elasticsearch://127.0.0.1:{pages.port}#index=logs-*"
+    web.on("*", respond(200, state), reply(HEALTH), respond(200, state + b" " * (1 << 20)))
+    text = f"elasticsearch://127.0.0.1:{web.port}#index=logs-*"
     assert ask(text).ready
     verdict = ask(text)
     assert verdict.cause == "unsupported"
@@ -453,10 +458,10 @@ def test_any_reply(value: dict[str, object], leaf: Target) -> None:
     assert causes <= set(Cause)
 
 
-def test_an_index_as_the_path(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_an_index_as_the_path(web: ScriptedHTTP, ask: Ask) -> None:
     """If the server rejects a request below the target's path, the hint names the option for an
     index."""
-    pages.on("*", exception("illegal_argument_exception", "unrecognized parameter: [timeout]", 400))
-    verdict = ask(f"elasticsearch://127.0.0.1:{pages.port}/orders")
+    web.on("*", exception("illegal_argument_exception", "unrecognized parameter: [timeout]", 400))
+    verdict = ask(f"elasticsearch://127.0.0.1:{web.port}/orders")
     assert "#index=NAME" in verdict.hint
     assert "not a reply" not in verdict.seen

@@ -8,7 +8,7 @@ import pytest
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
 from tests.helpers.fixtures import Enter
-from tests.helpers.pages import ScriptedHTTP, page, redirect
+from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
 from tests.helpers.process import run
 
 
@@ -21,50 +21,50 @@ from tests.helpers.process import run
         ("<a/>", "#header=content-type: text/xml", "text/xml"),
     ],
 )
-def test_body(pages: ScriptedHTTP, ask: Ask, body: str, options: str, kind: str) -> None:
+def test_body(web: ScriptedHTTP, ask: Ask, body: str, options: str, kind: str) -> None:
     """The server gets the body with a fitting type, which a header can replace."""
-    pages.on("*", page())
-    assert ask(f"{pages.url}/#method=POST#body={body}{options}").ready
-    assert pages.requests[0].body == body.encode()
-    assert pages.requests[0].header("Content-Type") == kind
+    web.on("*", respond())
+    assert ask(f"{web.url}/#method=POST#body={body}{options}").ready
+    assert web.requests[0].body == body.encode()
+    assert web.requests[0].header("Content-Type") == kind
 
 
-def test_file(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
+def test_file(web: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
     """Each attempt sends the file's exact bytes, unless it is missing or too long."""
-    pages.on("*", page())
+    web.on("*", respond())
     file = tmp_path / "body"
-    target = f"{pages.url}/#method=DELETE#body-file={file}"
+    target = f"{web.url}/#method=DELETE#body-file={file}"
     assert ask(target).cause == "local"
     file.write_bytes(b"\xff\0\r\n")
     assert ask(target).ready
-    assert pages.requests[0].body == file.read_bytes()
+    assert web.requests[0].body == file.read_bytes()
     file.write_bytes(bytes(65_537))
     assert ask(target).cause == "local"
 
 
 @pytest.mark.parametrize("status", [301, 302, 303, 307, 308])
-def test_redirects(enter: Enter, pages: ScriptedHTTP, ask: Ask, status: int) -> None:
+def test_redirects(enter: Enter, web: ScriptedHTTP, ask: Ask, status: int) -> None:
     """Only 307 and 308 repeat a POST, and another origin never gets the body."""
     other = enter(ScriptedHTTP())
-    other.on("*", page())
-    pages.on("/near", redirect("/end", status))
-    pages.on("/far", redirect(other.url, status))
-    pages.on("/end", page())
+    other.on("*", respond())
+    web.on("/near", redirect("/end", status))
+    web.on("/far", redirect(other.url, status))
+    web.on("/end", respond())
     options = "#method=POST#body={}#redirects=any"
-    assert ask(f"{pages.url}/near{options}").ready
-    last = pages.requests[-1]
+    assert ask(f"{web.url}/near{options}").ready
+    last = web.requests[-1]
     assert (last.method, last.body) == (("POST", b"{}") if status > 303 else ("GET", b""))
-    assert ask(f"{pages.url}/far{options}").cause == ("redirect" if status > 303 else None)
+    assert ask(f"{web.url}/far{options}").cause == ("redirect" if status > 303 else None)
     assert not any(request.body for request in other.requests)
 
 
 @pytest.mark.parametrize("body", ["c4nary-v4lue", "a=1&key=c4nary-v4lue", '{"key":"c4nary-v4lue"}'])
-def test_secrets(pages: ScriptedHTTP, ask: Ask, tmp_path: Path, body: str) -> None:
+def test_secrets(web: ScriptedHTTP, ask: Ask, tmp_path: Path, body: str) -> None:
     """No output shows a value from the body, even if the server repeats it."""
-    pages.on("*", page(400, b"unknown: c4nary-v4lue"))
+    web.on("*", respond(400, b"unknown: c4nary-v4lue"))
     (tmp_path / "body").write_text(body)
     for option in (f"body={body}", f"body-file={tmp_path}/body"):
-        target = f"{pages.url}/#method=POST#{option}"
+        target = f"{web.url}/#method=POST#{option}"
         assert "(unknown: ***)" in ask(target).seen
         assert "c4nary-v4lue" not in str(grammar.parse(target))
 
@@ -88,11 +88,11 @@ def test_mistakes(options: str, advice: str) -> None:
 
 
 @pytest.mark.parametrize("value", ["my old red fox", 'c4n"ary', "c4n<a'ry"])
-def test_strings_in_json(pages: ScriptedHTTP, ask: Ask, value: str) -> None:
+def test_strings_in_json(web: ScriptedHTTP, ask: Ask, value: str) -> None:
     """A value is masked even if spaces or quotes divide it. The name of its field is not."""
-    pages.on("*", page(400, f"bad phrase: {value}".encode()))
+    web.on("*", respond(400, f"bad phrase: {value}".encode()))
     body = json.dumps({"phrase": value})
-    assert "(bad phrase: ***)" in ask(f"{pages.url}/#method=POST#body={body}").seen
+    assert "(bad phrase: ***)" in ask(f"{web.url}/#method=POST#body={body}").seen
 
 
 @pytest.mark.slow

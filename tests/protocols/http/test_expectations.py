@@ -8,7 +8,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
 from tests.helpers.fixtures import Enter
-from tests.helpers.pages import ScriptedHTTP, page, redirect
+from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
 from tests.helpers.process import run
 from tests.helpers.webservers import Nginx
 
@@ -37,27 +37,27 @@ HEADERS = [
         ("Link: /", False),
     ],
 )
-def test_expected_headers(pages: ScriptedHTTP, ask: Ask, expected: str, is_ready: bool) -> None:
+def test_expected_headers(web: ScriptedHTTP, ask: Ask, expected: str, is_ready: bool) -> None:
     """A value must equal a header or a whole part of it. No verdict shows a secret in a header."""
-    pages.on("*", page(200, b"", *HEADERS))
-    verdict = ask(f"{pages.url}/#expect-header={expected}")
+    web.on("*", respond(200, b"", *HEADERS))
+    verdict = ask(f"{web.url}/#expect-header={expected}")
     assert verdict.cause == (None if is_ready else "unexpected-body")
     assert "hunter22" not in verdict.seen
 
 
-def test_the_location_of_a_redirect(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_the_location_of_a_redirect(web: ScriptedHTTP, ask: Ask) -> None:
     """The probe checks the last response. The hint shows how to check a redirect instead."""
-    pages.on("/", redirect("/login"))
-    pages.on("/login", page())
-    target = f"{pages.url}/#expect-header=Location: /login"
+    web.on("/", redirect("/login"))
+    web.on("/login", respond())
+    target = f"{web.url}/#expect-header=Location: /login"
     assert ask(target).hint.endswith("add #status=3xx")
     assert ask(f"{target}#status=3xx").seen.endswith("has the header Location: /login")
 
 
-def test_a_session_in_a_location(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_a_session_in_a_location(web: ScriptedHTTP, ask: Ask) -> None:
     """Java's servers put the ID of a session into the path."""
-    pages.on("/", redirect("/login;jsessionid=hunter22"))
-    assert "'/login;...'" in ask(f"{pages.url}/#status=3xx#expect-header=Location: /home").seen
+    web.on("/", redirect("/login;jsessionid=hunter22"))
+    assert "'/login;...'" in ask(f"{web.url}/#status=3xx#expect-header=Location: /home").seen
 
 
 @pytest.mark.slow
@@ -71,17 +71,17 @@ def test_a_session_in_a_location(pages: ScriptedHTTP, ask: Ask) -> None:
         ("#matches=version#matches=down", "unexpected-body"),
     ],
 )
-def test_patterns(pages: ScriptedHTTP, ask: Ask, options: str, cause: str | None) -> None:
+def test_patterns(web: ScriptedHTTP, ask: Ask, options: str, cause: str | None) -> None:
     """Every pattern must match somewhere in the body, which may have any bytes and any length."""
-    pages.on("*", page(200, "version: 2.14\nétat: up\n".encode() + b"\xff" * 100_000 + b"."))
-    assert ask(f"{pages.url}/{options}", timeout=40).cause == cause
+    web.on("*", respond(200, "version: 2.14\nétat: up\n".encode() + b"\xff" * 100_000 + b"."))
+    assert ask(f"{web.url}/{options}", timeout=40).cause == cause
 
 
 @pytest.mark.slow
-def test_a_slow_pattern_does_not_defeat_the_timeout(pages: ScriptedHTTP) -> None:
+def test_a_slow_pattern_does_not_defeat_the_timeout(web: ScriptedHTTP) -> None:
     """This search would take longer than anybody can wait."""
-    pages.on("*", page(200, b"a" * 100 + b"!"))
-    assert run(f"{pages.url}/#matches=^(a+)+$", "--timeout=2s").status == 124
+    web.on("*", respond(200, b"a" * 100 + b"!"))
+    assert run(f"{web.url}/#matches=^(a+)+$", "--timeout=2s").status == 124
 
 
 @pytest.mark.system

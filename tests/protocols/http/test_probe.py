@@ -17,8 +17,7 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
 from tests.helpers.fixtures import Enter
-from tests.helpers.mistakes import reports
-from tests.helpers.pages import (
+from tests.helpers.http_servers import (
     HOLD,
     Answer,
     Proxy,
@@ -30,10 +29,11 @@ from tests.helpers.pages import (
     head,
     later,
     long_head,
-    page,
     redirect,
+    respond,
     slow,
 )
+from tests.helpers.mistakes import reports
 from tests.helpers.sockets import Behaviour, Connection, Full, Server, close, hang, reset, say
 from tests.helpers.tls import TLS, Authority
 from tests.helpers.webservers import Asgi, Health, Nginx
@@ -45,26 +45,26 @@ def another_origin(enter: Enter) -> ScriptedHTTP:
     It returns the status 200 for every page.
     """
     other = enter(ScriptedHTTP())
-    other.on("*", page())
+    other.on("*", respond())
     return other
 
 
 # -- requests
 
 
-def test_minimal_request(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_minimal_request(web: ScriptedHTTP, ask: Ask) -> None:
     """By default, the probe sends one GET request with five headers.
 
     It does not change the query in the target.
     """
-    pages.on("*", page(200, b"fine"))
-    verdict = ask(f"{pages.url}/healthz?deep=1&x=%20y")
+    web.on("*", respond(200, b"fine"))
+    verdict = ask(f"{web.url}/healthz?deep=1&x=%20y")
     assert verdict.ready
     assert verdict.seen == "GET /healthz?... returned 200"
-    assert len(pages.requests) == 1
-    assert pages.requests[0].raw.decode() == (
+    assert len(web.requests) == 1
+    assert web.requests[0].raw.decode() == (
         "GET /healthz?deep=1&x=%20y HTTP/1.1\r\n"
-        f"Host: 127.0.0.1:{pages.port}\r\n"
+        f"Host: 127.0.0.1:{web.port}\r\n"
         "User-Agent: service-precheck\r\n"
         "Accept-Encoding: identity\r\n"
         "Connection: close\r\n"
@@ -72,41 +72,41 @@ def test_minimal_request(pages: ScriptedHTTP, ask: Ask) -> None:
     )
 
 
-def test_method(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_method(web: ScriptedHTTP, ask: Ask) -> None:
     """`method` sets the HTTP method.
 
     The probe reads no body after HEAD, and sends an empty body with POST.
     """
-    pages.on("*", head(200, ("Content-Length", "5")))
-    assert ask(f"{pages.url}/#method=HEAD").seen == "HEAD / returned 200"
-    pages.on("*", page())
-    assert ask(f"{pages.url}/#method=POST").ready
-    assert pages.requests[-1].method == "POST"
-    assert pages.requests[-1].header("Content-Length") == "0"
+    web.on("*", head(200, ("Content-Length", "5")))
+    assert ask(f"{web.url}/#method=HEAD").seen == "HEAD / returned 200"
+    web.on("*", respond())
+    assert ask(f"{web.url}/#method=POST").ready
+    assert web.requests[-1].method == "POST"
+    assert web.requests[-1].header("Content-Length") == "0"
 
 
-def test_header(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_header(web: ScriptedHTTP, ask: Ask) -> None:
     """`header` adds a header, or replaces one that the probe sends by default.
 
     A target can have several `header` options.
     """
-    pages.on("*", page())
+    web.on("*", respond())
     options = "#header=X-Key: s3same#header=Host: shop.example#header=accept: text/plain"
-    assert ask(f"{pages.url}/{options}").ready
-    names = [name.lower() for name, _ in pages.requests[0].headers]
-    assert pages.requests[0].header("X-Key") == "s3same"
-    assert pages.requests[0].header("Host") == "shop.example"
-    assert pages.requests[0].header("Accept") == "text/plain"
+    assert ask(f"{web.url}/{options}").ready
+    names = [name.lower() for name, _ in web.requests[0].headers]
+    assert web.requests[0].header("X-Key") == "s3same"
+    assert web.requests[0].header("Host") == "shop.example"
+    assert web.requests[0].header("Accept") == "text/plain"
     assert names.count("host") == names.count("accept") == 1
 
 
-def test_each_cookie_is_masked(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
+def test_each_cookie_is_masked(web: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
     """A server may repeat the value of only one of the cookies."""
     cookies = "a=b; sid=S3cretabc; b=c"
     (tmp_path / "cookies").write_text(cookies)
-    pages.on("*", page(body=b"bad session S3cretabc here"))
+    web.on("*", respond(body=b"bad session S3cretabc here"))
     for option in (f"header=Cookie: {cookies}", f"header-file=cookie={tmp_path}/cookies"):
-        assert "bad session *** here" in ask(f"{pages.url}/#contains=ok#{option}").seen
+        assert "bad session *** here" in ask(f"{web.url}/#contains=ok#{option}").seen
 
 
 @pytest.mark.parametrize(
@@ -119,69 +119,69 @@ def test_each_cookie_is_masked(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) ->
     ],
 )
 def test_parts_of_a_header_are_masked(
-    value: str, pages: ScriptedHTTP, ask: Ask, tmp_path: Path
+    value: str, web: ScriptedHTTP, ask: Ask, tmp_path: Path
 ) -> None:
     """A server may repeat only one parameter of a header, or the decoded password."""
     (tmp_path / "value").write_text(value)
-    pages.on("*", page(body=b"bad login S3cretabc here"))
+    web.on("*", respond(body=b"bad login S3cretabc here"))
     for option in (f"header=Authorization: {value}", f"header-file=Authorization={tmp_path}/value"):
-        assert "bad login *** here" in ask(f"{pages.url}/#contains=ok#{option}").seen
+        assert "bad login *** here" in ask(f"{web.url}/#contains=ok#{option}").seen
 
 
-def test_secret_as_the_coding_is_masked(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_secret_as_the_coding_is_masked(web: ScriptedHTTP, ask: Ask) -> None:
     """The hint about compression quotes a header, in which a server can repeat a secret."""
-    pages.on("*", page(200, b"no", ("Content-Encoding", "S3cretABC")))
-    assert "compressed (***)" in ask(f"{pages.url}/#contains=ok#header=X-Key: S3cretABC").hint
+    web.on("*", respond(200, b"no", ("Content-Encoding", "S3cretABC")))
+    assert "compressed (***)" in ask(f"{web.url}/#contains=ok#header=X-Key: S3cretABC").hint
 
 
-def test_header_file_is_read_each_time(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
+def test_header_file_is_read_each_time(web: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
     """`header-file` sets a header to the content of a file, without the final line break.
 
     The probe reads the file again at each attempt.
     """
-    pages.on("*", page())
+    web.on("*", respond())
     secret = tmp_path / "key"
     for value in ("first-key", "second-key"):
         secret.write_text(f"{value}\n")
-        assert ask(f"{pages.url}/#header-file=X-Key={secret}").ready
-        assert pages.requests[-1].header("X-Key") == value
+        assert ask(f"{web.url}/#header-file=X-Key={secret}").ready
+        assert web.requests[-1].header("X-Key") == value
 
 
 def test_user_and_password(
-    pages: ScriptedHTTP, ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    web: ScriptedHTTP, ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The password for Basic authentication comes from the URL, a file or an environment
     variable."""
-    pages.on("*", page())
+    web.on("*", respond())
     (tmp_path / "password").write_text("pä ss:wörd\n")
     monkeypatch.setenv("DB_PASSWORD", "pä ss:wörd")
-    plain = pages.url.replace("http://", "http://me:p%C3%A4 ss%3Aw%C3%B6rd@")
+    plain = web.url.replace("http://", "http://me:p%C3%A4 ss%3Aw%C3%B6rd@")
     for text in (
         plain,
-        f"{pages.url}/#user=me#password-file={tmp_path}/password",
-        f"{pages.url.replace('//', '//me@')}/#password-env=DB_PASSWORD",
+        f"{web.url}/#user=me#password-file={tmp_path}/password",
+        f"{web.url.replace('//', '//me@')}/#password-env=DB_PASSWORD",
     ):
         assert ask(text).ready
         expected = base64.b64encode("me:pä ss:wörd".encode()).decode()
-        assert pages.requests[-1].header("Authorization") == f"Basic {expected}"
-    assert ask(f"{pages.url}/#user=me").ready
-    assert pages.requests[-1].header("Authorization") == "Basic bWU6"
+        assert web.requests[-1].header("Authorization") == f"Basic {expected}"
+    assert ask(f"{web.url}/#user=me").ready
+    assert web.requests[-1].header("Authorization") == "Basic bWU6"
 
 
-def test_token_file(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
+def test_token_file(web: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
     """The probe sends the content of `token-file` as a Bearer token.
 
     It reads the file again at each attempt.
     """
-    pages.on("*", page())
+    web.on("*", respond())
     for value in ("token-one", "token-two"):
         (tmp_path / "token").write_text(value)
-        assert ask(f"{pages.url}/#token-file={tmp_path}/token").ready
-        assert pages.requests[-1].header("Authorization") == f"Bearer {value}"
+        assert ask(f"{web.url}/#token-file={tmp_path}/token").ready
+        assert web.requests[-1].header("Authorization") == f"Bearer {value}"
 
 
 def test_unusable_secrets(
-    pages: ScriptedHTTP, ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    web: ScriptedHTTP, ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """If a secret is missing, empty or invalid, the cause is `local`, and the probe sends no
     request."""
@@ -209,9 +209,9 @@ def test_unusable_secrets(
             "the value of X-Key contains a line break or another control character",
         ),
     ):
-        verdict = ask(f"{pages.url}/{options}")
+        verdict = ask(f"{web.url}/{options}")
         assert (verdict.cause, verdict.seen) == ("local", words)
-    assert not pages.connections
+    assert not web.connections
 
 
 def test_unix_socket(enter: Enter, folder: Path, ask: Ask) -> None:
@@ -219,33 +219,33 @@ def test_unix_socket(enter: Enter, folder: Path, ask: Ask) -> None:
 
     Redirects use the same socket.
     """
-    pages = enter(ScriptedHTTP(path=folder / "s"))
-    pages.on("/a", redirect("/b"))
-    pages.on("/b", page())
+    web = enter(ScriptedHTTP(path=folder / "s"))
+    web.on("/a", redirect("/b"))
+    web.on("/b", respond())
     assert ask(f"http://docker.example/a#unix-socket={folder}/s").ready
-    assert [request.header("Host") for request in pages.requests] == ["docker.example"] * 2
+    assert [request.header("Host") for request in web.requests] == ["docker.example"] * 2
     assert ask(f"http://x/#unix-socket={folder}/none").cause == "missing-object"
 
 
 # -- statuses
 
 
-def test_status(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_status(web: ScriptedHTTP, ask: Ask) -> None:
     """By default, a page with any 2xx status is ready.
 
     `status` sets other statuses or ranges, and may be repeated.
     """
-    pages.on("/204", page(204))
-    pages.on("/302", redirect("/204"))
-    pages.on("/418", page(418))
-    assert ask(f"{pages.url}/204").ready
-    assert ask(f"{pages.url}/418#status=418").seen == "GET /418 returned 418"
-    assert ask(f"{pages.url}/418#status=200#status=400-499").ready
-    assert ask(f"{pages.url}/418#status=200|302|4xx").ready
-    assert ask(f"{pages.url}/418#status=200, 418").ready
-    assert ask(f"{pages.url}/418#status=4xx").ready
-    assert ask(f"{pages.url}/302#status=302").ready
-    verdict = ask(f"{pages.url}/204#status=200#status=300-399#status=5xx")
+    web.on("/204", respond(204))
+    web.on("/302", redirect("/204"))
+    web.on("/418", respond(418))
+    assert ask(f"{web.url}/204").ready
+    assert ask(f"{web.url}/418#status=418").seen == "GET /418 returned 418"
+    assert ask(f"{web.url}/418#status=200#status=400-499").ready
+    assert ask(f"{web.url}/418#status=200|302|4xx").ready
+    assert ask(f"{web.url}/418#status=200, 418").ready
+    assert ask(f"{web.url}/418#status=4xx").ready
+    assert ask(f"{web.url}/302#status=302").ready
+    verdict = ask(f"{web.url}/204#status=200#status=300-399#status=5xx")
     assert verdict.cause == "unexpected-status"
     assert verdict.seen == "GET /204 returned 204 No Content, expected 200, 3xx or 5xx"
 
@@ -258,10 +258,10 @@ def test_status_survives_a_round_trip() -> None:
     assert grammar.parse(leaf.spelled()) == leaf
 
 
-def test_fault_16_alternating_statuses(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_fault_16_alternating_statuses(web: ScriptedHTTP, ask: Ask) -> None:
     """If the server alternates between 500 and 200, each attempt has its own verdict."""
-    pages.on("/", page(500), page(200), cycle=True)
-    verdicts = [ask(f"{pages.url}/").cause for _ in range(6)]
+    web.on("/", respond(500), respond(200), cycle=True)
+    verdicts = [ask(f"{web.url}/").cause for _ in range(6)]
     assert verdicts == ["unexpected-status", None] * 3
 
 
@@ -297,29 +297,29 @@ def test_fault_17_login(enter: Enter, ask: Ask, tmp_path: Path) -> None:
     assert ask(f"{nginx.url}/no#status=403").ready
 
 
-def test_first_line_of_an_error_page(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_first_line_of_an_error_page(web: ScriptedHTTP, ask: Ask) -> None:
     """If an error page is plain text, the verdict shows its first line.
 
     It shows nothing of a page with HTML or binary data.
     """
-    pages.on("/", page(500, b"\n  database \x1b[31mgone\nstack trace\n"))
-    assert ask(f"{pages.url}/").seen == (
+    web.on("/", respond(500, b"\n  database \x1b[31mgone\nstack trace\n"))
+    assert ask(f"{web.url}/").seen == (
         r"GET / returned 500 Internal Server Error (database \x1b[31mgone), expected 2xx"
     )
-    pages.on("/", page(500, b"<html>\n<body>x</body>"))
-    assert ask(f"{pages.url}/").seen == "GET / returned 500 Internal Server Error, expected 2xx"
-    pages.on("/", b"HTTP/1.1 500 Own Words\r\n\r\n\xff\xfe\x00")
-    assert ask(f"{pages.url}/").seen == "GET / returned 500 Own Words, expected 2xx"
-    pages.on("/", page(404))
-    assert ask(f"{pages.url}/").hint == "check the path"
+    web.on("/", respond(500, b"<html>\n<body>x</body>"))
+    assert ask(f"{web.url}/").seen == "GET / returned 500 Internal Server Error, expected 2xx"
+    web.on("/", b"HTTP/1.1 500 Own Words\r\n\r\n\xff\xfe\x00")
+    assert ask(f"{web.url}/").seen == "GET / returned 500 Own Words, expected 2xx"
+    web.on("/", respond(404))
+    assert ask(f"{web.url}/").hint == "check the path"
 
 
 @pytest.mark.slow
-def test_a_hanging_page_does_not_hide_its_status(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_a_hanging_page_does_not_hide_its_status(web: ScriptedHTTP, ask: Ask) -> None:
     """If a server sends the headers of a page but not the rest, the verdict reports the status long
     before the deadline."""
-    pages.on("/", [head(500, ("Content-Length", "10")), b"half", HOLD])
-    verdict = ask(f"{pages.url}/", timeout=60)
+    web.on("/", [head(500, ("Content-Length", "10")), b"half", HOLD])
+    verdict = ask(f"{web.url}/", timeout=60)
     assert verdict.cause == "unexpected-status"
     assert "(half)" in verdict.seen
 
@@ -356,7 +356,7 @@ def test_502_and_504_come_from_a_proxy(enter: Enter, ask: Ask) -> None:
         assert "the service behind it" in verdict.hint
 
 
-def test_fault_24_retry_after(pages: ScriptedHTTP, ask: Ask, now: float) -> None:
+def test_fault_24_retry_after(web: ScriptedHTTP, ask: Ask, now: float) -> None:
     """If a reply has the status 429, the gate waits as long as its Retry-After header requires, but
     at most five minutes. After the status 503, it waits at most three seconds, because the page may
     soon be back.
@@ -371,20 +371,20 @@ def test_fault_24_retry_after(pages: ScriptedHTTP, ask: Ask, now: float) -> None
         (later(formatdate(now + 60, usegmt=True)), "overloaded", 60),
         (later(formatdate(now - 60, usegmt=True)), "overloaded", 0),
     ):
-        pages.on("/", answer)
-        verdict = ask(f"{pages.url}/")
+        web.on("/", answer)
+        verdict = ask(f"{web.url}/")
         assert verdict.cause == cause
         assert verdict.retry_after == pause
-    pages.on("/", later(90))
-    assert ask(f"{pages.url}/").seen == (
+    web.on("/", later(90))
+    assert ask(f"{web.url}/").seen == (
         "GET / returned 429 Too Many Requests, expected 2xx; "
         "its Retry-After header requires a pause of 1 min 30 s"
     )
-    pages.on("/", later(9999))
-    assert ask(f"{pages.url}/").seen.endswith("its Retry-After header up to the limit of 5 min")
-    for answer in (page(429), later("soon"), later(5, 500)):
-        pages.on("/", answer)
-        assert ask(f"{pages.url}/").retry_after is None
+    web.on("/", later(9999))
+    assert ask(f"{web.url}/").seen.endswith("its Retry-After header up to the limit of 5 min")
+    for answer in (respond(429), later("soon"), later(5, 500)):
+        web.on("/", answer)
+        assert ask(f"{web.url}/").retry_after is None
 
 
 # -- redirects
@@ -393,36 +393,36 @@ def test_fault_24_retry_after(pages: ScriptedHTTP, ask: Ask, now: float) -> None
 @pytest.mark.parametrize(
     ("raw", "path"), [(b"/\xc3\xa9", "/%C3%A9"), (b"/\xc3\xa0", "/%C3%A0"), (b"/\xe9", "/%E9")]
 )
-def test_a_redirect_that_is_not_ascii(raw: bytes, path: str, pages: ScriptedHTTP, ask: Ask) -> None:
+def test_a_redirect_that_is_not_ascii(raw: bytes, path: str, web: ScriptedHTTP, ask: Ask) -> None:
     """Like curl, the probe percent-encodes each byte of the Location header once."""
-    pages.on("/a", redirect(raw.decode("latin-1")))
-    pages.on(path, page())
-    assert ask(f"{pages.url}/a").ready
+    web.on("/a", redirect(raw.decode("latin-1")))
+    web.on(path, respond())
+    assert ask(f"{web.url}/a").ready
 
 
 @pytest.mark.parametrize("location", ["/b", "b", "./b", "?x=1", "http://127.0.0.1:{port}/b"])
 def test_redirects_within_the_origin_are_followed(
-    location: str, pages: ScriptedHTTP, ask: Ask
+    location: str, web: ScriptedHTTP, ask: Ask
 ) -> None:
     """The probe follows a redirect to the same scheme, host and port.
 
     It sends all headers again.
     """
-    pages.on("/a", redirect(location.format(port=pages.port)))
-    pages.on("/a?x=1", page())
-    pages.on("/b", page())
-    verdict = ask(f"{pages.url}/a#header=X-Key: s3same")
+    web.on("/a", redirect(location.format(port=web.port)))
+    web.on("/a?x=1", respond())
+    web.on("/b", respond())
+    verdict = ask(f"{web.url}/a#header=X-Key: s3same")
     assert verdict.ready
-    assert [request.header("X-Key") for request in pages.requests] == ["s3same"] * 2
+    assert [request.header("X-Key") for request in web.requests] == ["s3same"] * 2
 
 
-def test_redirects_change_the_method_as_browsers_do(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_redirects_change_the_method_as_browsers_do(web: ScriptedHTTP, ask: Ask) -> None:
     """After a redirect, the probe chooses the method as browsers do (RFC 9110 section 15.4).
 
     It uses GET after 303, and also after 301 or 302 if the method was POST. It keeps the method
     after 307 and 308.
     """
-    pages.on("/b", page())
+    web.on("/b", respond())
     for status, method, then in (
         (301, "POST", "GET"),
         (302, "POST", "GET"),
@@ -432,20 +432,20 @@ def test_redirects_change_the_method_as_browsers_do(pages: ScriptedHTTP, ask: As
         (308, "POST", "POST"),
         (302, "OPTIONS", "OPTIONS"),
     ):
-        pages.on("/a", redirect("/b", status))
-        assert ask(f"{pages.url}/a#method={method}").ready
-        assert pages.requests[-1].method == then
+        web.on("/a", redirect("/b", status))
+        assert ask(f"{web.url}/a#method={method}").ready
+        assert web.requests[-1].method == then
 
 
-def test_fault_18_another_host(enter: Enter, pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
+def test_fault_18_another_host(enter: Enter, web: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
     """If a page redirects to another server, the cause is `redirect`.
 
     The probe does not connect to that server.
     """
     other = another_origin(enter)
     (tmp_path / "token").write_text("t0ken-of-mine")
-    pages.on("/", redirect(f"{other.url}/login?session=abc"))
-    verdict = ask(f"{pages.url}/#token-file={tmp_path}/token")
+    web.on("/", redirect(f"{other.url}/login?session=abc"))
+    verdict = ask(f"{web.url}/#token-file={tmp_path}/token")
     assert verdict.cause == "redirect"
     assert verdict.seen == f"GET / returned 302 Found, a redirect to {other.url}/login?..."
     assert "#redirects=any" in verdict.hint
@@ -471,7 +471,7 @@ def test_fault_18_from_https_to_http(
 
 
 def test_redirects_any_forwards_no_credential(
-    enter: Enter, pages: ScriptedHTTP, ask: Ask, tmp_path: Path
+    enter: Enter, web: ScriptedHTTP, ask: Ask, tmp_path: Path
 ) -> None:
     """After a redirect to another server, the probe sends no credentials.
 
@@ -479,17 +479,17 @@ def test_redirects_any_forwards_no_credential(
     """
     (tmp_path / "secret").write_text("s3cret-of-mine")
     other = enter(ScriptedHTTP())
-    pages.on("/", redirect(f"{other.url}/there"))
-    other.on("/there", redirect(f"{pages.url}/back"))
-    pages.on("/back", page())
+    web.on("/", redirect(f"{other.url}/there"))
+    other.on("/there", redirect(f"{web.url}/back"))
+    web.on("/back", respond())
     for options in (
         f"#user=me#password-file={tmp_path}/secret",
         f"#token-file={tmp_path}/secret",
         f"#header-file=X-Key={tmp_path}/secret",
         "#header=Cookie: s3cret-of-mine#header=Host: inner.example",
     ):
-        assert ask(f"{pages.url}/{options}#redirects=any").ready
-        first, there, back = pages.requests[-2], other.requests[-1], pages.requests[-1]
+        assert ask(f"{web.url}/{options}#redirects=any").ready
+        first, there, back = web.requests[-2], other.requests[-1], web.requests[-1]
         extra = {name.lower() for name, _ in first.headers} & {"authorization", "x-key", "cookie"}
         assert len(extra) == 1
         for request in (there, back):
@@ -522,7 +522,7 @@ def test_redirects_any_keeps_the_client_certificate(
 
 def test_redirects_any_goes_from_http_to_https(
     enter: Enter,
-    pages: ScriptedHTTP,
+    web: ScriptedHTTP,
     authority: Authority,
     ask: Ask,
     monkeypatch: pytest.MonkeyPatch,
@@ -532,114 +532,114 @@ def test_redirects_any_goes_from_http_to_https(
     The new server needs a certificate that the system trusts.
     """
     secure = enter(ScriptedHTTP(tls=TLS(authority.issue())))
-    secure.on("*", page())
-    pages.on("*", redirect(f"https://localhost:{secure.port}/", 301))
-    where = f"{pages.url}/#redirects=any"
+    secure.on("*", respond())
+    web.on("*", redirect(f"https://localhost:{secure.port}/", 301))
+    where = f"{web.url}/#redirects=any"
     assert ask(where).cause == "tls-untrusted"
     monkeypatch.setenv("SSL_CERT_FILE", str(authority.file))
     assert ask(where).ready
 
 
 def test_tls_hints_after_a_redirect(
-    enter: Enter, pages: ScriptedHTTP, authority: Authority, ask: Ask
+    enter: Enter, web: ScriptedHTTP, authority: Authority, ask: Ask
 ) -> None:
     """If TLS fails after a redirect, the hint suggests only changes that help."""
     secure = enter(ScriptedHTTP(tls=TLS(authority.issue())))
-    secure.on("*", page())
+    secure.on("*", respond())
     destination = f"https://localhost:{secure.port}/ok"
-    pages.on("/a", redirect(destination))
-    hint = ask(f"{pages.url}/a#redirects=any").hint
+    web.on("/a", redirect(destination))
+    hint = ask(f"{web.url}/a#redirects=any").hint
     assert hint.startswith(f"use {destination} as the target; then, ")
     assert hint.endswith("#ca=PATH")
     assert ask(f"{destination}#ca={authority.file}").ready
     plain = enter(Server(say(b"HTTP/1.1 400 Bad Request\r\n\r\n")))
-    pages.on("/b", redirect(f"https://{plain.address}/"))
-    verdict = ask(f"{pages.url}/b#redirects=any")
+    web.on("/b", redirect(f"https://{plain.address}/"))
+    verdict = ask(f"{web.url}/b#redirects=any")
     assert (verdict.cause, verdict.hint) == ("tls-plaintext", "")
 
 
-def test_redirects_none(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_redirects_none(web: ScriptedHTTP, ask: Ask) -> None:
     """`redirects=none` follows no redirects."""
-    pages.on("/a", redirect("/b", 307))
-    verdict = ask(f"{pages.url}/a#redirects=none")
+    web.on("/a", redirect("/b", 307))
+    verdict = ask(f"{web.url}/a#redirects=none")
     assert verdict.cause == "redirect"
-    assert verdict.seen == f"GET /a returned 307 Temporary Redirect, a redirect to {pages.url}/b"
+    assert verdict.seen == f"GET /a returned 307 Temporary Redirect, a redirect to {web.url}/b"
     assert not verdict.hint
-    assert len(pages.requests) == 1
+    assert len(web.requests) == 1
 
 
-def test_fault_19_loops(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_fault_19_loops(web: ScriptedHTTP, ask: Ask) -> None:
     """The probe detects a loop of redirects at once.
 
     If redirects never end without forming a loop, it stops after ten.
     """
-    pages.on("/a", redirect("/b"))
-    pages.on("/b", redirect("/a"))
-    verdict = ask(f"{pages.url}/a")
+    web.on("/a", redirect("/b"))
+    web.on("/b", redirect("/a"))
+    verdict = ask(f"{web.url}/a")
     assert verdict.cause == "redirect"
-    assert verdict.seen == f"the redirects form a loop: GET /b leads back to {pages.url}/a"
-    assert len(pages.requests) == 2
-    pages.on("*", lambda request: redirect(f"{request.target}x"))
-    verdict = ask(f"{pages.url}/n")
+    assert verdict.seen == f"the redirects form a loop: GET /b leads back to {web.url}/a"
+    assert len(web.requests) == 2
+    web.on("*", lambda request: redirect(f"{request.target}x"))
+    verdict = ask(f"{web.url}/n")
     assert verdict.cause == "redirect"
-    assert verdict.seen == f"more than 10 redirects, the last one to {pages.url}/n{'x' * 11}"
-    assert pages.count() == 2 + 11
+    assert verdict.seen == f"more than 10 redirects, the last one to {web.url}/n{'x' * 11}"
+    assert web.count() == 2 + 11
 
 
-def test_ten_redirects_are_followed(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_ten_redirects_are_followed(web: ScriptedHTTP, ask: Ask) -> None:
     """The probe follows up to ten redirects."""
     for number in range(10):
-        pages.on(f"/{number}", redirect(f"/{number + 1}"))
-    pages.on("/10", page())
-    assert ask(f"{pages.url}/0").ready
+        web.on(f"/{number}", redirect(f"/{number + 1}"))
+    web.on("/10", respond())
+    assert ask(f"{web.url}/0").ready
 
 
-def test_invalid_redirects(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_invalid_redirects(web: ScriptedHTTP, ask: Ask) -> None:
     """If a page redirects to a URL that is not HTTP, the cause is `redirect`, and the verdict does
     not show the URL.
 
     If a redirect has no Location header, the verdict reports the status.
     """
-    pages.on("/", redirect("myapp://login?token=abc"))
-    verdict = ask(f"{pages.url}/#redirects=any")
+    web.on("/", redirect("myapp://login?token=abc"))
+    verdict = ask(f"{web.url}/#redirects=any")
     assert verdict.cause == "redirect"
     assert verdict.seen == "GET / returned 302 Found, and its Location is not an HTTP URL"
-    pages.on("/", page(302))
-    assert ask(f"{pages.url}/").cause == "unexpected-status"
+    web.on("/", respond(302))
+    assert ask(f"{web.url}/").cause == "unexpected-status"
 
 
 # -- content of the page
 
 
-def test_contains(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_contains(web: ScriptedHTTP, ask: Ask) -> None:
     """The page must contain each text in `contains`.
 
     A text may be split between chunks. If a text is missing, the verdict names it.
     """
-    pages.on("/", chunked(b"<h1>Wel", b"come</h1> gr", "üß".encode()[:1], "üß".encode()[1:]))
-    verdict = ask(f"{pages.url}/#contains=Welcome#contains=grüß")
+    web.on("/", chunked(b"<h1>Wel", b"come</h1> gr", "üß".encode()[:1], "üß".encode()[1:]))
+    verdict = ask(f"{web.url}/#contains=Welcome#contains=grüß")
     assert verdict.seen == "GET / returned 200, contains 'Welcome', contains 'grüß'"
-    verdict = ask(f"{pages.url}/#contains=Welcome#contains=welcome")
+    verdict = ask(f"{web.url}/#contains=Welcome#contains=welcome")
     assert verdict.cause == "unexpected-body"
     assert verdict.seen == (
         "GET / returned 200, but the page does not contain 'welcome'; "
         "it begins with '<h1>Welcome</h1> grüß'"
     )
-    pages.on("/", page())
-    assert ask(f"{pages.url}/#contains=x").seen.endswith("does not contain 'x'; it is empty")
+    web.on("/", respond())
+    assert ask(f"{web.url}/#contains=x").seen.endswith("does not contain 'x'; it is empty")
 
 
 @pytest.mark.slow
-def test_contains_does_not_wait_for_the_end(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_contains_does_not_wait_for_the_end(web: ScriptedHTTP, ask: Ask) -> None:
     """An endless page is ready as soon as it contains the text in `contains`."""
-    pages.on("/", [head(200), b"data: up\n", HOLD])
-    assert ask(f"{pages.url}/#contains=up", timeout=60).ready
-    verdict = ask(f"{pages.url}/#contains=down", timeout=0.3)
+    web.on("/", [head(200), b"data: up\n", HOLD])
+    assert ask(f"{web.url}/#contains=up", timeout=60).ready
+    verdict = ask(f"{web.url}/#contains=down", timeout=0.3)
     assert verdict.cause == "no-reply"
     assert verdict.seen.endswith("did not send a complete reply within 0.3 s")
 
 
-def test_json(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_json(web: ScriptedHTTP, ask: Ask) -> None:
     """`json` compares strings, numbers, true and null, also inside lists.
 
     Without a value, the field must exist.
@@ -647,9 +647,9 @@ def test_json(pages: ScriptedHTTP, ask: Ask) -> None:
     The expected value may contain a colon.
     """
     body = b'{"status":"UP","db":[{"n":1,"url":"a:b"},true,null],"x":{}}'
-    pages.on("/", page(200, body))
+    web.on("/", respond(200, body))
     options = "#json=status:UP#json=db[0].n:1#json=db[0].url:a:b#json=db[1]:true#json=db[2]:null"
-    assert ask(f"{pages.url}/{options}").seen == (
+    assert ask(f"{web.url}/{options}").seen == (
         "GET / returned 200, status is UP, db[0].n is 1, db[0].url is a:b, db[1] is true, "
         "db[2] is null"
     )
@@ -662,20 +662,20 @@ def test_json(pages: ScriptedHTTP, ask: Ask) -> None:
         ("db[7]:1", "but its JSON has no db[7]; it begins with"),
         ("status.x:1", "but its JSON has no status.x; it begins with"),
     ):
-        verdict = ask(f"{pages.url}/#json={option}")
+        verdict = ask(f"{web.url}/#json={option}")
         assert verdict.cause == "unexpected-body"
         assert f"GET / returned 200, {words}" in verdict.seen
 
 
-def test_invalid_json(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_invalid_json(web: ScriptedHTTP, ask: Ask) -> None:
     """With `json`, the cause is `unexpected-body` if the page is too long or is not valid JSON."""
     for body in (b"hello", b"", b'{"a":', b"\xff", b"[" * 50_000, b"{} {}"):
-        pages.on("/", page(200, body))
-        verdict = ask(f"{pages.url}/#json=a:1")
+        web.on("/", respond(200, body))
+        verdict = ask(f"{web.url}/#json=a:1")
         assert verdict.cause == "unexpected-body"
         assert "but the page is not JSON" in verdict.seen
-    pages.on("/", page(200, b'{"a":1}' + b" " * 70_000))
-    assert ask(f"{pages.url}/#json=a:1").seen == (
+    web.on("/", respond(200, b'{"a":1}' + b" " * 70_000))
+    assert ask(f"{web.url}/#json=a:1").seen == (
         "GET / returned 200, but the page is longer than 64 KiB"
     )
 
@@ -683,7 +683,7 @@ def test_invalid_json(pages: ScriptedHTTP, ask: Ask) -> None:
 @pytest.mark.parametrize("options", ["", "#contains=zz", "#json=a:1"])
 @pytest.mark.parametrize("answer", [giant(1 << 30), bomb(64 << 20), chunked(*[b"x" * 1024] * 500)])
 def test_faults_20_and_21_bodies_are_bounded(
-    answer: Answer, options: str, pages: ScriptedHTTP, ask: Ask
+    answer: Answer, options: str, web: ScriptedHTTP, ask: Ask
 ) -> None:
     """A giant page or a gzip bomb does not make the probe use much memory."""
     sent = 0
@@ -695,12 +695,12 @@ def test_faults_20_and_21_bodies_are_bounded(
             sent += len(part) if isinstance(part, bytes) else 0
             yield part
 
-    pages.on("/", counting)
-    ask(f"{pages.url}/#contains=warm")
+    web.on("/", counting)
+    ask(f"{web.url}/#contains=warm")
     sent = 0
     tracemalloc.start()
     try:
-        verdict = ask(f"{pages.url}/{options}")
+        verdict = ask(f"{web.url}/{options}")
         # The test's server runs in this process, so the peak also includes the data that the server
         # prepares. These are at most 512 KiB.
         peak = tracemalloc.get_traced_memory()[1]
@@ -713,33 +713,33 @@ def test_faults_20_and_21_bodies_are_bounded(
     assert sent < 32 << 20
 
 
-def test_fault_21_pages_are_not_decompressed(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_fault_21_pages_are_not_decompressed(web: ScriptedHTTP, ask: Ask) -> None:
     """The probe does not decompress pages.
 
     If a compressed page does not contain the text in `contains`, the hint mentions the compression.
     """
-    pages.on("/", bomb(1 << 20))
-    verdict = ask(f"{pages.url}/#contains=00")
+    web.on("/", bomb(1 << 20))
+    verdict = ask(f"{web.url}/#contains=00")
     assert verdict.cause == "unexpected-body"
     assert "compressed (gzip)" in verdict.hint
-    assert pages.requests[-1].header("Accept-Encoding") == "identity"
+    assert web.requests[-1].header("Accept-Encoding") == "identity"
 
 
-def test_fault_22_headers_are_bounded(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_fault_22_headers_are_bounded(web: ScriptedHTTP, ask: Ask) -> None:
     """The probe accepts 60 KiB of headers.
 
     If there is 1 MiB of headers, the cause is `protocol`.
     """
-    pages.on("/", long_head(1 << 20))
-    verdict = ask(f"{pages.url}/")
+    web.on("/", long_head(1 << 20))
+    verdict = ask(f"{web.url}/")
     assert verdict.cause == "protocol"
-    assert verdict.seen == f"{pages.address} sent more than 64 KiB of headers"
-    pages.on("/", long_head(60 << 10))
-    assert ask(f"{pages.url}/").ready
+    assert verdict.seen == f"{web.address} sent more than 64 KiB of headers"
+    web.on("/", long_head(60 << 10))
+    assert ask(f"{web.url}/").ready
 
 
 def test_fault_23_proxies_of_the_environment_are_ignored(
-    enter: Enter, pages: ScriptedHTTP, ask: Ask, monkeypatch: pytest.MonkeyPatch
+    enter: Enter, web: ScriptedHTTP, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The probe ignores HTTP_PROXY and similar environment variables."""
     proxy = enter(Proxy())
@@ -752,8 +752,8 @@ def test_fault_23_proxies_of_the_environment_are_ignored(
         "all_proxy",
     ):
         monkeypatch.setenv(name, proxy.url)
-    pages.on("*", page())
-    assert ask(f"{pages.url}/").ready
+    web.on("*", respond())
+    assert ask(f"{web.url}/").ready
     assert not proxy.connections
 
 
@@ -775,13 +775,13 @@ def test_refusal_by_one_of_two_addresses_is_inconclusive(
 # -- proxies
 
 
-def test_proxy_for_a_plain_page(enter: Enter, pages: ScriptedHTTP, ask: Ask) -> None:
+def test_proxy_for_a_plain_page(enter: Enter, web: ScriptedHTTP, ask: Ask) -> None:
     """If the target uses http, the probe sends the whole URL to the proxy."""
     proxy = enter(Proxy())
-    pages.on("*", page(200, b"by proxy"))
-    assert ask(f"{pages.url}/x?y#proxy={proxy.url}#contains=by proxy").ready
-    assert proxy.requests[0].raw.startswith(f"GET {pages.url}/x?y HTTP/1.1\r\n".encode())
-    assert proxy.requests[0].header("Host") == pages.address
+    web.on("*", respond(200, b"by proxy"))
+    assert ask(f"{web.url}/x?y#proxy={proxy.url}#contains=by proxy").ready
+    assert proxy.requests[0].raw.startswith(f"GET {web.url}/x?y HTTP/1.1\r\n".encode())
+    assert proxy.requests[0].header("Host") == web.address
 
 
 def test_proxy_for_a_page_in_tls(
@@ -790,16 +790,16 @@ def test_proxy_for_a_page_in_tls(
     """If the target uses https, the probe opens a tunnel through the proxy, so the proxy never sees
     the credentials."""
     proxy = enter(Proxy())
-    pages = enter(ScriptedHTTP(tls=TLS(authority.issue())))
-    pages.on("*", page())
+    web = enter(ScriptedHTTP(tls=TLS(authority.issue())))
+    web.on("*", respond())
     (tmp_path / "token").write_text("t0ken-of-mine")
-    where = f"https://localhost:{pages.port}/#ca={authority.file}#token-file={tmp_path}/token"
+    where = f"https://localhost:{web.port}/#ca={authority.file}#token-file={tmp_path}/token"
     assert ask(f"{where}#proxy={proxy.url.replace('//', '//me:pr0xy-pass@')}").ready
-    assert pages.requests[0].header("Authorization") == "Bearer t0ken-of-mine"
-    assert pages.requests[0].header("Proxy-Authorization") is None
+    assert web.requests[0].header("Authorization") == "Bearer t0ken-of-mine"
+    assert web.requests[0].header("Proxy-Authorization") is None
     login = base64.b64encode(b"me:pr0xy-pass").decode()
     assert proxy.requests[0].raw.decode() == (
-        f"CONNECT localhost:{pages.port} HTTP/1.1\r\nHost: localhost:{pages.port}\r\n"
+        f"CONNECT localhost:{web.port} HTTP/1.1\r\nHost: localhost:{web.port}\r\n"
         f"Proxy-Authorization: Basic {login}\r\n\r\n"
     )
 
@@ -808,31 +808,31 @@ def test_proxy_for_a_page_in_tls(
     "login",
     ["me:pr0xy-pass", "pr0xy-pass", "me:12%2Fpr0xy-pass", "me:12?pr0xy-pass", "me:a//pr0xy-pass"],
 )
-def test_password_of_a_proxy_is_masked(pages: ScriptedHTTP, ask: Ask, login: str) -> None:
+def test_password_of_a_proxy_is_masked(web: ScriptedHTTP, ask: Ask, login: str) -> None:
     """The proxy gets the whole login.
 
     If it repeats the password or the token, the gate masks it.
     """
     plain = login.replace("%2F", "/")
-    pages.on("*", page(503, f"denied: {plain.removeprefix('me:')}".encode()))
-    verdict = ask(f"http://x.example/#proxy=http://{login}@{pages.address}")
+    web.on("*", respond(503, f"denied: {plain.removeprefix('me:')}".encode()))
+    verdict = ask(f"http://x.example/#proxy=http://{login}@{web.address}")
     assert "denied: ***" in verdict.seen
     assert "pr0xy-pass" not in verdict.seen
     sent = base64.b64encode((plain if ":" in plain else f"{plain}:").encode()).decode()
-    assert pages.requests[0].header("Proxy-Authorization") == f"Basic {sent}"
+    assert web.requests[0].header("Proxy-Authorization") == f"Basic {sent}"
 
 
-def test_refusals_of_a_proxy(enter: Enter, pages: ScriptedHTTP, ask: Ask) -> None:
+def test_refusals_of_a_proxy(enter: Enter, web: ScriptedHTTP, ask: Ask) -> None:
     """If the proxy returns the status 407, it requires a login or refuses the given one.
 
     If it refuses to open a tunnel, the cause is `unreachable`.
     """
-    pages.on("*", page(407))
+    web.on("*", respond(407))
     for where in ("http://x.example/", "https://x.example/"):
-        verdict = ask(f"{where}#proxy={pages.url}")
+        verdict = ask(f"{where}#proxy={web.url}")
         assert verdict.cause == "auth-required"
         assert verdict.seen == "the proxy returned 407 Proxy Authentication Required"
-        login = pages.url.replace("//", "//me:pr0xy-pass@")
+        login = web.url.replace("//", "//me:pr0xy-pass@")
         assert ask(f"{where}#proxy={login}").cause == "auth-refused"
     dead = enter(Server(opened=False))
     proxy = enter(Proxy())
@@ -841,7 +841,7 @@ def test_refusals_of_a_proxy(enter: Enter, pages: ScriptedHTTP, ask: Ask) -> Non
     assert verdict.seen == (
         f"the proxy {proxy.address} returned 502 Bad Gateway to CONNECT {dead.address}"
     )
-    assert ask(f"{pages.url}/#proxy=http://{dead.address}").cause == "refused"
+    assert ask(f"{web.url}/#proxy=http://{dead.address}").cause == "refused"
 
 
 def test_connection_errors_name_the_proxy(enter: Enter, authority: Authority, ask: Ask) -> None:
@@ -852,9 +852,9 @@ def test_connection_errors_name_the_proxy(enter: Enter, authority: Authority, as
     assert seen == f"cannot connect to the proxy: {dead.address} refused the connection"
     seen = ask(f"http://x.example/#proxy=http://{closing.address}").seen
     assert seen.startswith(f"the proxy {closing.address} ")
-    pages = enter(ScriptedHTTP(tls=TLS(authority.issue())))
-    seen = ask(f"https://{pages.address}/#proxy={proxy.url}").seen
-    assert f"of {pages.address} (through the proxy {proxy.address}) is not trusted" in seen
+    web = enter(ScriptedHTTP(tls=TLS(authority.issue())))
+    seen = ask(f"https://{web.address}/#proxy={proxy.url}").seen
+    assert f"of {web.address} (through the proxy {proxy.address}) is not trusted" in seen
 
 
 # -- TLS
@@ -865,9 +865,9 @@ def test_options_of_tls(enter: Enter, authority: Authority, ask: Ask) -> None:
     target."""
     mine = authority.client()
     secured = TLS(authority.issue("inner.example", days=20.5), demand=authority, alpn=("http/1.1",))
-    pages = enter(ScriptedHTTP(tls=secured))
-    pages.on("*", page())
-    where = f"https://localhost:{pages.port}/"
+    web = enter(ScriptedHTTP(tls=secured))
+    web.on("*", respond())
+    where = f"https://localhost:{web.port}/"
     good = (
         f"#ca={authority.file}#server-name=inner.example#cert={mine.chain}#key={mine.key}"
         "#alpn=http/1.1"
@@ -880,7 +880,7 @@ def test_options_of_tls(enter: Enter, authority: Authority, ask: Ask) -> None:
         (f"#ca={authority.file}#server-name=inner.example", "tls-client-cert"),
     ):
         assert ask(where + options).cause == cause
-    assert len(pages.requests) == 1
+    assert len(web.requests) == 1
     assert ask(f"{where}#insecure#cert={mine.chain}#key={mine.key}").ready
 
 
@@ -894,7 +894,7 @@ def test_http_1_1_is_offered_but_not_required(enter: Enter, authority: Authority
     def behave(connection: Connection) -> None:
         connection.read()
         chosen.append(connection.socket.selected_alpn_protocol())  # type: ignore[attr-defined]
-        connection.write(page())
+        connection.write(respond())
 
     for alpn in ((), ("h2", "http/1.1")):
         server = enter(Server(behave, tls=TLS(authority.issue(), alpn=alpn)))
@@ -986,24 +986,24 @@ def test_servers_that_do_not_respond(enter: Enter, ask: Ask) -> None:
 
 
 @pytest.mark.slow
-def test_a_slow_page_ends_at_the_deadline(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_a_slow_page_ends_at_the_deadline(web: ScriptedHTTP, ask: Ask) -> None:
     """A slow page does not extend the attempt beyond its deadline.
 
     If only the status matters, the probe does not read the page.
     """
-    pages.on("/", slow(b"x" * 100, every=0.1))
+    web.on("/", slow(b"x" * 100, every=0.1))
     began = time.monotonic()
-    assert ask(f"{pages.url}/#contains=y", timeout=0.5).cause == "no-reply"
+    assert ask(f"{web.url}/#contains=y", timeout=0.5).cause == "no-reply"
     assert time.monotonic() - began < 8
-    assert ask(f"{pages.url}/", timeout=0.5).ready
+    assert ask(f"{web.url}/", timeout=0.5).ready
 
 
-def test_an_incomplete_page_is_closed_early(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_an_incomplete_page_is_closed_early(web: ScriptedHTTP, ask: Ask) -> None:
     """If the connection ends in the middle of a page, and a text in `contains` is missing, the
     cause is `closed-early`."""
-    pages.on("/", b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhello")
-    assert ask(f"{pages.url}/#contains=zz").cause == "closed-early"
-    assert ask(f"{pages.url}/#contains=hello").ready
+    web.on("/", b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhello")
+    assert ask(f"{web.url}/#contains=zz").cause == "closed-early"
+    assert ask(f"{web.url}/#contains=hello").ready
 
 
 @pytest.mark.slow
@@ -1016,7 +1016,7 @@ def test_a_small_page_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
 
     def behave(connection: Connection) -> None:
         connection.read()
-        connection.write(page(200, b"x" * 20_000))
+        connection.write(respond(200, b"x" * 20_000))
         try:
             ends.append(connection.socket.recv(1))
         except OSError as error:
@@ -1112,7 +1112,7 @@ CANARY = "c4nary-v4lue"
 def test_fault_68_echoed_secrets_are_masked(
     text: str,
     files: str,
-    pages: ScriptedHTTP,
+    web: ScriptedHTTP,
     ask: Ask,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -1124,12 +1124,12 @@ def test_fault_68_echoed_secrets_are_masked(
     def echo(request: Request) -> bytes:
         raw = request.raw
         words = [base64.b64decode(word) for word in raw.split() if word.startswith(b"bWU6")]
-        return page(
+        return respond(
             500, b" ".join((*words, *raw.replace(b"\r\n", b" ").split())), ("Via", "1.1 proxy")
         )
 
-    pages.on("*", echo)
-    filled = text.format(address=pages.address, folder=tmp_path)
+    web.on("*", echo)
+    filled = text.format(address=web.address, folder=tmp_path)
     encoded = base64.b64encode(f"me:{CANARY}".encode()).decode()
     for options in ("", "#contains=zzzz#status=500", "#json=a:1#status=500"):
         verdict = ask(filled + options)
@@ -1137,5 +1137,5 @@ def test_fault_68_echoed_secrets_are_masked(
         for shown in (verdict.seen, verdict.hint, str(grammar.parse(filled))):
             assert CANARY not in shown
             assert encoded not in shown
-    pages.on("*", redirect(f"http://{CANARY}.example/{CANARY}?{CANARY}"))
+    web.on("*", redirect(f"http://{CANARY}.example/{CANARY}?{CANARY}"))
     assert CANARY not in ask(filled).seen

@@ -12,76 +12,82 @@ import pytest
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
+from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
 from tests.helpers.mistakes import reports
-from tests.helpers.pages import ScriptedHTTP, page, redirect
 
-HEALTHY = page(
+HEALTHY = respond(
     200, b'{"name":"influxdb", "message":"ready for queries and writes", "status":"pass"}'
 )
-FAILS = page(503, b'{"name":"influxdb", "message":"bolt: timeout", "status":"fail"}')
-STARTING = page(503, b'{"status":"starting"}\n')
-VERSION_3 = page(200, b'{"product_name":"InfluxDB 3 Core","version":"3.9.0","revision":"a1b2c3"}')
-LOGIN = page(401, b'{"error":"the request was not authenticated"}')
+FAILS = respond(503, b'{"name":"influxdb", "message":"bolt: timeout", "status":"fail"}')
+STARTING = respond(503, b'{"status":"starting"}\n')
+VERSION_3 = respond(
+    200, b'{"product_name":"InfluxDB 3 Core","version":"3.9.0","revision":"a1b2c3"}'
+)
+LOGIN = respond(401, b'{"error":"the request was not authenticated"}')
 
 
 @pytest.mark.parametrize(
     ("ping", "health", "cause"),
     [
-        (page(204), HEALTHY, None),
-        (page(204), FAILS, "not-ready"),
+        (respond(204), HEALTHY, None),
+        (respond(204), FAILS, "not-ready"),
         (STARTING, HEALTHY, "not-ready"),
-        (VERSION_3, page(200, b"OK"), None),
+        (VERSION_3, respond(200, b"OK"), None),
         (LOGIN, LOGIN, "auth-required"),
-        (page(204), page(404), None),
-        (page(404), HEALTHY, "missing-object"),
-        (page(200, b"<html>Welcome</html>"), page(200, b"<html>Welcome</html>"), "unexpected-body"),
+        (respond(204), respond(404), None),
+        (respond(404), HEALTHY, "missing-object"),
+        (
+            respond(200, b"<html>Welcome</html>"),
+            respond(200, b"<html>Welcome</html>"),
+            "unexpected-body",
+        ),
     ],
     ids=["2", "fails", "2 starts", "3", "3 without a token", "1.7", "no ping", "another server"],
 )
 def test_versions(
-    ping: bytes, health: bytes, cause: str | None, pages: ScriptedHTTP, ask: Ask
+    ping: bytes, health: bytes, cause: str | None, web: ScriptedHTTP, ask: Ask
 ) -> None:
     """The target is ready only if InfluxDB has started and is healthy, whatever its version."""
-    pages.on("/ping", ping)
-    pages.on("/health", health)
-    verdict = ask(pages.url.replace("http://", "influxdb://"))
+    web.on("/ping", ping)
+    web.on("/health", health)
+    verdict = ask(web.url.replace("http://", "influxdb://"))
     assert verdict.cause == cause, verdict
     if cause == "auth-required":
         assert "#token-file=" in verdict.hint
 
 
-def test_a_redirect(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_a_redirect(web: ScriptedHTTP, ask: Ask) -> None:
     """The hint fits this scheme. It suggests neither `#redirects=` nor the page as a target."""
-    pages.on("/ping", redirect("https://127.0.0.2:1/ping"))
-    verdict = ask(pages.url.replace("http://", "influxdb://"))
+    web.on("/ping", redirect("https://127.0.0.2:1/ping"))
+    verdict = ask(web.url.replace("http://", "influxdb://"))
     assert verdict.cause == "redirect"
     assert verdict.hint.startswith("use the address of InfluxDB itself;")
 
 
-def test_a_token(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
+def test_a_token(web: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
     """Every request contains the token.
 
     Without the right to list databases, the target is not ready.
     """
-    pages.on("/ping", VERSION_3)
-    pages.on("/health", page(200, b"OK"))
-    pages.on("/query", LOGIN)
+    web.on("/ping", VERSION_3)
+    web.on("/health", respond(200, b"OK"))
+    web.on("/query", LOGIN)
     token = tmp_path / "token"
     token.write_text("apiv3_secret")
-    target = pages.url.replace("http://", "influxdb://")
+    target = web.url.replace("http://", "influxdb://")
     assert ask(f"{target}#token-file={token}").ready
     assert ask(f"{target}/shop#token-file={token}").cause == "auth-refused"
-    logins = {request.header("Authorization") for request in pages.requests}
+    logins = {request.header("Authorization") for request in web.requests}
     assert logins == {"Bearer apiv3_secret"}
 
 
-def test_a_token_that_is_not_checked(pages: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
+def test_a_token_that_is_not_checked(web: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
     """InfluxDB 2 ignores a token on both pages, and the verdict shows that."""
-    pages.on("/ping", page(204))
-    pages.on("/health", HEALTHY)
+    web.on("/ping", respond(204))
+    web.on("/health", HEALTHY)
     token = tmp_path / "token"
     token.write_text("secret")
-    verdict = ask(f"{pages.url.replace('http://', 'influxdb://')}#token-file={token}")
+    verdict = ask(f"{web.url.replace('http://', 'influxdb://')}#token-file={token}")
     assert verdict.ready
     assert verdict.seen.endswith(" (token not checked)")
 

@@ -21,7 +21,7 @@ from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
 from tests.helpers.asking import Ask, verdict_on
 from tests.helpers.fixtures import Enter
-from tests.helpers.pages import Proxy, ScriptedHTTP, later, page, redirect
+from tests.helpers.http_servers import Proxy, ScriptedHTTP, later, redirect, respond
 from tests.helpers.ports import free_port
 from tests.helpers.process import run
 from tests.helpers.sockets import Server, hang
@@ -43,7 +43,7 @@ def broker(enter: Enter) -> Broker:
 
 
 def issued(token: str, lifetime: object = 1000) -> bytes:
-    return page(200, json.dumps({"access_token": token, "expires_in": lifetime}).encode())
+    return respond(200, json.dumps({"access_token": token, "expires_in": lifetime}).encode())
 
 
 def target(address: str, url: str, login: str = f"app:{SECRET}") -> str:
@@ -62,14 +62,14 @@ def prober(text: str) -> Callable[[], Verdict]:
     return lambda: verdict_on(leaf, Attempt(clock.monotonic() + 20, Shared(), memory=memory))
 
 
-def test_exchange(broker: Broker, pages: ScriptedHTTP, enter: Enter, ask: Ask) -> None:
+def test_exchange(broker: Broker, web: ScriptedHTTP, enter: Enter, ask: Ask) -> None:
     """One request serves all brokers. Only the endpoint gets the secret, and uses the proxy."""
     second, proxy = enter(Broker(broker.replies)), enter(Proxy())
     broker.replies["Metadata"] = metadata([(2, second.host, second.port)])
-    pages.on("*", issued("first"))
+    web.on("*", issued("first"))
     options = f"#scope=a#scope=b#audience=c:d#extension=x=1#extension=y=2#proxy={proxy.url}"
-    assert ask(target(broker.address, pages.url) + options).ready
-    (request,) = pages.requests
+    assert ask(target(broker.address, web.url) + options).ready
+    (request,) = web.requests
     assert len(proxy.requests) == 1
     assert request.body == b"grant_type=client_credentials&scope=a+b&audience=c%3Ad"
     assert base64.b64encode(f"app:{SECRET}".encode()) in request.raw
@@ -80,24 +80,24 @@ def test_exchange(broker: Broker, pages: ScriptedHTTP, enter: Enter, ask: Ask) -
 
 @pytest.mark.parametrize("lifetime", [300, "300", 300.5, None])
 def test_renewal(
-    broker: Broker, pages: ScriptedHTTP, monkeypatch: pytest.MonkeyPatch, lifetime: object
+    broker: Broker, web: ScriptedHTTP, monkeypatch: pytest.MonkeyPatch, lifetime: object
 ) -> None:
     """The probe renews a token early. If that fails, it uses the token until it expires."""
-    pages.on("*", issued("first", lifetime), issued("second"), page(503))
-    attempt, now, causes = prober(target(broker.address, pages.url)), clock.monotonic, []
+    web.on("*", issued("first", lifetime), issued("second"), respond(503))
+    attempt, now, causes = prober(target(broker.address, web.url)), clock.monotonic, []
     for seconds in (0, 200, 250, 900, 1100, 1110, 1300):
         monkeypatch.setattr(clock, "monotonic", lambda seconds=seconds: now() + seconds)
         causes.append(attempt().cause)
     assert causes == [*[None] * 6, "not-ready"]
     assert tokens(broker) == [b"first"] * 2 + [b"second"] * 4
-    assert pages.count() == 4
+    assert web.count() == 4
 
 
-def test_refusal(broker: Broker, pages: ScriptedHTTP, tmp_path: Path) -> None:
+def test_refusal(broker: Broker, web: ScriptedHTTP, tmp_path: Path) -> None:
     """A new secret or a refusal ends the use of a token. A new token gets no second try."""
-    pages.on("*", *map(issued, ("first", "second", "third", "fourth")))
+    web.on("*", *map(issued, ("first", "second", "third", "fourth")))
     file = tmp_path / "secret"
-    attempt = prober(f"{target(broker.address, pages.url, 'app')}#password-file={file}")
+    attempt = prober(f"{target(broker.address, web.url, 'app')}#password-file={file}")
     for secret in ("old", "new"):
         file.write_text(secret)
         assert attempt().ready
@@ -109,48 +109,51 @@ def test_refusal(broker: Broker, pages: ScriptedHTTP, tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_monitor(broker: Broker, pages: ScriptedHTTP) -> None:
+def test_monitor(broker: Broker, web: ScriptedHTTP) -> None:
     """The monitor renews a token, and then keeps the new one."""
-    pages.on("*", issued("first", 0), issued("second"))
-    with closing(Monitor(target(broker.address, pages.url), every=0.1)) as monitor:
+    web.on("*", issued("first", 0), issued("second"))
+    with closing(Monitor(target(broker.address, web.url), every=0.1)) as monitor:
         monitor.start()
         broker.wait_connections(4)
     assert tokens(broker)[:3] == [b"first", b"second", b"second"]
-    assert pages.count() == 2
+    assert web.count() == 2
 
 
-def test_masking(broker: Broker, pages: ScriptedHTTP, tmp_path: Path) -> None:
+def test_masking(broker: Broker, web: ScriptedHTTP, tmp_path: Path) -> None:
     """A long token stays masked, whether it is new, cached or from a file."""
     token, file = "zq7" * 2000, tmp_path / "token"
     file.write_text(token)
-    pages.on("*", issued(token))
+    web.on("*", issued(token))
     broker.replies |= login_reply(99, f"bad {token}")
-    attempt = prober(target(broker.address, pages.url))
+    attempt = prober(target(broker.address, web.url))
     from_file = prober(f"kafka://{broker.address}#mechanism=OAUTHBEARER#token-file={file}")
     assert all("bad ***" in verdict.seen for verdict in (attempt(), attempt(), from_file()))
-    assert pages.count() == 1
+    assert web.count() == 1
 
 
 @pytest.mark.parametrize(
     ("reply", "cause"),
     [
-        (page(400, b'{"error":"no","error_description":"%b"}' % SECRET.encode()), "auth-refused"),
-        (page(401), "auth-refused"),
-        (page(404), "unexpected-status"),
+        (
+            respond(400, b'{"error":"no","error_description":"%b"}' % SECRET.encode()),
+            "auth-refused",
+        ),
+        (respond(401), "auth-refused"),
+        (respond(404), "unexpected-status"),
         (redirect("/other", 307), "unexpected-status"),
         (later(5), "overloaded"),
-        (page(200, b"<html>"), "unexpected-status"),
-        (page(200, b'{"access_token":7}'), "unexpected-status"),
+        (respond(200, b"<html>"), "unexpected-status"),
+        (respond(200, b'{"access_token":7}'), "unexpected-status"),
         pytest.param(issued("x" * 100_000), "unexpected-status", id="long"),
         (b"SSH-2.0\r\n", "protocol"),
     ],
 )
-def test_endpoint_failures(pages: ScriptedHTTP, ask: Ask, reply: bytes, cause: str) -> None:
+def test_endpoint_failures(web: ScriptedHTTP, ask: Ask, reply: bytes, cause: str) -> None:
     """A failure names the endpoint, has a remedy, and proves nothing about the brokers."""
-    pages.on("*", reply)
-    verdict = ask(target("127.0.0.1:1", pages.url))
+    web.on("*", reply)
+    verdict = ask(target("127.0.0.1:1", web.url))
     assert (verdict.cause, verdict.inconclusive, bool(verdict.hint)) == (cause, True, True)
-    assert verdict.seen.startswith(f"no token from {pages.url}/token: ")
+    assert verdict.seen.startswith(f"no token from {web.url}/token: ")
     assert SECRET not in verdict.seen
 
 
@@ -162,11 +165,11 @@ def test_silent_endpoint(ask: Ask) -> None:
 
 
 @pytest.mark.slow
-def test_not(broker: Broker, pages: ScriptedHTTP) -> None:
+def test_not(broker: Broker, web: ScriptedHTTP) -> None:
     """A closed broker is gone, but a broker with a closed token endpoint is not."""
-    pages.on("*", issued("first"))
+    web.on("*", issued("first"))
     closed = f"127.0.0.1:{free_port()}"
-    for address, url, status in ((closed, pages.url, 0), (broker.address, f"http://{closed}", 1)):
+    for address, url, status in ((closed, web.url, 0), (broker.address, f"http://{closed}", 1)):
         assert run("check", f"not({target(address, url)})", command=PRECHECK).status == status
 
 

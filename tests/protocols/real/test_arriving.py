@@ -28,9 +28,9 @@ from tests.helpers.arriving import (
     for_lines,
     provided,
 )
+from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
 from tests.helpers.nameservers import Bind
 from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.pages import ScriptedHTTP, page, redirect
 from tests.helpers.process import need, need_root
 from tests.helpers.sockets import Server, hang
 from tests.protocols.mysql.mariadb import MariaDB
@@ -110,39 +110,39 @@ def test_status(line: Line) -> None:
     `curl -L` and `wget` follow redirects to other servers.
     """
     fails, follows = not line.old.startswith("curl http"), line.old.startswith(("curl -fL", "wget"))
-    with ScriptedHTTP() as pages, ScriptedHTTP() as other:
-        line = line.swap({"http://api:8080": pages.url})
-        pages.on("/health", page(503, b"healthy"))
+    with ScriptedHTTP() as web, ScriptedHTTP() as other:
+        line = line.swap({"http://api:8080": web.url})
+        web.on("/health", respond(503, b"healthy"))
         expect(NEITHER if fails else BOTH, line)
-        pages.on("/health", page(200, b"healthy"))
+        web.on("/health", respond(200, b"healthy"))
         expect(BOTH, line)
-        pages.on("/health", redirect(f"{other.url}/health"))
-        other.on("/health", page(503, b""))
+        web.on("/health", redirect(f"{other.url}/health"))
+        other.on("/health", respond(503, b""))
         expect(NEITHER if follows else BOTH, line)
-        other.on("/health", page(200, b""))
+        other.on("/health", respond(200, b""))
         expect(BOTH, line)
 
 
 @for_lines("wait4x http")
 def test_exact_status(line: Line) -> None:
     """If wait4x expects the status 204, then 200 is not enough."""
-    with ScriptedHTTP() as pages:
-        line = line.swap({"http://api:8080": pages.url})
+    with ScriptedHTTP() as web:
+        line = line.swap({"http://api:8080": web.url})
         for status, outcome in ((503, NEITHER), (200, NEITHER), (204, BOTH)):
-            pages.on("/health", page(status, b""))
+            web.on("/health", respond(status, b""))
             expect(outcome, line)
 
 
 @for_lines("curl -s")
 def test_text(line: Line) -> None:
     """`grep` needs a text on the page, and also finds it within another word."""
-    with ScriptedHTTP() as pages:
-        line = line.swap({"http://api:8080": pages.url})
-        pages.on("/health", page(200, b"starting"))
+    with ScriptedHTTP() as web:
+        line = line.swap({"http://api:8080": web.url})
+        web.on("/health", respond(200, b"starting"))
         expect(NEITHER, line)
-        pages.on("/health", page(200, b"healthy"))
+        web.on("/health", respond(200, b"healthy"))
         expect(BOTH, line)
-        pages.on("/health", page(200, b'{"status": "unhealthy"}'))
+        web.on("/health", respond(200, b'{"status": "unhealthy"}'))
         expect(BOTH, line)
         expect(ONLY_OLD, line.swap({"#contains=": "#json=status:"}))
 

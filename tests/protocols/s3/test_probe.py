@@ -15,9 +15,9 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.http1 import Location
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask, probe
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.mistakes import reports
 from tests.helpers.names import ScriptedDNS
-from tests.helpers.pages import ScriptedHTTP, page
 from tests.net.dns.simulated import Set
 
 KEYS = "app:s3cret-word@"
@@ -27,7 +27,7 @@ S3 = ("X-Amz-Request-Id", "1")
 def error(status: int, code: str, *headers: tuple[str, str], more: str = "") -> bytes:
     """Return an error as S3 sends it. `more` contains more elements of the XML document."""
     text = f"<Error><Code>{code}</Code><Message>the reason</Message>{more}</Error>"
-    return page(status, text.encode(), S3, *headers)
+    return respond(status, text.encode(), S3, *headers)
 
 
 @pytest.mark.parametrize(
@@ -50,46 +50,46 @@ def test_the_signatures_in_the_documentation_of_aws(
 
 
 @pytest.mark.parametrize("key", ["orders/*", "*/today/", "orders/today.csv"])
-def test_a_star_is_not_a_wildcard(key: str, pages: ScriptedHTTP, ask: Ask) -> None:
+def test_a_star_is_not_a_wildcard(key: str, web: ScriptedHTTP, ask: Ask) -> None:
     """The verdict itself explains the star, and does not prove that the objects are gone."""
-    pages.on("*", *([] if key.endswith("/") else [page(404, b"", S3)]), page(200, b"", S3))
-    verdict = ask(f"s3://{KEYS}{pages.address}/uploads/{key}")
+    web.on("*", *([] if key.endswith("/") else [respond(404, b"", S3)]), respond(200, b"", S3))
+    verdict = ask(f"s3://{KEYS}{web.address}/uploads/{key}")
     assert verdict.cause == "missing-object"
     assert ("* is not a wildcard" in verdict.seen) == verdict.inconclusive == ("*" in key)
 
 
 @pytest.mark.parametrize("key", ["/orders/", "orders//", "orders//today/", "orders/"])
-def test_two_slashes_in_a_row(key: str, pages: ScriptedHTTP, ask: Ask) -> None:
+def test_two_slashes_in_a_row(key: str, web: ScriptedHTTP, ask: Ask) -> None:
     """An empty list for such a prefix does not prove that the objects are gone."""
-    pages.on("*", page(200, b"", S3))
-    verdict = ask(f"s3://{KEYS}{pages.address}/uploads/{key}")
+    web.on("*", respond(200, b"", S3))
+    verdict = ask(f"s3://{KEYS}{web.address}/uploads/{key}")
     assert verdict.cause == "missing-object"
     assert ("two slashes" in verdict.seen) == verdict.inconclusive == (key != "orders/")
 
 
 @pytest.mark.parametrize("key", ["", "orders/", "orders/today.csv"])
-def test_the_permissions_in_the_hint(key: str, pages: ScriptedHTTP, ask: Ask) -> None:
+def test_the_permissions_in_the_hint(key: str, web: ScriptedHTTP, ask: Ask) -> None:
     """Only an object needs s3:GetObject.
 
     For a bucket or a prefix, the hint names only s3:ListBucket.
     """
-    pages.on("*", error(403, "AccessDenied"))
-    verdict = ask(f"s3://{KEYS}{pages.address}/uploads/{key}")
+    web.on("*", error(403, "AccessDenied"))
+    verdict = ask(f"s3://{KEYS}{web.address}/uploads/{key}")
     assert (verdict.cause, "s3:ListBucket" in verdict.hint) == ("forbidden", True)
     assert ("s3:GetObject" in verdict.hint) == (key == "orders/today.csv")
 
 
-def test_two_requests(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_two_requests(web: ScriptedHTTP, ask: Ask) -> None:
     """If the bucket exists, the probe sends one request.
 
     MinIO's health page gets another, without keys.
     """
-    pages.on("*", page(200, b"", S3), page(200, b"", S3, ("Server", "MinIO")), page(200))
-    assert ask(f"s3://{KEYS}{pages.address}/uploads").ready
-    assert ask(f"s3://{KEYS}{pages.address}/uploads").ready
+    web.on("*", respond(200, b"", S3), respond(200, b"", S3, ("Server", "MinIO")), respond(200))
+    assert ask(f"s3://{KEYS}{web.address}/uploads").ready
+    assert ask(f"s3://{KEYS}{web.address}/uploads").ready
     sent = [
         (request.method, request.target, bool(request.header("Authorization")))
-        for request in pages.requests
+        for request in web.requests
     ]
     bucket = ("HEAD", "/uploads", True)
     assert sent == [bucket, bucket, ("GET", "/minio/health/cluster", False)]
@@ -99,27 +99,27 @@ def test_two_requests(pages: ScriptedHTTP, ask: Ask) -> None:
     ("host", "region"),
     [("", "us-east-1"), ("s3.eu-central-1.amazonaws.com", "eu-central-1")],
 )
-def test_the_region(host: str, region: str, pages: ScriptedHTTP, names: ScriptedDNS) -> None:
+def test_the_region(host: str, region: str, web: ScriptedHTTP, names: ScriptedDNS) -> None:
     """The first signature is for the region in the host's name.
 
     After an error, the server's region counts.
     """
     names.add(host or "store.example", "A", "127.0.0.1")
     refusal = error(400, "AuthorizationHeaderMalformed", more="<Region>eu-west-1</Region>")
-    pages.on("*", page(400), refusal, page(200, b"", S3))
+    web.on("*", respond(400), refusal, respond(200, b"", S3))
     shared = Shared(Resolver(Set(servers=(names.address,))))
-    assert probe(f"s3://{KEYS}{host or 'store.example'}.:{pages.port}/uploads", shared).ready
-    scopes = [(request.header("Authorization") or "").split("/")[2] for request in pages.requests]
+    assert probe(f"s3://{KEYS}{host or 'store.example'}.:{web.port}/uploads", shared).ready
+    scopes = [(request.header("Authorization") or "").split("/")[2] for request in web.requests]
     assert scopes == [region, region, "eu-west-1"]
 
 
 @pytest.mark.parametrize("region", ["", "eu\r\nX-Evil: 1", "é", "x" * 100])
-def test_an_invalid_region(region: str, pages: ScriptedHTTP, ask: Ask) -> None:
+def test_an_invalid_region(region: str, web: ScriptedHTTP, ask: Ask) -> None:
     """A text that cannot be a region never gets into a header."""
     refusal = error(400, "AuthorizationHeaderMalformed", more=f"<Region>{region}</Region>")
-    pages.on("*", refusal)
-    assert ask(f"s3://{KEYS}{pages.address}/uploads").cause == "unexpected-status"
-    assert len(pages.requests) == 2
+    web.on("*", refusal)
+    assert ask(f"s3://{KEYS}{web.address}/uploads").cause == "unexpected-status"
+    assert len(web.requests) == 2
 
 
 @pytest.mark.parametrize(
@@ -134,28 +134,33 @@ def test_an_invalid_region(region: str, pages: ScriptedHTTP, ask: Ask) -> None:
         (KEYS, error(400, "InvalidBucketName"), "missing-object", "InvalidBucketName"),
         (KEYS, error(403, "AllAccessDisabled"), "forbidden", "AllAccessDisabled"),
         ("", error(403, "AccessDenied"), "auth-required", "AccessDenied"),
-        (KEYS, page(502, b"<html>no</html>"), "not-ready", "returned 502 Bad Gateway for /uploads"),
-        (KEYS, page(200, b"<html>hello</html>"), "protocol", "not a reply of an S3 store"),
-        (KEYS, page(404, b"<html>no</html>"), "protocol", "not a reply of an S3 store"),
+        (
+            KEYS,
+            respond(502, b"<html>no</html>"),
+            "not-ready",
+            "returned 502 Bad Gateway for /uploads",
+        ),
+        (KEYS, respond(200, b"<html>hello</html>"), "protocol", "not a reply of an S3 store"),
+        (KEYS, respond(404, b"<html>no</html>"), "protocol", "not a reply of an S3 store"),
     ],
 )
 def test_errors(
-    keys: str, reply: bytes, cause: str, words: str, pages: ScriptedHTTP, ask: Ask
+    keys: str, reply: bytes, cause: str, words: str, web: ScriptedHTTP, ask: Ask
 ) -> None:
     """Each error of the server has the right cause. The verdict contains the server's message."""
-    pages.on("*", reply)
-    verdict = ask(f"s3://{keys}{pages.address}/uploads")
+    web.on("*", reply)
+    verdict = ask(f"s3://{keys}{web.address}/uploads")
     assert (verdict.cause, words in verdict.seen) == (cause, True), verdict
 
 
 @pytest.mark.parametrize(
     ("status", "code"), [(301, "PermanentRedirect"), (400, "IllegalLocationConstraintException")]
 )
-def test_a_bucket_in_another_region(status: int, code: str, pages: ScriptedHTTP, ask: Ask) -> None:
+def test_a_bucket_in_another_region(status: int, code: str, web: ScriptedHTTP, ask: Ask) -> None:
     """If AWS has the bucket in another region, the hint shows the right target."""
     region = ("x-amz-bucket-region", "eu-west-3")
-    pages.on("*", error(status, code, region))
-    verdict = ask(f"s3://{KEYS}{pages.address}/uploads/a%20b")
+    web.on("*", error(status, code, region))
+    verdict = ask(f"s3://{KEYS}{web.address}/uploads/a%20b")
     assert verdict.cause == "redirect"
     assert verdict.hint == "write s3s://s3.eu-west-3.amazonaws.com/uploads/a%20b"
 
@@ -164,23 +169,21 @@ def test_a_bucket_in_another_region(status: int, code: str, pages: ScriptedHTTP,
     ("status", "cause"),
     [(200, None), (307, None), (403, None), (404, "protocol"), (503, "not-ready")],
 )
-def test_a_server_without_keys(
-    status: int, cause: str | None, pages: ScriptedHTTP, ask: Ask
-) -> None:
+def test_a_server_without_keys(status: int, cause: str | None, web: ScriptedHTTP, ask: Ask) -> None:
     """Without keys and a bucket, a refusal proves that the server answers. AWS sends a redirect."""
-    pages.on("*", page(status, b"", S3))
-    assert ask(f"s3://{pages.address}").cause == cause
+    web.on("*", respond(status, b"", S3))
+    assert ask(f"s3://{web.address}").cause == cause
 
 
 def test_an_invalid_session_token(
-    monkeypatch: pytest.MonkeyPatch, pages: ScriptedHTTP, ask: Ask
+    monkeypatch: pytest.MonkeyPatch, web: ScriptedHTTP, ask: Ask
 ) -> None:
     """If the session token contains a line break, the cause is `local`, and the probe sends
     nothing."""
     monkeypatch.setenv("TOKEN", "one\ntwo")
-    verdict = ask(f"s3://{KEYS}{pages.address}/uploads#session-token-env=TOKEN")
+    verdict = ask(f"s3://{KEYS}{web.address}/uploads#session-token-env=TOKEN")
     assert verdict.cause == "local"
-    assert not pages.requests
+    assert not web.requests
 
 
 @pytest.mark.parametrize(
@@ -211,12 +214,12 @@ def test_mistakes(text: str, words: str) -> None:
     ],
 )
 def test_an_object_after_an_error(
-    status: int, cause: str | None, pages: ScriptedHTTP, ask: Ask
+    status: int, cause: str | None, web: ScriptedHTTP, ask: Ask
 ) -> None:
     """Only the status 404 proves that an object is missing, even if the bucket exists."""
-    pages.on("/uploads/a", page(status, b"", S3))
-    pages.on("/uploads", page(200, b"<ListBucketResult></ListBucketResult>", S3))
-    assert ask(f"s3://{KEYS}{pages.address}/uploads/a").cause == cause
+    web.on("/uploads/a", respond(status, b"", S3))
+    web.on("/uploads", respond(200, b"<ListBucketResult></ListBucketResult>", S3))
+    assert ask(f"s3://{KEYS}{web.address}/uploads/a").cause == cause
 
 
 @pytest.mark.parametrize(
@@ -234,25 +237,25 @@ def test_the_health_of_minio(
     headers: tuple[tuple[str, str], ...],
     cause: str | None,
     words: str,
-    pages: ScriptedHTTP,
+    web: ScriptedHTTP,
     ask: Ask,
 ) -> None:
     """MinIO must accept writes. If a proxy hides the health page, the verdict does not claim it."""
-    pages.on("/uploads", page(200, b"", S3, ("Server", "MinIO")))
-    pages.on("/minio/health/cluster", page(status, b"", *headers))
-    verdict = ask(f"s3://{KEYS}{pages.address}/uploads")
+    web.on("/uploads", respond(200, b"", S3, ("Server", "MinIO")))
+    web.on("/minio/health/cluster", respond(status, b"", *headers))
+    verdict = ask(f"s3://{KEYS}{web.address}/uploads")
     assert (verdict.cause, words in verdict.seen) == (cause, True), verdict
     assert ("accepts writes" in verdict.seen) == (status == 200)
 
 
-def test_a_proxy_that_answers_head(pages: ScriptedHTTP, ask: Ask) -> None:
+def test_a_proxy_that_answers_head(web: ScriptedHTTP, ask: Ask) -> None:
     """If a proxy returns 200 for each HEAD request, the list of objects decides."""
-    pages.on("*", page(200), page(200, b"<ListBucketResult/>", S3))
-    assert ask(f"s3://{KEYS}{pages.address}/uploads/a").cause == "missing-object"
-    pages.on("*", page(200), page(200, b"<Contents><Key>ab</Key></Contents>", S3))
-    assert ask(f"s3://{KEYS}{pages.address}/uploads/a").cause == "missing-object"
-    pages.on("*", page(200), page(200, b"<Contents><Key>a</Key></Contents>", S3))
-    assert ask(f"s3://{KEYS}{pages.address}/uploads/a").ready
+    web.on("*", respond(200), respond(200, b"<ListBucketResult/>", S3))
+    assert ask(f"s3://{KEYS}{web.address}/uploads/a").cause == "missing-object"
+    web.on("*", respond(200), respond(200, b"<Contents><Key>ab</Key></Contents>", S3))
+    assert ask(f"s3://{KEYS}{web.address}/uploads/a").cause == "missing-object"
+    web.on("*", respond(200), respond(200, b"<Contents><Key>a</Key></Contents>", S3))
+    assert ask(f"s3://{KEYS}{web.address}/uploads/a").ready
 
 
 @pytest.mark.parametrize("scheme", ["s3", "s3s", "https"])

@@ -7,16 +7,16 @@ If a target has several answers, each request gets the next one. The last answer
 `cycle=True`, the server starts again with the first one instead.
 
 The server takes the arguments of `sockets.Server`: `host`, `path` (a Unix socket), `tls`, `place`
-and `opened`. `pages.requests` lists all requests. `Request.raw` contains all bytes of a request.
+and `opened`. `web.requests` lists all requests. `Request.raw` contains all bytes of a request.
 
-    with ScriptedHTTP() as pages:
-        pages.on("/healthz", page(500), page(200, b"ok"), cycle=True)
-        pages.url                                             # http://127.0.0.1:40001
-        pages.requests[0].header("Authorization")             # None if the client did not send it
+    with ScriptedHTTP() as web:
+        web.on("/healthz", respond(500), respond(200, b"ok"), cycle=True)
+        web.url                                               # http://127.0.0.1:40001
+        web.requests[0].header("Authorization")               # None if the client did not send it
 
 | answer                             | what the client receives                                  |
 |------------------------------------|-----------------------------------------------------------|
-| `page(200, b"ok", ("X-A", "b"))`   | a complete response                                       |
+| `respond(200, b"ok", ("X-A", "b"))`| a complete response                                       |
 | `redirect("http://other/", 307)`   | a redirect                                                |
 | `later(30)`, `later(30, 503)`      | status 429, or the given one, with Retry-After            |
 | `chunked(b"a", b"b")`              | a chunked body                                            |
@@ -87,19 +87,19 @@ def head(status: int, *headers: tuple[str, str]) -> bytes:
     return "".join(f"{line}\r\n" for line in (*lines, "Connection: close", "")).encode("latin-1")
 
 
-def page(status: int = 200, body: bytes = b"", *headers: tuple[str, str]) -> bytes:
+def respond(status: int = 200, body: bytes = b"", *headers: tuple[str, str]) -> bytes:
     """Return a complete response."""
     return head(status, *headers, ("Content-Length", str(len(body)))) + body
 
 
 def redirect(location: str, status: int = 302) -> bytes:
     """Return a redirect."""
-    return page(status, b"", ("Location", location))
+    return respond(status, b"", ("Location", location))
 
 
 def later(seconds: int | str, status: int = 429) -> bytes:
     """Return an error response with a Retry-After header."""
-    return page(status, b"", ("Retry-After", str(seconds)))
+    return respond(status, b"", ("Retry-After", str(seconds)))
 
 
 def chunked(*parts: bytes, headers: tuple[tuple[str, str], ...] = ()) -> bytes:
@@ -110,7 +110,7 @@ def chunked(*parts: bytes, headers: tuple[tuple[str, str], ...] = ()) -> bytes:
 
 def bomb(size: int) -> bytes:
     """Return a response with a gzip body that expands to this many zero bytes."""
-    return page(200, gzip.compress(bytes(size), 9), ("Content-Encoding", "gzip"))
+    return respond(200, gzip.compress(bytes(size), 9), ("Content-Encoding", "gzip"))
 
 
 def giant(size: int) -> Answer:
@@ -130,7 +130,7 @@ def giant(size: int) -> Answer:
 def long_head(size: int) -> bytes:
     """Return a response with this many bytes of headers."""
     line = b"X-Padding: " + b"x" * 1011 + b"\r\n"
-    return page().replace(b"\r\n\r\n", b"\r\n" + line * (size // len(line)) + b"\r\n")
+    return respond().replace(b"\r\n\r\n", b"\r\n" + line * (size // len(line)) + b"\r\n")
 
 
 def slow(body: bytes, every: float = 1.0) -> Answer:
@@ -223,7 +223,7 @@ class ScriptedHTTP(Server):
                     if cycle:
                         answers.append(answer)
                 return answer
-        return page(404)
+        return respond(404)
 
     def _reply(self, connection: Connection) -> None:
         request = read_request(connection)
@@ -271,7 +271,7 @@ class Proxy(Server):
             try:
                 origin.connect((host.strip("[]"), int(port)))
             except OSError:
-                connection.write(page(502))
+                connection.write(respond(502))
                 return
             if tunnel:
                 connection.write(b"HTTP/1.1 200 Connection established\r\n\r\n")
