@@ -24,7 +24,7 @@ from service_precheck.net import roots
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
 from tests.helpers import macos
-from tests.helpers.asking import Ask, probe
+from tests.helpers.attempts import Ask, probe
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.names import ScriptedDNS

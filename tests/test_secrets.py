@@ -30,7 +30,7 @@ from service_precheck.targets.options.security import PASSWORD_OPTIONS
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Option, Scheme
 from service_precheck.targets.values import VARIABLE
-from tests.helpers.asking import probe
+from tests.helpers.attempts import probe
 from tests.helpers.facts import facts_of, path_of
 from tests.helpers.http_servers import Request, ScriptedHTTP, respond
 from tests.helpers.process import CLI, SOURCE, Finished, Gate, run

@@ -12,7 +12,7 @@ import pytest
 from service_precheck import Monitor
 from service_precheck.net.aws import cache
 from service_precheck.system import cleanup, clock
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.aws import (
     ACCESS,
     IDENTITY,

@@ -16,7 +16,7 @@ from service_precheck.system import clock
 from service_precheck.targets.groups import Group
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.aws import SESSION, STATIC, use
 
 pytestmark = pytest.mark.slow

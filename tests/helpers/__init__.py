@@ -10,7 +10,7 @@
 | `http_servers`| a scripted HTTP server, a proxy                                          |
 | `webservers`  | nginx, an ASGI server                                                    |
 | `keycloak`    | an identity provider that issues tokens                                  |
-| `asking`      | functions that make one attempt on a target                              |
+| `attempts`    | functions that make one attempt on a target                              |
 | `process`     | the gate as a child process: output, status, signals, /proc, CPU, memory |
 | `opening`     | a check that the gate opens at the right moment                          |
 | `lateness`    | the output of a gate that a busy machine has made late                   |

@@ -28,7 +28,7 @@ import pytest
 
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
-from tests.helpers.asking import Ask, probe
+from tests.helpers.attempts import Ask, probe
 from tests.helpers.http_servers import ScriptedHTTP
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.netns import NetworkNamespace

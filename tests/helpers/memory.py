@@ -33,7 +33,7 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Session, Settings
 from service_precheck.system import clock, polling
-from tests.helpers.asking import verdict_on
+from tests.helpers.attempts import verdict_on
 from tests.helpers.recording import Recording, shown, steady_random
 
 if TYPE_CHECKING:

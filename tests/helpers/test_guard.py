@@ -10,7 +10,7 @@ import pytest
 
 from service_precheck.system import clock
 from tests.helpers import guard
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.sockets import Server, hang
 
 

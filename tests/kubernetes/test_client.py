@@ -14,7 +14,7 @@ from service_precheck.kubernetes import client, list_reader
 from service_precheck.kubernetes.access import Access
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.sockets import Server, answer, close, hang
 from tests.kubernetes.scripted import (
     ApiServer,

@@ -15,7 +15,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes.kinds import Kind
 from service_precheck.kubernetes.operators import KINDS
 from service_precheck.kubernetes.rules import judge
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate
 from tests.kubernetes.objects import READY, Object, condition
 from tests.kubernetes.scripted import ApiServer, event, listed, named

@@ -10,7 +10,7 @@ from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes import client, discovery
 from service_precheck.kubernetes.access import Access
 from service_precheck.net.attempt import Attempt, Shared
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.kubernetes.objects import Object
 from tests.kubernetes.scripted import ApiServer, Reply, listed, named, ok, status, watching
 

@@ -19,7 +19,7 @@ from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes import locate
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.tls import Authority
 from tests.kubernetes.objects import Object
 from tests.kubernetes.scripted import (

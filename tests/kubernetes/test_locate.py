@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.kubernetes import locate
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate, need_root
 from tests.helpers.tls import Authority
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed, named

@@ -19,7 +19,7 @@ import pytest
 from service_precheck import library
 from service_precheck.kubernetes import plugin
 from service_precheck.system import cleanup
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.process import CLI, Gate
 from tests.helpers.sockets import Server, say
 from tests.helpers.tls import Authority

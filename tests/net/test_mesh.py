@@ -17,7 +17,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net import sockets
 from service_precheck.net.attempt import Shared
 from service_precheck.net.mesh import TcpCounters, tcp_counters
-from tests.helpers.asking import probe
+from tests.helpers.attempts import probe
 from tests.helpers.mesh import EXCLUDED, PORT6, SERVER, SERVER6, SILENT, Mesh
 from tests.helpers.netns import PORT, RESET
 from tests.helpers.ports import free_port

@@ -16,7 +16,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
 from service_precheck.net.tls import Contexts
 from service_precheck.net.tls_settings import Settings
-from tests.helpers.asking import probe
+from tests.helpers.attempts import probe
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.sockets import Server, echo

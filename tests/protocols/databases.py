@@ -19,7 +19,7 @@ from sqlalchemy.ext.asyncio import create_async_engine
 from service_precheck.targets.groups import Node
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.process import need
 from tools.servers import maven
 

@@ -17,7 +17,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.system import cleanup, signals, supervisor, threads
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import quoted
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 
 

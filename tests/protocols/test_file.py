@@ -12,7 +12,7 @@ import pytest
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.file import MAX_JSON_BYTES, MAX_SEARCH_BYTES
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.process import GATE, need_root, run
 from tests.helpers.sockets import Server, say

@@ -14,7 +14,7 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import Group
 from service_precheck.targets.parsing.grammar import parse
-from tests.helpers.asking import probe
+from tests.helpers.attempts import probe
 from tests.helpers.facts import protocol_of
 from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
 from tests.helpers.names import ScriptedDNS

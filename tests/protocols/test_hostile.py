@@ -24,7 +24,7 @@ from service_precheck.targets import schemes
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Scheme, Target
 from service_precheck.targets.values import LINE, Wrong
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.facts import MutatedReply, folder_of, protocol_of
 from tests.helpers.mutation import mutate
 from tests.helpers.recording import all_recordings, at, play, replay, shown, steady_random

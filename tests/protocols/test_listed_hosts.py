@@ -14,7 +14,7 @@ from service_precheck.core.errors import NotReady
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns import message
 from service_precheck.net.dns.resolver import Resolver
-from tests.helpers.asking import probe
+from tests.helpers.attempts import probe
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import Reply, ScriptedDNS
 from tests.helpers.process import Gate

@@ -7,7 +7,7 @@ import pytest
 from service_precheck.net import grpc, http1
 from service_precheck.protocols.etcd import probe as etcd
 from service_precheck.protocols.http import page
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.fixtures import Enter
 from tests.helpers.sockets import Behaviour, Server, answer
 from tests.protocols.grpc.scripted import Scripted, reply, status

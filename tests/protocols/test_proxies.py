@@ -8,7 +8,7 @@ import pytest
 from service_precheck.targets import schemes
 from service_precheck.targets.options import proxies
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.facts import protocol_of
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import Proxy, ScriptedHTTP, redirect, respond

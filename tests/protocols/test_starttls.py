@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.process import run
 from tests.helpers.sockets import Behaviour, Connection, Server, answer, close, flood, hang, say
 from tests.helpers.tls import TLS, Authority

@@ -24,7 +24,7 @@ from service_precheck.system import clock
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask, probe, verdict_on
+from tests.helpers.attempts import Ask, probe, verdict_on
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.netns import HOST, NET, PORT, PROHIBITED, RESET, NetworkNamespace

@@ -14,7 +14,7 @@ from service_precheck.system import clock
 from service_precheck.targets import schemes
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.ports import free_port
 
 SEVERAL = [

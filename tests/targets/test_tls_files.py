@@ -11,7 +11,7 @@ import pytest
 
 from service_precheck.targets import schemes
 from service_precheck.targets.target import Scheme
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.sockets import Server, hang
 from tests.helpers.tls import Authority
 

@@ -9,7 +9,7 @@ import pytest
 
 from service_precheck.net.aws import sigv4
 from service_precheck.net.stream import Stream
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.aws import ACCESS, SECRET, SESSION, STATIC, use
 from tests.helpers.process import need_root
 from tests.helpers.tls import Authority

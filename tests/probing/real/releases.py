@@ -8,7 +8,7 @@ from enum import Enum
 
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
-from tests.helpers.asking import probe
+from tests.helpers.attempts import probe
 from tests.probing.real.databases import ShopDatabase
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.probing.real.databases import BRAKE_TABLE, ShopDatabase
 from tests.probing.real.projects import GolangMigrateProject
 

@@ -11,7 +11,7 @@ from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.protocols.amqp import errors, messages
 from service_precheck.protocols.amqp.client import ServerError
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.sockets import Behaviour, Connection, Server, answer, close, hang, say
 

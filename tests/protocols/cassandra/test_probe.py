@@ -16,7 +16,7 @@ from service_precheck.net.fields import blob, text
 from service_precheck.protocols.cassandra import frames
 from service_precheck.protocols.cassandra.probe import MAX_PARTS
 from service_precheck.targets.parsing.grammar import parse
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.sockets import Connection, Server
 

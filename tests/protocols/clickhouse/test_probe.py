@@ -4,7 +4,7 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing.grammar import parse
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.http_servers import ScriptedHTTP, respond
 
 START = b'{"meta": [{"name": "a"}], "data": '

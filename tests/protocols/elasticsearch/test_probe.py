@@ -17,7 +17,7 @@ from service_precheck.protocols.elasticsearch.client import ServerError, quoted
 from service_precheck.protocols.elasticsearch.health import check_health, check_state, check_writes
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.http_servers import ScriptedHTTP, later, respond
 from tests.helpers.mistakes import reports
 from tests.helpers.tls import TLS, Authority

@@ -13,7 +13,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.net import protobuf
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.sockets import Server, close, hang
 from tests.protocols.grpc.scripted import Reply, Scripted, only, reply, silence, status

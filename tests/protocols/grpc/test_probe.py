@@ -16,7 +16,7 @@ from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.net import protobuf
 from service_precheck.net.protobuf import Message
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.sockets import Server
 from tests.helpers.tls import TLS, Authority

@@ -15,7 +15,7 @@ import pytest
 from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import (
     HOLD,

@@ -11,7 +11,7 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
 from tests.helpers.mistakes import reports
 

@@ -20,7 +20,7 @@ from service_precheck.protocols.kafka.login import Connector
 from service_precheck.protocols.kafka.messages import Api
 from service_precheck.protocols.kafka.probe import MAX_FAILED_BROKERS
 from service_precheck.targets.parsing.grammar import parse
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.recording import Recording
 from tests.helpers.sockets import Connection, Server, close, hang, say

@@ -19,7 +19,7 @@ from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask, verdict_on
+from tests.helpers.attempts import Ask, verdict_on
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import Proxy, ScriptedHTTP, later, redirect, respond
 from tests.helpers.ports import free_port

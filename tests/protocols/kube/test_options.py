@@ -12,7 +12,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.protocols.kube import fields
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.kubernetes.objects import ANY_OBJECT, READY, Object, condition
 from tests.kubernetes.scripted import ApiServer, listed

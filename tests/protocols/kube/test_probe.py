@@ -15,7 +15,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import locate
 from service_precheck.targets.parsing.grammar import parse
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.sockets import Server, say
 from tests.helpers.tls import Authority

@@ -17,7 +17,7 @@ from service_precheck.net.attempt import Attempt, Cancelled, Shared
 from service_precheck.system import clock
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate, own_threads
 from tests.helpers.sockets import Server, say
 from tests.kubernetes.objects import READY_OBJECTS, Object, changed, condition

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.sockets import Server, answer, close
 
 

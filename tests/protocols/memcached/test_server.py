@@ -11,7 +11,7 @@ import pytest
 
 from service_precheck import check
 from service_precheck.integrations.django.services import cache_urls
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.daemon import Daemon
 from tests.helpers.facts import check_version
 from tests.helpers.ports import free_port

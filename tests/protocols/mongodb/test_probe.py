@@ -23,7 +23,7 @@ from service_precheck.protocols.mongodb.member import MAX_MEMBERS, Member
 from service_precheck.protocols.mongodb.options import Spec
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.sockets import Behaviour, Connection, Server, close, hang, reset, say
 from tests.helpers.tls import TLS, Authority

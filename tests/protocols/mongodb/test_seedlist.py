@@ -12,7 +12,7 @@ from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.report.explanation import explained
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import probe
+from tests.helpers.attempts import probe
 from tests.helpers.names import ScriptedDNS
 from tests.net.dns.simulated import Set
 from tests.protocols.mongodb.server import Member, primary, secondary

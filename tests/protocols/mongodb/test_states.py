@@ -12,7 +12,7 @@ from unittest import mock
 
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.fixtures import Enter
 from tests.helpers.sockets import hang
 from tests.helpers.tls import TLS, Authority

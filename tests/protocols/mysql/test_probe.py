@@ -27,7 +27,7 @@ from service_precheck.protocols.mysql.client import Fields, Greeting, ServerErro
 from service_precheck.protocols.mysql.errors import explain, refuses_login
 from service_precheck.protocols.mysql.login import Login
 from service_precheck.targets.parsing.grammar import parse
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate
 from tests.helpers.sockets import Connection, Server, close, say
 

@@ -11,7 +11,7 @@ import pytest
 
 from service_precheck import check
 from service_precheck.engine.state import ExitStatus
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.fixtures import Enter
 from tests.helpers.process import Gate
 from tests.protocols.mysql.mariadb import MariaDB

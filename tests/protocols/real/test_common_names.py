@@ -22,7 +22,7 @@ import requests
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.fixtures import Enter
 from tests.helpers.process import need
 from tests.helpers.sockets import Connection, Server

@@ -6,7 +6,7 @@ import struct
 import subprocess
 from pathlib import Path
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.daemon import Daemon
 from tests.helpers.ports import free_port
 from tests.helpers.process import need_cached, run

@@ -17,7 +17,7 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.daemon import Daemon
 from tests.helpers.exim import exim
 from tests.helpers.ports import free_port

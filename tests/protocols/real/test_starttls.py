@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.exim import exim
 from tests.helpers.ports import free_port
 from tests.helpers.process import Gate

@@ -20,7 +20,7 @@ from service_precheck.protocols.redis import client, errors, state
 from service_precheck.protocols.redis.client import Client, Info, ServerError
 from service_precheck.system import clock
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.sockets import Behaviour, Connection, Server
 

@@ -14,7 +14,7 @@ from service_precheck.net.aws import sigv4
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.http1 import Location
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import Ask, probe
+from tests.helpers.attempts import Ask, probe
 from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.mistakes import reports
 from tests.helpers.names import ScriptedDNS

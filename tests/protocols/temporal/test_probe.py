@@ -11,7 +11,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.net import protobuf
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.sockets import Server
 from tests.protocols.grpc.scripted import Reply, Scripted, reply, status

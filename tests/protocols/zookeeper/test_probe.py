@@ -12,7 +12,7 @@ from service_precheck.protocols.zookeeper.client import ServerError
 from service_precheck.protocols.zookeeper.probe import znode
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask, probe
+from tests.helpers.attempts import Ask, probe
 from tests.helpers.fixtures import Enter
 from tests.helpers.mistakes import reports
 from tests.helpers.ports import free_port

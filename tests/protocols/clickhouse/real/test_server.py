@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.clickhouse import PASSWORD, ClickHouse
 from tests.helpers.facts import check_version
 from tests.helpers.process import Gate

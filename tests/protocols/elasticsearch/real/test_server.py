@@ -13,7 +13,7 @@ from typing import Any
 import opensearchpy
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter
 from tests.helpers.opening import opened

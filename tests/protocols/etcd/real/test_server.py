@@ -14,7 +14,7 @@ import grpc
 import pytest
 
 from service_precheck.net import protobuf
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter
 from tests.helpers.opening import opened

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.keycloak import Keycloak
 from tests.helpers.process import Gate
 from tests.helpers.tls import Authority

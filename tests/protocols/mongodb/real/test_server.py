@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.facts import check_version
 from tests.helpers.opening import opened
 from tests.helpers.process import Gate

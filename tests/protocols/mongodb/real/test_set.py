@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 import pytest
 from pymongo.errors import OperationFailure, PyMongoError
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.daemon import Daemon
 from tests.helpers.fixtures import Enter
 from tests.helpers.netns import NetworkNamespace

@@ -10,7 +10,7 @@ import pytest
 from paho.mqtt.client import Client
 from paho.mqtt.enums import CallbackAPIVersion
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.brokers import PASSWORD, USER, Mosquitto
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter

@@ -10,7 +10,7 @@ from typing import Any
 import pymysql
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.ports import free_port
 from tests.helpers.process import Gate
 from tests.protocols.mysql.checks import ACCOUNTS, inserts, not_ready, until

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from service_precheck.core.verdict import Verdict
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.netns import Etc, NetworkNamespace
 from tests.helpers.process import Gate
 from tests.helpers.tls import Authority

@@ -18,7 +18,7 @@ import pytest
 from service_precheck.protocols.mysql import tls as mysql_tls
 from service_precheck.protocols.mysql.client import MAX_RESULT_BYTES, Client
 from service_precheck.system import extras
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.tls import Authority, Certificate
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import MySQL

@@ -8,7 +8,7 @@ from contextlib import closing
 import pymysql
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import MySQL
 

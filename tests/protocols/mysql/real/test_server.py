@@ -14,7 +14,7 @@ import pymysql
 import pytest
 
 from service_precheck.targets.options.security import USER_ALONE
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter
 from tests.helpers.process import Gate

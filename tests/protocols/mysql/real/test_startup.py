@@ -16,7 +16,7 @@ from pathlib import Path
 import pymysql
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.daemon import Daemon
 from tests.helpers.opening import opened
 from tests.helpers.process import Gate

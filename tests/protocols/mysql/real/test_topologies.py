@@ -12,7 +12,7 @@ from functools import partial
 
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate
 from tests.protocols.mysql.checks import ACCOUNTS, inserts, not_ready, until
 from tests.protocols.mysql.mariadb import MariaDB

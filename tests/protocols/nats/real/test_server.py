@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from nats.aio.client import Client
 from nats.js import JetStreamContext
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.brokers import JETSTREAM, LOGIN, PASSWORD, USER, Nats, nats_cluster
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.tls import Authority
 from tests.protocols.databases import PASSWORD, java, opens, sqlalchemy_works
 from tests.protocols.postgresql.server import HBA, PostgreSQL, works

@@ -15,7 +15,7 @@ import pytest
 
 from service_precheck.targets.options.security import USER_ALONE
 from service_precheck.targets.target import MAX_UNMASKED_LENGTH
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate, need
 from tests.helpers.sockets import Server, hang, say
 from tests.helpers.tls import TLS, Authority

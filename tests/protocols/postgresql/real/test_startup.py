@@ -15,7 +15,7 @@ from service_precheck.protocols.postgresql import probe
 from service_precheck.system import clock
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask, verdict_on
+from tests.helpers.attempts import Ask, verdict_on
 from tests.helpers.opening import opened
 from tests.helpers.process import Gate
 from tests.protocols.postgresql.server import PostgreSQL, works

@@ -15,7 +15,7 @@ import pytest
 import redis
 
 from service_precheck.targets.options.security import USER_ALONE
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter
 from tests.helpers.netns import NetworkNamespace

@@ -15,7 +15,7 @@ from redis.exceptions import RedisClusterException
 from redis.retry import Retry
 from redis.sentinel import Sentinel as SentinelClient
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.fixtures import Enter
 from tests.helpers.opening import opened
 from tests.helpers.ports import free_port

@@ -22,7 +22,7 @@ from minio.credentials.providers import AssumeRoleProvider, StaticProvider
 from service_precheck.net.attempt import Shared
 from service_precheck.net.aws import sigv4
 from service_precheck.net.dns.resolver import Resolver
-from tests.helpers.asking import Ask, probe
+from tests.helpers.attempts import Ask, probe
 from tests.helpers.daemon import Daemon
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter

@@ -6,7 +6,7 @@ from queue import Queue
 
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.ports import free_port
 from tests.helpers.process import Gate, run
 from tests.helpers.sockets import Connection, Server, hang

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.firebird import PASSWORD, Firebird
 from tests.helpers.process import Gate, run
 

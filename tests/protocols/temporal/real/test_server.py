@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.net import protobuf
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.daemon import Daemon
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter

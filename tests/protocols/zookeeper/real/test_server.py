@@ -19,7 +19,7 @@ from kazoo.security import make_digest_acl
 
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
-from tests.helpers.asking import Ask, probe
+from tests.helpers.attempts import Ask, probe
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
