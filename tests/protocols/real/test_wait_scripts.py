@@ -2,7 +2,7 @@
 servers.
 
 Each test takes a line from the page, replaces the addresses in it, and runs both sides.
-`tests/helpers/arriving.py` explains how to provide the programs that the project does not install.
+`tests/helpers/wait_scripts.py` explains how to provide the optional programs.
 The lines for Kubernetes are in `tests/cluster`.
 """
 
@@ -16,7 +16,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.helpers.arriving import (
+from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
+from tests.helpers.nameservers import Bind
+from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
+from tests.helpers.process import need, need_root
+from tests.helpers.sockets import Server, hang
+from tests.helpers.wait_scripts import (
     BOTH,
     NEITHER,
     ONLY_GATE,
@@ -28,16 +33,11 @@ from tests.helpers.arriving import (
     for_lines,
     provided,
 )
-from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
-from tests.helpers.nameservers import Bind
-from tests.helpers.netns import Etc, NetworkNamespace, resolv_conf
-from tests.helpers.process import need, need_root
-from tests.helpers.sockets import Server, hang
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 
-pytestmark = [pytest.mark.xdist_group("arriving"), pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.xdist_group("wait_scripts"), pytest.mark.timeout(300)]
 
 
 def shell(command: str, side: Side = PLAIN) -> None:

@@ -1,7 +1,7 @@
 """The lines for Kubernetes on the page "Replace a wait script", on a real cluster.
 
 Each test takes its lines from the page, and runs both sides in several states of real objects.
-`tests/helpers/arriving.py` explains how to provide k8s-wait-for and kubernetes-entrypoint.
+`tests/helpers/wait_scripts.py` explains how to provide k8s-wait-for and kubernetes-entrypoint.
 """
 
 from __future__ import annotations
@@ -28,7 +28,9 @@ from tests.cluster.test_kube import (
     template,
     workload,
 )
-from tests.helpers.arriving import (
+from tests.helpers.process import GATE
+from tests.helpers.sockets import Server, hang
+from tests.helpers.wait_scripts import (
     BOTH,
     NEITHER,
     ONLY_GATE,
@@ -40,8 +42,6 @@ from tests.helpers.arriving import (
     for_lines,
     together,
 )
-from tests.helpers.process import GATE
-from tests.helpers.sockets import Server, hang
 from tools.cluster.pki import PKI
 from tools.cluster.settings import API, BIN, NODES
 

@@ -10,8 +10,8 @@ import pytest
 
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError, suggestion
-from tests.helpers.arriving import LINES, PAGE
 from tests.helpers.process import GATE, run
+from tests.helpers.wait_scripts import LINES, PAGE
 
 ROWS = [(line.old, line.new) for line in LINES]
 
@@ -55,7 +55,7 @@ def test_no_line_is_overlooked() -> None:
 def test_each_line_runs_against_its_command() -> None:
     """Each line of the page is a parameter of a test that runs both of its sides."""
     tested = set()
-    for module in ("tests.protocols.real.test_arriving", "tests.cluster.test_arriving"):
+    for module in ("tests.protocols.real.test_wait_scripts", "tests.cluster.test_wait_scripts"):
         tests = vars(importlib.import_module(module))
         for name in (name for name in tests if name.startswith("test_")):
             for mark in getattr(tests[name], "pytestmark", ()):
