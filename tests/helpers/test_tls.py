@@ -52,8 +52,8 @@ def test_another_name(authority: Authority) -> None:
 
 def test_an_unknown_authority(authority: Authority) -> None:
     """The client refuses a certificate from an unknown authority."""
-    with Authority() as stranger:
-        assert "unable to get local issuer" in refusal(authority, stranger.issue())
+    with Authority() as untrusted:
+        assert "unable to get local issuer" in refusal(authority, untrusted.issue())
 
 
 def test_a_required_client_certificate(authority: Authority) -> None:

@@ -84,14 +84,14 @@ def test_a_folder_is_read_for_each_connection(
     enter: Enter, authority: Authority, tmp_path: Path
 ) -> None:
     """If a certificate in a folder is replaced, the next attempt uses the new one."""
-    stranger = enter(Authority())
+    untrusted = enter(Authority())
     folder = shutil.copytree(authority.directory, tmp_path / "roots")
     (certificate,) = folder.iterdir()
     server = enter(Server(echo, tls=TLS(authority.issue())))
     shared = Shared()
     target = f"tls://localhost:{server.port}#ca={folder}"
     assert probe(target, shared).ready
-    certificate.write_bytes(stranger.file.read_bytes())
+    certificate.write_bytes(untrusted.file.read_bytes())
     assert probe(target, shared).cause == "tls-untrusted"
 
 

@@ -112,8 +112,8 @@ def test_fault_13_an_unknown_authority(enter: Enter, authority: Authority, ask: 
 
     Otherwise, the cause is `tls-untrusted`.
     """
-    stranger = enter(Authority())
-    server = enter(Server(echo, tls=TLS(stranger.issue())))
+    untrusted = enter(Authority())
+    server = enter(Server(echo, tls=TLS(untrusted.issue())))
     for options in ("", f"#ca={authority.file}"):
         verdict = ask(f"tls://localhost:{server.port}{options}")
         assert verdict.cause == "tls-untrusted"

@@ -62,10 +62,10 @@ def test_states(
 
 def test_options(authority: Authority, ask: Ask) -> None:
     """The other options apply, and a target without `#starttls=` gets a hint."""
-    with Authority() as stranger, exim(authority.issue("mail.example")) as (port, _):
+    with Authority() as untrusted, exim(authority.issue("mail.example")) as (port, _):
         named = f"{target(port, authority)}#server-name=mail.example"
         assert ask(named).ready
         assert ask(f"{named}#min-days=100").cause == "tls-expired"
-        assert ask(target(port, stranger)).cause == "tls-untrusted"
+        assert ask(target(port, untrusted)).cause == "tls-untrusted"
         assert ask(f"tls://127.0.0.1:{port}#starttls=smtp#insecure").ready
         assert "#starttls=smtp" in ask(f"tls://127.0.0.1:{port}#insecure").hint

@@ -19,8 +19,8 @@ from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate, need
 from tests.helpers.sockets import Server, hang, say
 from tests.helpers.tls import TLS, Authority
-from tests.protocols.false_servers import relay_to_postgresql
 from tests.protocols.postgresql.server import HBA, PostgreSQL, works
+from tests.protocols.rogue_servers import relay_to_postgresql
 from tests.stack.test_suggest import gates, pod, suggested
 from tests.stack.test_suggest_limits import hidden, run_gate
 

@@ -1,4 +1,4 @@
-"""A false server gets the password from the gate only if it also gets it from the real driver."""
+"""A rogue server gets the password from the gate only if it also gets it from the real driver."""
 
 import os
 import ssl
@@ -13,10 +13,10 @@ import redis
 from service_precheck import UsageError, check
 from tests.helpers.sockets import Server
 from tests.helpers.tls import TLS, Authority
-from tests.protocols import false_servers
+from tests.protocols import rogue_servers
 from tests.protocols.databases import java, sqlalchemy_works
-from tests.protocols.false_servers import PASSWORD, got_password
 from tests.protocols.postgresql.server import works
+from tests.protocols.rogue_servers import PASSWORD, got_password
 from tools.servers.paths import cache
 
 LOGIN = f"app:{PASSWORD}@ADDRESS"
@@ -25,7 +25,7 @@ Leaks = Callable[[Callable[[str], object], str, str], bool]
 
 @pytest.fixture
 def leaks(authority: Authority, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Leaks]:
-    """A function that returns True if a client gives the password in a URL to a false server.
+    """A function that returns True if a client gives the password in a URL to a rogue server.
 
     The server has only TLS 1.2, and its certificate does not come from `authority`.
     """
@@ -36,12 +36,12 @@ def leaks(authority: Authority, monkeypatch: pytest.MonkeyPatch, tmp_path: Path)
         monkeypatch.delenv(name)
 
     def try_client(client: Callable[[str], object], protocol: str, url: str) -> bool:
-        tls = TLS(stranger.issue(), maximum=ssl.TLSVersion.TLSv1_2)
-        with Server(partial(getattr(false_servers, protocol), tls)) as server:
+        tls = TLS(untrusted.issue(), maximum=ssl.TLSVersion.TLSv1_2)
+        with Server(partial(getattr(rogue_servers, protocol), tls)) as server:
             client(url.replace("ADDRESS", server.address).format(ca=authority.file))
         return got_password(server)
 
-    with Authority() as stranger:
+    with Authority() as untrusted:
         yield try_client
 
 
