@@ -230,7 +230,7 @@ def test_any_rule(text: str) -> None:
 )
 def test_the_whole_document(text: str, good: bytes, bad: bytes) -> None:
     """`$` and `.` mean the whole document, as in JSONPath and jq."""
-    assert [bool(values(page, (text,))[0][2]) for page in (good, bad)] == [True, False]
+    assert [bool(values(body, (text,))[0][2]) for body in (good, bad)] == [True, False]
 
 
 def test_a_text_in_quotes_is_not_a_number() -> None:

@@ -68,13 +68,13 @@ class Stack:
         self.cache = Redis("--requirepass", PASSWORD)
         self.ensemble = Ensemble(3)
         self.kafka = Kafka()
-        self.page = Nginx("location = /healthz { return 200 fine; }")
+        self.web = Nginx("location = /healthz { return 200 fine; }")
 
     def __enter__(self) -> Self:
         with contextlib.ExitStack() as stack:
             servers = (
                 *(self.primary, self.replica, self.cache),
-                *(self.ensemble, self.kafka, self.page),
+                *(self.ensemble, self.kafka, self.web),
             )
             for server in servers:
                 stack.enter_context(server)
@@ -85,7 +85,7 @@ class Stack:
                 "cache": (_set_key, self.cache.port),
                 "quorum": (_keep_sessions, [s.place for s in self.ensemble.servers]),
                 "topic": (_send_messages, self.kafka.place),
-                "page": (_get_page, f"{self.page.url}/healthz"),
+                "page": (_get_url, f"{self.web.url}/healthz"),
             }
             spawn = multiprocessing.get_context("spawn")
             self._watchers = stack.enter_context(ProcessPoolExecutor(len(self._drivers), spawn))
@@ -133,7 +133,7 @@ class Stack:
             "mysql-read.shop.svc": self.replica.place,
             "cache.shop.svc": self.cache.place,
             "kafka.shop.svc": self.kafka.place,
-            "catalogue.shop.svc": self.page.url.removeprefix("http://"),
+            "catalogue.shop.svc": self.web.url.removeprefix("http://"),
             "/run/secrets/mysql": str(secret),
             "/run/secrets/redis": str(secret),
             **dict(zip(hosts, (server.place for server in self.ensemble.servers), strict=True)),
@@ -152,7 +152,7 @@ class Stack:
         starts: list[Callable[[], object]] = [
             *(self.primary.launch, self.replica.launch, self.cache.start),
             *(server.start for server in self.ensemble.servers),
-            *(self.kafka.begin, self.page.daemon.start),
+            *(self.kafka.begin, self.web.daemon.start),
         ]
         self._watch()
         now = time.monotonic()
@@ -182,7 +182,7 @@ class Stack:
         stops: list[Callable[[], object]] = [
             *(self.primary.stop, self.replica.stop, self.cache.stop, self.kafka.stop),
             *(server.stop for server in self.ensemble.servers),
-            self.page.daemon.stop,
+            self.web.daemon.stop,
         ]
         for future in [self._threads.submit(stop) for stop in stops]:
             future.result()
@@ -293,6 +293,6 @@ def _send_messages(place: str) -> None:
         producer.close(0)
 
 
-def _get_page(url: str) -> None:
+def _get_url(url: str) -> None:
     with urllib.request.urlopen(url, timeout=5) as response:
         assert response.status == 200

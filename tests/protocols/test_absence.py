@@ -72,14 +72,14 @@ def test_a_wrong_name_in_a_query_of_clickhouse(web: ScriptedHTTP) -> None:
 
 
 @pytest.mark.parametrize("status", [200, 401, 403, 429, 500, 502, 503, 504])
-def test_page_with_an_error_is_not_gone(web: ScriptedHTTP, status: int) -> None:
+def test_endpoint_with_an_error_is_not_gone(web: ScriptedHTTP, status: int) -> None:
     """A server that returns an error still runs, or a proxy in front of it does."""
     web.on("/", respond(status))
     assert not is_gone(f"{web.url}/")
 
 
 @pytest.mark.parametrize("status", [404, 410])
-def test_missing_page_is_gone(web: ScriptedHTTP, status: int) -> None:
+def test_missing_endpoint_is_gone(web: ScriptedHTTP, status: int) -> None:
     """The statuses 404 and 410 mean that there is no such page."""
     web.on("/", respond(status))
     assert is_gone(f"{web.url}/")
@@ -116,7 +116,7 @@ def test_missing_text_is_gone(web: ScriptedHTTP) -> None:
     assert not is_gone(f"{web.url}/missing#status=404")
 
 
-def test_encoded_page_is_not_gone(web: ScriptedHTTP) -> None:
+def test_encoded_body_is_not_gone(web: ScriptedHTTP) -> None:
     """The gate cannot find a text in a page that is in UTF-16, or compressed for the transfer."""
     web.on("/wide", respond(200, "running".encode("utf-16")))
     web.on("/zip", respond(200, b"\x1f\x8b", ("Transfer-Encoding", "gzip")))
@@ -126,7 +126,7 @@ def test_encoded_page_is_not_gone(web: ScriptedHTTP) -> None:
     assert is_gone(f"{web.url}/chunks#contains=running")
 
 
-def test_last_page_of_a_redirect_counts(web: ScriptedHTTP) -> None:
+def test_last_response_of_a_redirect_counts(web: ScriptedHTTP) -> None:
     """A redirect to a missing page proves that the page is gone, unless the target allows no
     redirects."""
     web.on("/old", redirect("/new"))

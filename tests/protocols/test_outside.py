@@ -6,7 +6,7 @@ import pytest
 
 from service_precheck.net import grpc, http1
 from service_precheck.protocols.etcd import probe as etcd
-from service_precheck.protocols.http import page
+from service_precheck.protocols.http import responses
 from tests.helpers.attempts import Ask
 from tests.helpers.fixtures import Enter
 from tests.helpers.sockets import Behaviour, Server, answer
@@ -23,10 +23,10 @@ def http(head: str, body: str = "") -> Behaviour:
     ("module", "target", "behaviour"),
     [
         pytest.param(http1, "http://{}/", http("500 text"), id="reason"),
-        pytest.param(page, "http://{}/", http("401\r\nWWW-Authenticate: text"), id="header"),
+        pytest.param(responses, "http://{}/", http("401\r\nWWW-Authenticate: text"), id="header"),
         pytest.param(http1, "http://{}/", http("500", "text"), id="body"),
         pytest.param(http1, "http://{}/", http("302\r\nLocation: //text/"), id="redirect"),
-        pytest.param(page, "http://{}/#json=a", http("200", '{"a": "text"}'), id="json"),
+        pytest.param(responses, "http://{}/#json=a", http("200", '{"a": "text"}'), id="json"),
         pytest.param(grpc, "grpc://{}", Scripted(reply(kind="text")), id="http2-header"),
         pytest.param(grpc, "grpc://{}", Scripted(status(14, "text")), id="grpc-message"),
         # This message contains etcd's header with a revision, and a version.

@@ -134,7 +134,7 @@ def test_proxy_proves_no_absence(scheme: str, web: ScriptedHTTP) -> None:
         respond(404, b"", ("Via", "1.1 proxy"), ("Proxy-Status", "proxy; error=dns_error")),
     ],
 )
-def test_error_page_is_not_ready(reply: bytes, web: ScriptedHTTP, ask: Ask) -> None:
+def test_error_response_is_not_ready(reply: bytes, web: ScriptedHTTP, ask: Ask) -> None:
     """A proxy's error page does not count, even if the target expects its status."""
     web.on("*", reply)
     assert ask(f"http://x.example#status=200-599#proxy={web.url}").cause == "unreachable"

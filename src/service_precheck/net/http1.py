@@ -268,9 +268,9 @@ def max_retry_seconds(status: int) -> float:
     return 300.0 if status == 429 else 3.0
 
 
-def first_line(page: bytes) -> str:
+def first_line(body: bytes) -> str:
     """Return the first line of a page for a message, or "" for HTML and binary data."""
-    text = page.decode("utf-8", "replace").strip()
+    text = body.decode("utf-8", "replace").strip()
     if not text or text.startswith("<") or "\ufffd" in text:
         return ""
     return printable(text.splitlines()[0], MAX_SHOWN_CHARACTERS)

@@ -282,22 +282,22 @@ def test_fault_17_login(enter: Enter, ask: Ask, tmp_path: Path) -> None:
     )
     (tmp_path / "right").write_text("right-password")
     (tmp_path / "wrong").write_text("wrong-password")
-    page_in = f"{nginx.url}/in"
-    verdict = ask(page_in)
+    protected = f"{nginx.url}/in"
+    verdict = ask(protected)
     assert verdict.cause == "auth-required"
     assert verdict.seen == "GET /in returned 401 Unauthorized: the server requires a login (Basic)"
     assert verdict.hint
-    assert ask(f"{page_in}#status=401").ready
-    assert ask(f"{page_in}#user=me#password-file={tmp_path}/right").ready
-    verdict = ask(f"{page_in}#user=me#password-file={tmp_path}/wrong")
+    assert ask(f"{protected}#status=401").ready
+    assert ask(f"{protected}#user=me#password-file={tmp_path}/right").ready
+    verdict = ask(f"{protected}#user=me#password-file={tmp_path}/wrong")
     assert verdict.cause == "auth-refused"
     assert verdict.seen == "GET /in returned 401 Unauthorized: the server refused the credentials"
-    assert ask(f"{page_in}#header=X-Api-Key: wr0ng").cause == "auth-refused"
+    assert ask(f"{protected}#header=X-Api-Key: wr0ng").cause == "auth-refused"
     assert ask(f"{nginx.url}/no").cause == "forbidden"
     assert ask(f"{nginx.url}/no#status=403").ready
 
 
-def test_first_line_of_an_error_page(web: ScriptedHTTP, ask: Ask) -> None:
+def test_first_line_of_an_error_response(web: ScriptedHTTP, ask: Ask) -> None:
     """If an error page is plain text, the verdict shows its first line.
 
     It shows nothing of a page with HTML or binary data.
@@ -315,7 +315,7 @@ def test_first_line_of_an_error_page(web: ScriptedHTTP, ask: Ask) -> None:
 
 
 @pytest.mark.slow
-def test_a_hanging_page_does_not_hide_its_status(web: ScriptedHTTP, ask: Ask) -> None:
+def test_a_hanging_body_does_not_hide_its_status(web: ScriptedHTTP, ask: Ask) -> None:
     """If a server sends the headers of a page but not the rest, the verdict reports the status long
     before the deadline."""
     web.on("/", [head(500, ("Content-Length", "10")), b"half", HOLD])
@@ -713,7 +713,7 @@ def test_faults_20_and_21_bodies_are_bounded(
     assert sent < 32 << 20
 
 
-def test_fault_21_pages_are_not_decompressed(web: ScriptedHTTP, ask: Ask) -> None:
+def test_fault_21_responses_are_not_decompressed(web: ScriptedHTTP, ask: Ask) -> None:
     """The probe does not decompress pages.
 
     If a compressed page does not contain the text in `contains`, the hint mentions the compression.
@@ -775,7 +775,7 @@ def test_refusal_by_one_of_two_addresses_is_inconclusive(
 # -- proxies
 
 
-def test_proxy_for_a_plain_page(enter: Enter, web: ScriptedHTTP, ask: Ask) -> None:
+def test_proxy_for_http(enter: Enter, web: ScriptedHTTP, ask: Ask) -> None:
     """If the target uses http, the probe sends the whole URL to the proxy."""
     proxy = enter(Proxy())
     web.on("*", respond(200, b"by proxy"))
@@ -784,9 +784,7 @@ def test_proxy_for_a_plain_page(enter: Enter, web: ScriptedHTTP, ask: Ask) -> No
     assert proxy.requests[0].header("Host") == web.address
 
 
-def test_proxy_for_a_page_in_tls(
-    enter: Enter, authority: Authority, ask: Ask, tmp_path: Path
-) -> None:
+def test_proxy_for_https(enter: Enter, authority: Authority, ask: Ask, tmp_path: Path) -> None:
     """If the target uses https, the probe opens a tunnel through the proxy, so the proxy never sees
     the credentials."""
     proxy = enter(Proxy())
@@ -986,7 +984,7 @@ def test_servers_that_do_not_respond(enter: Enter, ask: Ask) -> None:
 
 
 @pytest.mark.slow
-def test_a_slow_page_ends_at_the_deadline(web: ScriptedHTTP, ask: Ask) -> None:
+def test_a_slow_body_ends_at_the_deadline(web: ScriptedHTTP, ask: Ask) -> None:
     """A slow page does not extend the attempt beyond its deadline.
 
     If only the status matters, the probe does not read the page.
@@ -998,7 +996,7 @@ def test_a_slow_page_ends_at_the_deadline(web: ScriptedHTTP, ask: Ask) -> None:
     assert ask(f"{web.url}/", timeout=0.5).ready
 
 
-def test_an_incomplete_page_is_closed_early(web: ScriptedHTTP, ask: Ask) -> None:
+def test_an_incomplete_body_is_closed_early(web: ScriptedHTTP, ask: Ask) -> None:
     """If the connection ends in the middle of a page, and a text in `contains` is missing, the
     cause is `closed-early`."""
     web.on("/", b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhello")
@@ -1007,7 +1005,7 @@ def test_an_incomplete_page_is_closed_early(web: ScriptedHTTP, ask: Ask) -> None
 
 
 @pytest.mark.slow
-def test_a_small_page_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
+def test_a_small_body_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
     """The probe reads a small page to its end.
 
     Otherwise, the server would see a connection reset.

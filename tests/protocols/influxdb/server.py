@@ -79,8 +79,8 @@ class InfluxDB(Daemon):
         self._post(f"query?q={admin}")
         self._post(f"query?u=root&p=root&q=CREATE+USER+{user}+WITH+PASSWORD+'{password}'")
 
-    def _post(self, page: str, data: bytes = b"") -> None:
+    def _post(self, path: str, data: bytes = b"") -> None:
         # This client only writes. The tests of the probe check the certificate.
         context = ssl._create_unverified_context() if self._scheme == "https" else None
-        url = f"{self._scheme}://{self.address}/{page}"
+        url = f"{self._scheme}://{self.address}/{path}"
         urllib.request.urlopen(url, data, timeout=5, context=context).close()

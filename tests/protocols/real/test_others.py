@@ -189,11 +189,11 @@ def test_suggestion_for_vault(ask: Ask, tmp_path: Path) -> None:
         keys = operator("init", "-key-shares=1", "-key-threshold=1")
         assert ask(text).cause == "not-ready"
         (key,) = re.findall("Unseal Key 1: (.+)", keys)
-        page = example(("vault.shop.svc:8200", address))
-        assert not ask(page).ready
+        endpoint = example(("vault.shop.svc:8200", address))
+        assert not ask(endpoint).ready
         operator("unseal", key)
         server.wait_until(lambda: ask(text).ready)
-        assert ask(page).ready
+        assert ask(endpoint).ready
 
 
 def test_suggestion_for_consul(ask: Ask, tmp_path: Path) -> None:

@@ -106,8 +106,8 @@ class MinIO(Store):
         """Create a bucket and an object, and wait until MinIO has loaded the settings of all
         buckets."""
         super().fill()
-        page = f"http://{self.place}/minio/health/cluster"
-        self.wait_until(lambda: urllib3.request("GET", page, retries=False).status == 200)
+        url = f"http://{self.place}/minio/health/cluster"
+        self.wait_until(lambda: urllib3.request("GET", url, retries=False).status == 200)
 
     @property
     def version(self) -> str:

@@ -60,20 +60,20 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 
 def _get(
-    target: Target, attempt: Attempt, page: str, *expected: tuple[str, object], query: str = ""
+    target: Target, attempt: Attempt, path: str, *expected: tuple[str, object], query: str = ""
 ) -> Verdict:
-    http_target = _page(target, page, *expected, query=query)
+    http_target = _endpoint(target, path, *expected, query=query)
     spec = options.Spec(http_target)
     spec.tls_hint, spec.plaintext_hint = "add #tls", "remove #tls and the other TLS options"
     with amending(Cause.REDIRECT, hint=_REDIRECT):
-        return http.check_page(http_target, spec, attempt)
+        return http.check_endpoint(http_target, spec, attempt)
 
 
-def _page(target: Target, page: str, *expected: tuple[str, object], query: str = "") -> Target:
+def _endpoint(target: Target, path: str, *expected: tuple[str, object], query: str = "") -> Target:
     """Return a page of InfluxDB as an `http:` or `https:` target."""
     given = (*(pair for pair in target.given if pair[0] != "tls"), *expected)
     scheme = _HTTPS if security.wants_tls(target) else _HTTP
-    return replace(target, scheme=scheme, path=page, query=query, given=given)
+    return replace(target, scheme=scheme, path=path, query=query, given=given)
 
 
 def check(target: Target) -> tuple[str, ...]:
@@ -85,7 +85,7 @@ def check(target: Target) -> tuple[str, ...]:
     if target.path == "/name":
         # Every list of databases contains this word.
         return ("the gate cannot check a database called name; use influxdb://HOST",)
-    return options.check(_page(target, "/ping"))
+    return options.check(_endpoint(target, "/ping"))
 
 
 SCHEMES = (

@@ -28,7 +28,7 @@ from service_precheck.system import clock
 from service_precheck.targets.options.security import TLS_OPTIONS
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from . import page
+from . import responses
 from .headers import check_header
 from .options import (
     BODY_CHECKS,
@@ -54,10 +54,10 @@ _NEED_TLS_OPTIONS = (Cause.TLS_NAME, Cause.TLS_UNTRUSTED, Cause.TLS_CLIENT_CERT,
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the page has an expected status and the expected content. Raises NotReady."""
-    return check_page(target, Spec(target), attempt)
+    return check_endpoint(target, Spec(target), attempt)
 
 
-def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
+def check_endpoint(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
     """Check the page in `spec`, with the login and the TLS options of `target`. Raises NotReady."""
     try_tls_files(target, attempt, "http/1.1")
     location, method = spec.location, target.text("method")
@@ -177,7 +177,7 @@ def _judge(
     # A proxy adds Via to the responses that it forwards (RFC 9110 section 7.6.3).
     is_doubtful = connection.proxy is not None and not response.header("via")
     if not spec.expects(response.status):
-        verdict = page.explain_status(connection, response, request, spec, logged_in).verdict
+        verdict = responses.explain_status(connection, response, request, spec, logged_in).verdict
         raise NotReady(verdict.replace(inconclusive=is_doubtful))
     if is_doubtful and response.status >= 400 and response.status not in (401, 404):
         seen = f"{request} returned {response}, which may come from {connection.peer} itself"
@@ -186,7 +186,7 @@ def _judge(
     with amending(when=is_doubtful, inconclusive=True):
         found = [check_header(response, seen, expected) for expected in spec.headers]
         if spec.contains or spec.matches or spec.json:
-            found += page.check(response, seen, spec, connection.attempt)
+            found += responses.check(response, seen, spec, connection.attempt)
         else:
             connection.deadline = min(connection.deadline, clock.monotonic() + DRAIN_SECONDS)
             response.read_start(MAX_DRAIN_BYTES)

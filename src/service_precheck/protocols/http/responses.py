@@ -16,7 +16,7 @@ from service_precheck.system import clock
 from . import patterns
 from .options import Spec
 
-MAX_PAGE_BYTES = 65_536
+MAX_BODY_BYTES = 65_536
 # To find the first line of an error page, read at most this many bytes, for this many seconds.
 MAX_ERROR_BYTES = 2048
 READ_TIMEOUT_SECONDS = 0.25
@@ -65,47 +65,47 @@ def check(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[s
     A page may never end. So with only `#contains=`, stop reading as soon as all texts are found.
     """
     missing = {text: text.encode() for text in spec.contains}
-    page = bytearray()
+    body = bytearray()
     complete = True
     for piece in response.body():
-        before = len(page)
-        page += piece
+        before = len(body)
+        body += piece
         for text, raw in tuple(missing.items()):
-            if page.find(raw, max(0, before - len(raw) + 1), MAX_PAGE_BYTES) >= 0:
+            if body.find(raw, max(0, before - len(raw) + 1), MAX_BODY_BYTES) >= 0:
                 del missing[text]
-        if len(page) >= MAX_PAGE_BYTES or not (missing or spec.matches or spec.json):
+        if len(body) >= MAX_BODY_BYTES or not (missing or spec.matches or spec.json):
             complete = False
             break
-    del page[MAX_PAGE_BYTES:]
-    where = "the page does" if complete else f"its first {len(page)} bytes do"
+    del body[MAX_BODY_BYTES:]
+    where = "the page does" if complete else f"its first {len(body)} bytes do"
     if missing:
         text = printable(next(iter(missing)), 80)
-        raise _unexpected(response, page, f"{seen}, but {where} not contain '{text}'", complete)
+        raise _unexpected(response, body, f"{seen}, but {where} not contain '{text}'", complete)
     # With a further character, `$` cannot match at the point where we have stopped reading.
-    searched = bytes(page) if complete else bytes(page) + b"\0"
+    searched = bytes(body) if complete else bytes(body) + b"\0"
     if spec.matches and (others := patterns.unmatched(spec.matches, searched, attempt)):
         text = printable(others[0], 80)
-        raise _unexpected(response, page, f"{seen}, but {where} not match '{text}'", complete)
+        raise _unexpected(response, body, f"{seen}, but {where} not match '{text}'", complete)
     if spec.json and not complete:
-        seen = f"{seen}, but the page is longer than {MAX_PAGE_BYTES >> 10} KiB"
+        seen = f"{seen}, but the page is longer than {MAX_BODY_BYTES >> 10} KiB"
         raise unproven(Cause.UNEXPECTED_BODY, seen, "use #json= with a shorter page")
     found = [f"contains '{printable(text, 80)}'" for text in spec.contains]
     found += (f"matches '{printable(text, 80)}'" for text in spec.matches)
     if spec.json:
-        found += _compare(response, bytes(page), seen, spec.json)
+        found += _compare(response, bytes(body), seen, spec.json)
     return found
 
 
-def _compare(response: Response, page: bytes, seen: str, rules: tuple[str, ...]) -> Iterator[str]:
+def _compare(response: Response, body: bytes, seen: str, rules: tuple[str, ...]) -> Iterator[str]:
     """Check the expected values in the page's JSON, and yield a description of each."""
     try:
-        values = json_rules.values(page, rules)
+        values = json_rules.values(body, rules)
     except ValueError as error:
-        raise _unexpected(response, page, f"{seen}, but the page is not JSON", False) from error
+        raise _unexpected(response, body, f"{seen}, but the page is not JSON", False) from error
     for rule, value, accepted in values:
         is_proof = accepted is not None
         if value is None:
-            raise _unexpected(response, page, f"{seen}, but its JSON has no {rule.path}", is_proof)
+            raise _unexpected(response, body, f"{seen}, but its JSON has no {rule.path}", is_proof)
         state = f"{rule.path} is {printable(value, 80) or 'empty'}"
         if not accepted:
             seen = f"{seen}, but {state}, expected {rule.expected()}"
@@ -113,7 +113,7 @@ def _compare(response: Response, page: bytes, seen: str, rules: tuple[str, ...])
         yield state
 
 
-def _unexpected(response: Response, page: bytes | bytearray, seen: str, is_proof: bool) -> NotReady:
+def _unexpected(response: Response, body: bytes | bytearray, seen: str, is_proof: bool) -> NotReady:
     """Return the exception for a page without the expected content. It shows the page's start.
 
     A page that the probe cannot read is never proof that the content is gone.
@@ -123,9 +123,9 @@ def _unexpected(response: Response, page: bytes | bytearray, seen: str, is_proof
         if is_coding and coding.lower() not in ("", "identity", "chunked"):
             hint = f"turn off compression for this page: it is compressed ({printable(coding, 40)})"
             return unproven(Cause.UNEXPECTED_BODY, seen, hint)
-    if b"\0" in page:
+    if b"\0" in body:
         hint = "serve this page in UTF-8: it contains null bytes, as UTF-16 and binary data do"
         return unproven(Cause.UNEXPECTED_BODY, seen, hint)
-    start = bytes(page[:120]).decode("utf-8", "replace").strip()
+    start = bytes(body[:120]).decode("utf-8", "replace").strip()
     begins = f"it begins with '{printable(start, 60)}'" if start else "it is empty"
     return NotReady(Verdict(Cause.UNEXPECTED_BODY, f"{seen}; {begins}", inconclusive=not is_proof))
