@@ -24,7 +24,7 @@ from .certificate import certificate_error, key_error, memory_file
 from .kinds import is_namespace
 from .kubeconfig_fields import MAX_FILE_BYTES, Entry, Files
 from .objects import Json
-from .plugin import INFO_VARIABLE, Login, Plugin, plugin
+from .plugin import INFO_VARIABLE, Credentials, Plugin, plugin
 
 _UNSUPPORTED = ("as", "username", "auth-provider")
 _AUTHORITY = "certificate-authority"
@@ -59,8 +59,8 @@ def read_access(files: list[str], context: str, attempt: Attempt) -> Access:
     access = Access(server.host, server.port, namespace, None, token, path)
     try:
         if server.scheme == "https":
-            login = program.login(attempt) if program else None
-            access.settings = _tls_settings(access, cluster, user, login)
+            credentials = program.credentials(attempt) if program else None
+            access.settings = _tls_settings(access, cluster, user, credentials)
     except BaseException:
         access.files.close()
         raise
@@ -89,7 +89,9 @@ def _server(cluster: Entry, user: Entry) -> http1.Location:
     return place
 
 
-def _tls_settings(access: Access, cluster: Entry, user: Entry, login: Login | None) -> Settings:
+def _tls_settings(
+    access: Access, cluster: Entry, user: Entry, credentials: Credentials | None
+) -> Settings:
     server_name = cluster.text("tls-server-name")
     if server_name and not (is_name(server_name) or is_address(server_name)):
         raise cluster.error("tls-server-name", "is not a host name")
@@ -98,8 +100,10 @@ def _tls_settings(access: Access, cluster: Entry, user: Entry, login: Login | No
         hint = "remove one of them; kubectl refuses both together"
         raise cluster.error("insecure-skip-tls-verify", f"contradicts {_AUTHORITY}", hint)
     ca = _file(access, cluster, _AUTHORITY, certificate_error)
-    if login is not None and login.certificate:
-        cert, key = (_hold(access, pem.encode()) for pem in (login.certificate, login.key))
+    if credentials is not None and credentials.certificate:
+        cert, key = (
+            _hold(access, pem.encode()) for pem in (credentials.certificate, credentials.key)
+        )
     else:
         cert = _file(access, user, "client-certificate", certificate_error)
         key = _file(access, user, "client-key", lambda key: key_error(cert, key))
@@ -150,7 +154,7 @@ def _token(user: Entry, attempt: Attempt, program: Plugin | None) -> Callable[[s
     if token := user.text("token"):
         return lambda _: keep_secret(token)
     if program is not None:
-        return lambda refused: program.login(attempt, refused).token
+        return lambda refused: program.credentials(attempt, refused).token
     return lambda _: ""
 
 

@@ -44,7 +44,7 @@ RETRY_SECONDS = 5.0
 
 
 @dataclass(frozen=True)
-class Login:
+class Credentials:
     """A token, a certificate with its key in PEM format, or both. Missing parts are empty."""
 
     token: str = field(repr=False)
@@ -84,7 +84,7 @@ class Plugin:
         self._waiters: set[_Waiter] = set()
         self._run: Command | None = None
         self._began = 0.0
-        self._login: Login | None = None
+        self._credentials: Credentials | None = None
         # The time at which to replace the login. It is wall-clock time, because plugins report the
         # expiry that way.
         self._refresh_at = 0.0
@@ -95,7 +95,7 @@ class Plugin:
         self._replaces = False
         self._replaced = float("-inf")
 
-    def login(self, attempt: Attempt, refused: str | None = None) -> Login:
+    def credentials(self, attempt: Attempt, refused: str | None = None) -> Credentials:
         """Return the plugin's login. Raises NotReady (`local`).
 
         `refused` is a token that the API server has refused, or None. The plugin then runs again to
@@ -112,11 +112,11 @@ class Plugin:
         before, attempt.kept = attempt.kept, waiter
         if before is not None:
             before.close()
-        login = self._wait(attempt, refused)
+        credentials = self._wait(attempt, refused)
         attempt.kept = None
         waiter.close()
-        keep_secret(login.token)
-        return login
+        keep_secret(credentials.token)
+        return credentials
 
     def leave(self, waiter: _Waiter) -> None:
         """Remove a waiter. If it was the last one, kill the run that it waited for."""
@@ -127,17 +127,17 @@ class Plugin:
             run, self._run = self._run, None
         run.end()
 
-    def _wait(self, attempt: Attempt, refused: str | None) -> Login:
+    def _wait(self, attempt: Attempt, refused: str | None) -> Credentials:
         while True:
             now = clock.monotonic()
             next_check = min(attempt.deadline, now + CANCEL_CHECK_SECONDS)
             if self._turn.acquire(timeout=max(0.0, next_check - now)):
                 try:
-                    login = self._take_turn(next_check, refused)
+                    credentials = self._take_turn(next_check, refused)
                 finally:
                     self._turn.release()
-                if login is not None:
-                    return login
+                if credentials is not None:
+                    return credentials
             if attempt.cancelled is not None and attempt.cancelled():
                 raise Cancelled
             now = clock.monotonic()
@@ -145,14 +145,17 @@ class Plugin:
                 waited = seconds(now - self._began) if self._run is not None else attempt.limit()
                 raise self._error(f"has not returned a login after {waited}")
 
-    def _take_turn(self, until: float, refused: str | None) -> Login | None:
+    def _take_turn(self, until: float, refused: str | None) -> Credentials | None:
         """Start a run if necessary. Return its login, or None if it has none by `until`."""
         if self._run is None:
-            login = self._login
-            if login is not None and time.time() < self._refresh_at:
+            credentials = self._credentials
+            if credentials is not None and time.time() < self._refresh_at:
                 # Replace a refused login only if the last replacement was long enough ago.
-                if login.token != refused or clock.monotonic() < self._replaced + RETRY_SECONDS:
-                    return login
+                if (
+                    credentials.token != refused
+                    or clock.monotonic() < self._replaced + RETRY_SECONDS
+                ):
+                    return credentials
                 self._replaces = True
             self._start()
         assert self._run is not None
@@ -169,7 +172,7 @@ class Plugin:
         except NotReady as error:
             self._failed = clock.monotonic(), error
             raise NotReady(error.verdict.replace(retry_after=RETRY_SECONDS)) from error
-        return self._login
+        return self._credentials
 
     def _start(self) -> None:
         if self._failed is not None:
@@ -177,7 +180,7 @@ class Plugin:
             left = since + RETRY_SECONDS - clock.monotonic()
             if left > 0:
                 raise NotReady(failure.verdict.replace(retry_after=left))
-        self._login = self._failed = None
+        self._credentials = self._failed = None
         self._began = clock.monotonic()
         environment = {**child_environment(), **dict(self._environment)}
         end = self._began + RUN_TIMEOUT_SECONDS
@@ -199,20 +202,20 @@ class Plugin:
             detail = f": {complaint}" if complaint else ""
             raise self._error(f"{how}{detail}")
         try:
-            login = part(json.parse(run.output), "status")
+            credentials = part(json.parse(run.output), "status")
         except ValueError as error:
             raise self._error("did not print an ExecCredential") from error
         token, certificate, key = (
-            text(login, name) for name in ("token", "clientCertificateData", "clientKeyData")
+            text(credentials, name) for name in ("token", "clientCertificateData", "clientKeyData")
         )
         if not (token or certificate) or bool(certificate) != bool(key):
             needed = "it needs a token, or a certificate and its key"
             raise self._error(f"printed an incomplete ExecCredential: {needed}")
-        if fault := _login_error(token, certificate, key):
+        if fault := _credentials_error(token, certificate, key):
             raise self._error(f"printed an unusable ExecCredential: {fault}")
-        self._login = Login(token, certificate, key)
+        self._credentials = Credentials(token, certificate, key)
         # Try a login for a short time even if it seems to have expired, because clocks differ.
-        ends = _timestamp(text(login, "expirationTimestamp"))
+        ends = _timestamp(text(credentials, "expirationTimestamp"))
         self._refresh_at = max(ends - REFRESH_MARGIN_SECONDS, time.time() + RETRY_SECONDS)
         if self._replaces:
             self._replaces = False
@@ -262,7 +265,7 @@ def _secrets(arguments: tuple[str, ...], environment: Environment) -> Iterator[s
                 left += setting.values() if isinstance(setting, dict) else setting
 
 
-def _login_error(token: str, certificate: str, key: str) -> str:
+def _credentials_error(token: str, certificate: str, key: str) -> str:
     """Return the reason why a login is unusable, or an empty text if it is usable."""
     if token and (fault := http1.check_header("Authorization", token)):
         return fault
