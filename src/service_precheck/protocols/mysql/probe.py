@@ -204,7 +204,7 @@ def _check_schema(target: Target, session: MySqlSession, attempt: Attempt) -> It
     if "create" in target.texts("privilege"):
         yield schema.check_create(session)
     if target.text("query"):
-        _check_query(session.server, target.text("query"), session.time_limit)
+        _check_query(session.server, target.text("query"), session.timeout)
         yield "returns a row for the query"
 
 

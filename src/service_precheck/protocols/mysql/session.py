@@ -21,7 +21,7 @@ REPLY_MARGIN_SECONDS = 0.25
 class MySqlSession:
     """Sets the limits of a session after its login. It is an `SqlSession`.
 
-    `time_limit` is that of a statement, in seconds. `database` is the target's, or "".
+    `timeout` is that of a statement, in seconds. `database` is the target's, or "".
     """
 
     missing_table_hint = "the server also hides a table from a user without SELECT on it"
@@ -31,16 +31,16 @@ class MySqlSession:
         self.peer = server.peer
         self.database = database
         left = attempt.deadline - clock.monotonic()
-        self.time_limit = round(max(0.05, left - min(REPLY_MARGIN_SECONDS, left / 2)), 3)
+        self.timeout = round(max(0.05, left - min(REPLY_MARGIN_SECONDS, left / 2)), 3)
         if server.greeting.mariadb:
             self._read_only = "tx_read_only"
-            limit = f"max_statement_time={self.time_limit:.3f}"
+            limit = f"max_statement_time={self.timeout:.3f}"
         else:
             self._read_only = "transaction_read_only"
-            limit = f"max_execution_time={self.time_limit * 1000:.0f}"
+            limit = f"max_execution_time={self.timeout * 1000:.0f}"
         # The limit for locks is in whole seconds. It also ends waits that the limit for statements
         # does not end. Without autocommit, a read keeps its lock until the session ends.
-        seconds = max(1, int(self.time_limit))
+        seconds = max(1, int(self.timeout))
         locks = f"lock_wait_timeout={seconds}, autocommit=1"
         # The server also keeps its lock while it waits to send a long result to a frozen gate.
         locks += f", net_write_timeout={seconds}"
