@@ -113,7 +113,7 @@ def test_a_host_and_a_port(pod: Path) -> None:
 @pytest.mark.parametrize(
     ("name", "service", "condition"),
     [
-        ("mysql.dev", "mysql.dev.svc", "only if DNS denies that the namespace dev exists"),
+        ("mysql.dev", "mysql.dev.svc", "only if DNS reports that there is no namespace dev"),
         ("mysql-0.mysql", "mysql-0.mysql.shop.svc", "the gate does not accept an address"),
     ],
 )
@@ -133,7 +133,7 @@ def test_a_name_that_a_service_could_have(
 def test_the_search_domains_of_the_node(pod: Path) -> None:
     """The output names the exception for a search domain outside the cluster, if there is one."""
     found = fields(told("--resolv-conf", str(pod), "db:5432").stdout)
-    assert "so it accepts db.corp.example and sends the login there" in found["ambiguous"]
+    assert "so it accepts db.corp.example and sends the credentials there" in found["ambiguous"]
     pod.write_text(resolv_conf("10.96.0.10", search=SEARCH[:3], options="ndots:5"))
     assert "trusts" not in told("--resolv-conf", str(pod), "db:5432").stdout
 

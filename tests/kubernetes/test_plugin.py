@@ -204,8 +204,8 @@ def test_slow_plugin_continues_between_attempts(api: ApiServer, tmp_path: Path) 
     api.lists = [listed("1", named("a"))]
     target = f"kube://cm/a#kubeconfig={config}#attempt-timeout=1s"
     with Gate(target, "-v") as gate:
-        gate.wait_output(f"{program.path} has not returned a login after 1")
-        later = re.compile(f"{program.path} has not returned a login after [2-9]")
+        gate.wait_output(f"{program.path} has not returned credentials after 1")
+        later = re.compile(f"{program.path} has not returned credentials after [2-9]")
         until = time.monotonic() + 30
         while not later.search(gate.stderr):
             assert time.monotonic() < until, gate.stderr
@@ -224,7 +224,7 @@ def test_plugin_has_a_time_limit(tmp_path: Path, ask: Ask, monkeypatch: pytest.M
     verdict = ask(f"kube://cm/a#kubeconfig={config}")
     assert (verdict.cause, verdict.seen) == (
         "local",
-        f"the exec plugin {program.path} returned no login within 0.2 s",
+        f"the exec plugin {program.path} returned no credentials within 0.2 s",
     )
     assert all(map(has_ended, program.pids()))
 
@@ -253,7 +253,7 @@ def test_plugin_ends_with_the_gate(tmp_path: Path, how: str) -> None:
     ends = {"timeout": 124, "signal": 143, "success": 0, "check": 1, "terminated check": 143}
     assert done.status == ends[how]
     if how == "check":
-        assert f"{program.path} has not returned a login after " in done.stdout
+        assert f"{program.path} has not returned credentials after " in done.stdout
     for pid in program.pids():
         wait_until(lambda pid=pid: has_ended(pid))  # type: ignore[misc]
 

@@ -379,7 +379,7 @@ def test_invalid_json_is_not_a_crash(enter: Enter, page: str) -> None:
     server = enter(Server(say((head + page).encode())))
     done = run(f"http://{server.address}/#json=status:UP", "--timeout", "1s")
     assert done.status == 124, done.stderr
-    assert "but the page is not JSON" in done.stderr
+    assert "but the body is not JSON" in done.stderr
 
 
 @pytest.mark.slow

@@ -49,16 +49,16 @@ def test_the_log_names_a_host_before_it_gets_the_login(
     finished = running.wait()
     text = (
         f"sentinel 127.0.0.1:{first.port} lists localhost:{primary.port} "
-        f"at 127.0.0.1:{primary.port}, which may get the login"
+        f"at 127.0.0.1:{primary.port}, which may get the credentials"
     )
     log = finished.stdout if output == "json" else finished.stderr
-    (note,) = [line for line in log.splitlines() if "which may get the login" in line]
+    (note,) = [line for line in log.splitlines() if "which may get the credentials" in line]
     assert text in note
     if output == "json":
         event = json.loads(note)
         assert (event["event"], event["seen"]) == ("note", text)
     assert b"first-secret" in primary.connections[0].received
-    assert log.index("which may get the login") < log.index("sent nothing for")
+    assert log.index("which may get the credentials") < log.index("sent nothing for")
 
 
 def test_a_final_dot_applies_to_listed_hosts(names: ScriptedDNS, enter: Enter) -> None:

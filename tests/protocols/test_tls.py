@@ -328,7 +328,7 @@ def test_min_days_requires_a_remaining_validity(
     assert verdict.seen == (
         f"the certificate of {server.address} is valid for 10 more days, but #min-days= requires 11"
     )
-    assert verdict.hint == "the certificates of its issuers count, too"
+    assert verdict.hint == "#min-days= also applies to the certificates of its issuers"
 
 
 def test_min_days_applies_to_issuers(enter: Enter, authority: Authority, ask: Ask) -> None:

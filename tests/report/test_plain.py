@@ -406,7 +406,7 @@ def test_time_limit_of_a_target_is_named(more: list[str]) -> None:
     with Server(hang, opened=False, host=REMOTE) as server:
         done = run(f"{server.address}#timeout=300ms", "localhost", "--output", "plain", *more)
     assert done.status == 124
-    seen = f"{server.address} refused the connection, and its time limit has passed [refused]"
+    seen = f"{server.address} refused the connection, and its timeout has expired [refused]"
     lines = texts(as_if_punctual(done.stderr, 0.3))
     assert lines[-3:] == [
         f"failed: {seen}",

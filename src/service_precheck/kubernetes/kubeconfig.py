@@ -80,7 +80,7 @@ def _server(cluster: Entry, user: Entry) -> http1.Location:
         address = f"{'https' if is_secure else 'http'}://{server}"
     authority = address.partition("://")[2].partition("/")[0]
     if "@" in authority:
-        raise cluster.error("server", "contains a login", _SUPPORTED, Cause.UNSUPPORTED)
+        raise cluster.error("server", "contains credentials", _SUPPORTED, Cause.UNSUPPORTED)
     place = follow(http1.Location("https", "", 443, "/"), address)
     # `follow` returns no host for `://HOST`. In `https:/HOST`, the host would be `https`.
     if place is None or not place.host or authority.endswith(":") or " " in server:

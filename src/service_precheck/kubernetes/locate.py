@@ -42,7 +42,7 @@ def locate(attempt: Attempt, kubeconfig: str = "", context: str = "") -> Access:
         return _in_pod(host)
     if host:
         hint = "set automountServiceAccountToken: true in the pod's spec"
-        raise blocked(Cause.LOCAL, "this pod has no token of a service account", hint)
+        raise blocked(Cause.LOCAL, "this pod has no service account token", hint)
     listed = os.environ.get("KUBECONFIG", "")
     missing = f"{listed} in $KUBECONFIG does not exist" if listed else "there is no kubeconfig file"
     raise blocked(Cause.LOCAL, f"{missing}, and this is not a pod", _HINT)

@@ -143,7 +143,7 @@ class Plugin:
             now = clock.monotonic()
             if now >= attempt.deadline:
                 waited = seconds(now - self._began) if self._run is not None else attempt.limit()
-                raise self._error(f"has not returned a login after {waited}")
+                raise self._error(f"has not returned credentials after {waited}")
 
     def _take_turn(self, until: float, refused: str | None) -> Credentials | None:
         """Start a run if necessary. Return its login, or None if it has none by `until`."""
@@ -167,7 +167,7 @@ class Plugin:
         status = run.end()
         try:
             if not ended:
-                raise self._error(f"returned no login within {seconds(RUN_TIMEOUT_SECONDS)}")
+                raise self._error(f"returned no credentials within {seconds(RUN_TIMEOUT_SECONDS)}")
             self._read(run, status)
         except NotReady as error:
             self._failed = clock.monotonic(), error

@@ -204,7 +204,7 @@ def _replicaset(replicaset: Json) -> Verdict:
 def _job(job: Json) -> Verdict:
     lifetime = number(job, "spec", "ttlSecondsAfterFinished", default=-1)
     if condition(job, "Complete")[0] == "True":
-        until = f", but Kubernetes deletes it {seconds(lifetime)} after its end"
+        until = f", but Kubernetes deletes it {seconds(lifetime)} after it finishes"
         return Verdict(None, f"is complete{until if lifetime >= 0 else ''}", final=True)
     # FailureTarget means that the job has failed, but its pods are still being terminated.
     for name, final in (("Failed", True), ("FailureTarget", False)):

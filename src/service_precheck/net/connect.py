@@ -26,11 +26,11 @@ NEXT_ADDRESS_SECONDS = 0.25
 # A port that is still closed usually refuses a connection within this many seconds.
 REFUSAL_SECONDS = 0.05
 _LOCALHOST_HINTS = {
-    Runtime.POD: "localhost is this pod, whose containers start after its init containers; if a "
-    "proxy should listen here, make it a native sidecar (an init container with restartPolicy: "
-    "Always) that comes before the gate; for another pod, write the name of its Service",
+    Runtime.POD: "localhost is this pod; for another pod, write the name of its Service; if this "
+    "check runs in an init container, the app containers have not started yet, so make a local "
+    "proxy a native sidecar (restartPolicy: Always) that comes before the gate",
     Runtime.CONTAINER: "localhost is this container itself; for a port of another container, write "
-    "that container's name and its inner port, such as db:5432",
+    "that container's name and its container port (not the published port), such as db:5432",
 }
 
 
@@ -247,7 +247,7 @@ def _not_connected(
         causes.append(Cause.CONNECT_TIMEOUT)
     if not causes:
         return blocked(
-            Cause.CONNECT_TIMEOUT, f"the time limit of {attempt.limit()} left no time to connect"
+            Cause.CONNECT_TIMEOUT, f"the timeout of {attempt.limit()} left no time to connect"
         )
     # If several addresses failed, report the one that came closest to a connection.
     rank = (

@@ -198,11 +198,11 @@ def request(
     response = Response(exchange.read_head(), exchange)
     if stream.proxy and response.status == 407:
         cause = Cause.AUTH_REFUSED if stream.proxy.login else Cause.AUTH_REQUIRED
-        hint = "write the proxy's URL with its login: http://USER:PASSWORD@HOST:PORT"
+        hint = "write the proxy's URL with its credentials: http://USER:PASSWORD@HOST:PORT"
         raise blocked(cause, f"the proxy returned {response}", hint)
     if stream.proxy and (response.status >= 300 if method == "CONNECT" else _is_by_proxy(response)):
         seen = f"{stream.peer} returned {response} to {method} {printable(stream.origin or target)}"
-        hint = "check that the server is up, and that the proxy allows this host, port and login"
+        hint = "check that the server is up, and that the proxy allows this host, port and user"
         raise blocked(Cause.UNREACHABLE, seen, hint)
     return response
 

@@ -185,13 +185,13 @@ class Stream:
             on_purpose = "if the server closes idle connections on purpose"
             if self.is_intercepted():
                 hint = (
-                    f"{on_purpose}, use a target with its protocol: a service mesh accepts "
+                    f"{on_purpose}, use the scheme for its protocol: a service mesh accepts "
                     "connections to closed ports, too"
                 )
             elif duration > 0.01:
                 hint = (
                     f"{error.verdict.hint}; {on_purpose}, add #settle=10ms, "
-                    "which no longer notices a proxy without a server behind it"
+                    "but the gate then no longer notices a proxy without a server behind it"
                 )
             else:
                 hint = (

@@ -213,7 +213,9 @@ class TlsClient:
         raise blocked(
             Cause.TLS_EXPIRED,
             f"the certificate of {self._peer} {state}, but #min-days= requires {required}",
-            "" if self._settings.insecure else "the certificates of its issuers count, too",
+            ""
+            if self._settings.insecure
+            else "#min-days= also applies to the certificates of its issuers",
         )
 
     def _lacks_alternative_names(self) -> bool:
@@ -340,7 +342,7 @@ def _create_context(settings: Settings) -> ssl.SSLContext:
         # `create_default_context` would make the verdicts depend on the version of Python.
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     except ssl.SSLError as error:
-        hint = "check openssl.cnf and OPENSSL_CONF; the gate brings no module for FIPS"
+        hint = "check openssl.cnf and OPENSSL_CONF; the gate does not include a FIPS module"
         raise blocked(Cause.LOCAL, f"OpenSSL does not start: {error.reason}", hint) from None
     observe(context)
     context.minimum_version = ssl.TLSVersion.TLSv1_2

@@ -85,7 +85,7 @@ def connect(
         if listed_by and attempt.sends_login():
             where = host_port(host, port)
             at = "" if where == connection.peer else f" at {connection.peer}"
-            attempt.note(f"{listed_by} lists {where}{at}, which may get the login")
+            attempt.note(f"{listed_by} lists {where}{at}, which may get the credentials")
     try:
         if tls:
             start_tls(connection, target, host, alpn)

@@ -54,7 +54,7 @@ def _read_absent_key(connection: Stream) -> bytes:
 def _refusal(peer: str, reply: bytes) -> NotReady:
     if reply == _LOGIN_REQUIRED:
         hint = f"the gate cannot log in to memcached; {port_only('that the login works')}"
-        return blocked(Cause.UNSUPPORTED, f"{peer} requires a login", hint)
+        return blocked(Cause.UNSUPPORTED, f"{peer} requires authentication", hint)
     if reply == _FULL:
         seen = f"{peer} has too many open connections"
         return blocked(Cause.OVERLOADED, seen, "raise its limit with --conn-limit")

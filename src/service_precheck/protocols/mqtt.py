@@ -47,7 +47,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         if code := _read_return_code(connection):
             cause, meaning, hint = _REFUSALS[code]
             if cause == Cause.AUTH_REFUSED and not has_login:
-                seen = f"{connection.peer} requires a login"
+                seen = f"{connection.peer} requires authentication"
                 raise blocked(Cause.AUTH_REQUIRED, seen, f"add {security.LOGIN}")
             raise blocked(cause, f"{connection.peer} {meaning}", hint)
         connection.write(_DISCONNECT)

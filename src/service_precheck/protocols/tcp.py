@@ -149,7 +149,8 @@ SCHEMES = (
         probe,
         proves="the server accepts a connection and keeps it open",
         not_proves=(
-            "that the service works: many accept connections long before they can serve requests"
+            "that the service works: many servers accept connections long before they can serve "
+            "requests"
         ),
         example="tcp://mysql-read.shop.svc:3306",
         options=_OPTIONS,

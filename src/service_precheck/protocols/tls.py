@@ -61,7 +61,14 @@ SCHEMES = (
         proves="a TLS handshake succeeds, with a trusted and valid certificate for this name",
         not_proves="that the service works: the gate sends it no request",
         example="tls://ldap.example.org:636#min-days=14",
-        options=(*TLS_OPTIONS, Option("starttls", choice("smtp"), "the protocol that starts TLS")),
+        options=(
+            *TLS_OPTIONS,
+            Option(
+                "starttls",
+                choice("smtp"),
+                "connect in plain text, then switch to TLS with STARTTLS",
+            ),
+        ),
         notes=_notes,
         port=default_port("tls"),
         min_interval=0.1,

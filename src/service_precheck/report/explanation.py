@@ -209,7 +209,9 @@ def _names(target: Target, host: str, files: Files) -> Iterator[str]:
             yield from _ambiguity(candidate, config)
             if foreign := [other.name for other in candidates if other.is_foreign]:
                 yield _line("", "but the gate trusts the search domains outside the cluster,")
-                yield _line("", f"so it accepts {' or '.join(foreign)} and sends the login there")
+                yield _line(
+                    "", f"so it accepts {' or '.join(foreign)} and sends the credentials there"
+                )
     servers = ", then ".join(
         address if port == DNS_PORT else f"{address} port {port}"
         for address, port in config.servers
@@ -238,7 +240,7 @@ def _ambiguity(candidate: Candidate, config: Config) -> Iterator[str]:
         yield _line("", "because the pod's own namespace could contain this name")
     else:
         yield _line("ambiguous", f"the gate accepts {outside}")
-        yield _line("", f"only if DNS denies that the namespace {namespace} exists;")
-        yield _line("", "even then, it sends no login to a public address")
+        yield _line("", f"only if DNS reports that there is no namespace {namespace};")
+        yield _line("", "even then, it sends no credentials to a public address")
     yield _line("", f"write {candidate.service} for the server in the cluster,")
     yield _line("", f"or {candidate.name}. for the one outside")

@@ -53,7 +53,7 @@ def reason(state: State) -> str:
     """Return the text of the last verdict. Add the cause if the dependency is not ready."""
     verdict, expired = state.verdict, has_expired(state)
     if verdict is None:
-        return "no answer within its time limit" if expired or state.skipped else NO_ANSWER
+        return "no answer within its timeout" if expired or state.skipped else NO_ANSWER
     if state.ready or verdict.cause is None:
         return verdict.seen
     return f"{verdict.seen}{_consequence(state)} [{verdict.cause}]"
@@ -63,7 +63,7 @@ def _consequence(state: State) -> str:
     if state.skipped:
         return "; the gate no longer waits for it"
     if has_expired(state):
-        return ", and its time limit has passed"
+        return ", and its timeout has expired"
     return ""
 
 

@@ -207,4 +207,4 @@ def test_alembic_branches(database: ShopDatabase, tmp_path: Path) -> None:
     merged.assert_starts()
     (verdict,) = two_heads.verdicts()
     assert not verdict.ready
-    assert "rev4, which the files do not know" in verdict.seen
+    assert "rev4, which is not in the migration files" in verdict.seen

@@ -159,7 +159,7 @@ def test_login_that_is_not_required(ask: Ask) -> None:
     """If the node requires no login, the probe does not send the password."""
     with Node() as node:
         verdict = ask(f"cassandra://app:secret@{node.address}")
-        assert "requires no login" in verdict.seen
+        assert "requires no authentication" in verdict.seen
         assert b"secret" not in node.connections[0].received
 
 

@@ -285,7 +285,10 @@ def test_fault_17_login(enter: Enter, ask: Ask, tmp_path: Path) -> None:
     protected = f"{nginx.url}/in"
     verdict = ask(protected)
     assert verdict.cause == "auth-required"
-    assert verdict.seen == "GET /in returned 401 Unauthorized: the server requires a login (Basic)"
+    assert (
+        verdict.seen
+        == "GET /in returned 401 Unauthorized: the server requires authentication (Basic)"
+    )
     assert verdict.hint
     assert ask(f"{protected}#status=401").ready
     assert ask(f"{protected}#user=me#password-file={tmp_path}/right").ready
@@ -622,7 +625,7 @@ def test_contains(web: ScriptedHTTP, ask: Ask) -> None:
     verdict = ask(f"{web.url}/#contains=Welcome#contains=welcome")
     assert verdict.cause == "unexpected-body"
     assert verdict.seen == (
-        "GET / returned 200, but the page does not contain 'welcome'; "
+        "GET / returned 200, but the body does not contain 'welcome'; "
         "it begins with '<h1>Welcome</h1> grüß'"
     )
     web.on("/", respond())
@@ -673,10 +676,10 @@ def test_invalid_json(web: ScriptedHTTP, ask: Ask) -> None:
         web.on("/", respond(200, body))
         verdict = ask(f"{web.url}/#json=a:1")
         assert verdict.cause == "unexpected-body"
-        assert "but the page is not JSON" in verdict.seen
+        assert "but the body is not JSON" in verdict.seen
     web.on("/", respond(200, b'{"a":1}' + b" " * 70_000))
     assert ask(f"{web.url}/#json=a:1").seen == (
-        "GET / returned 200, but the page is longer than 64 KiB"
+        "GET / returned 200, but the body is longer than 64 KiB"
     )
 
 

@@ -464,7 +464,9 @@ def test_without_a_login(ask: Ask) -> None:
     assert verdict.cause == "protocol"
     verdict = verdict_on(ask, {"SaslHandshake": struct.pack(">h", 33) + array()})
     assert verdict.ready
-    assert "answers and requires a login (no mechanism; no login given)" in verdict.seen
+    assert (
+        "answers and requires authentication (no mechanism; no credentials given)" in verdict.seen
+    )
 
 
 def test_refused_login_with_several_hosts(ask: Ask) -> None:

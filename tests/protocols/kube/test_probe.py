@@ -150,7 +150,7 @@ def test_job_that_expires(api: ApiServer, config: Path, ask: Ask) -> None:
     api.lists = [listed("1", changed(READY_OBJECTS["job"], expires | {"status.conditions": []}))]
     assert "remove ttlSecondsAfterFinished" in ask(f"kube://job/x#kubeconfig={config}").hint
     api.lists = [listed("1", changed(READY_OBJECTS["job"], expires))]
-    seen = "job x in shop is complete, but Kubernetes deletes it 1 min 40 s after its end"
+    seen = "job x in shop is complete, but Kubernetes deletes it 1 min 40 s after it finishes"
     assert ask(f"kube://job/x#kubeconfig={config}").seen == seen
 
 
@@ -463,7 +463,7 @@ def test_selector_that_matches_the_own_pod(
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
     monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(api.port))
     api.lists = [listed("1", {"metadata": {"name": "web-0", "namespace": "shop"}})]
-    hint = "web-0 is the gate's own pod, so exclude it by its labels"
+    hint = "web-0 is the gate's own pod, so use a #selector= that excludes it"
     assert ask("kube://pod#selector=app").hint == hint
     assert ask("kube://pod#selector=app#all-namespaces").hint == f"shop/{hint}"
     assert ask("kube://front/pod#selector=app").hint == ""

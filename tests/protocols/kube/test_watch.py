@@ -295,7 +295,7 @@ def test_hint_after_the_deletion_of_a_running_job(api: ApiServer, config: Path) 
     verdicts = watching(f"kube://job/x#kubeconfig={config}")
     assert not next(verdicts).ready
     events.put(event("DELETED", _job("x")))
-    start = "if the job was deleted, create it again; if it expired after its end, "
+    start = "if the job was deleted, create it again; if Kubernetes deleted it after it finished, "
     assert next(verdicts).hint.startswith(start)
 
 

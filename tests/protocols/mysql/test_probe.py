@@ -237,7 +237,7 @@ def test_without_a_user_any_method_will_do(ask: Ask) -> None:
     with Server(converse(greeting(), switch, error(4, 1045, b"no", b"#28000"))) as server:
         verdict = ask(target(server, ""))
     assert verdict.ready
-    assert "handles logins (MySQL 8.0.44; no login given)" in verdict.seen
+    assert "handles logins (MySQL 8.0.44; no credentials given)" in verdict.seen
 
 
 def test_without_a_user_the_method_may_be_turned_off(ask: Ask) -> None:

@@ -140,8 +140,8 @@ def test_an_invalid_region(region: str, web: ScriptedHTTP, ask: Ask) -> None:
             "not-ready",
             "returned 502 Bad Gateway for /uploads",
         ),
-        (KEYS, respond(200, b"<html>hello</html>"), "protocol", "not a reply of an S3 store"),
-        (KEYS, respond(404, b"<html>no</html>"), "protocol", "not a reply of an S3 store"),
+        (KEYS, respond(200, b"<html>hello</html>"), "protocol", "not a reply of an S3 server"),
+        (KEYS, respond(404, b"<html>no</html>"), "protocol", "not a reply of an S3 server"),
     ],
 )
 def test_errors(

@@ -137,14 +137,14 @@ def test_path(text: str, path: str) -> None:
         (server(session=packet(b"")), "protocol", "an invalid reply to a session request"),
         (server(session=packet(bytes(12) + code(-119))), "read-only", "has no quorum"),
         (server(session=opened(last=b"\1")), "read-only", "has no quorum"),
-        (server(session=opened(bytes(8) + SESSION[8:])), "protocol", "without a number"),
+        (server(session=opened(bytes(8) + SESSION[8:])), "protocol", "without an ID"),
         (
             server(session=b"\x7f\xff\xff\xff"),
             "protocol",
             "bytes for its reply to a session request",
         ),
         (server(b"Mode: leader\n", opened(), -4), "not-ready", "ConnectionLoss (-4)"),
-        (server(b"Mode: leader\n", opened(), -124), None, "anything else requires a login"),
+        (server(b"Mode: leader\n", opened(), -124), None, "anything else requires authentication"),
     ],
 )
 def test_replies(behaviour: Behaviour, cause: str | None, seen: str, ask: Ask) -> None:

@@ -91,11 +91,11 @@ def _check_revisions(subject: str, current: list[str], needs: NeededMigrations) 
         seen = _behind(subject, " and ".join(current), heads)
         raise blocked(Cause.MIGRATION_PENDING, seen, WHO_MIGRATES)
     if needs.trusts_unknown:
-        return f"has Alembic's revision {_listed(unknown)}, which has no file and counts as later"
-    seen = f"{subject} is at {_listed(unknown)}, which the files do not know"
+        return f"has Alembic's revision {_listed(unknown)}, which has no file and counts as newer"
+    seen = f"{subject} is at {_listed(unknown)}, which is not in the migration files"
     hint = (
-        "if it is later than the files, write #on-unknown-revision=ready. The gate then no "
-        "longer notices a database that is on another branch, or behind a squashed history"
+        "if this revision is newer than the files, write #on-unknown-revision=ready. The gate then "
+        "no longer notices a database that is on another branch, or behind a squashed history"
     )
     raise NotReady(Verdict(Cause.MIGRATION_PENDING, seen, hint, urgent=True))
 

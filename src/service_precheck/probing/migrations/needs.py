@@ -103,7 +103,7 @@ MIGRATION_OPTIONS = (
     Option(
         "migration",
         ValueKind("ID", LINE.read),
-        "a migration that must have succeeded, whatever came later",
+        "a migration that must have succeeded; later migrations do not matter",
         many=True,
         negatable=False,
         check=_check_text,
@@ -116,7 +116,11 @@ MIGRATION_OPTIONS = (
         negatable=False,
         read_files=read_needs,
     ),
-    Option("migration-tool", choice(*BY_NAME), "the tool, if the tables or files of several exist"),
+    Option(
+        "migration-tool",
+        choice(*BY_NAME),
+        "the migration tool; needed if the gate finds the tables or files of several tools",
+    ),
     Option(
         "migration-table",
         ValueKind("NAME", _read_table),
@@ -125,6 +129,6 @@ MIGRATION_OPTIONS = (
     Option(
         "on-unknown-revision",
         choice("ready", "wait"),
-        "whether a revision of Alembic that the files do not know counts as later",
+        "what to do if the database is at an Alembic revision that is not in the files",
     ),
 )

@@ -15,7 +15,9 @@ from .tools import TOOLS, MigrationTool
 
 # The largest public applications have about ten thousand migrations.
 MAX_ROWS = 100_000
-WHO_MIGRATES = "something else must migrate, such as a Job, and must not wait for this application"
+WHO_MIGRATES = (
+    "a Job or another process must run the migrations, without waiting for this application"
+)
 _USE_A_COLUMN = "use #column=TABLE.COLUMN, which checks one column instead of each migration"
 
 
@@ -132,7 +134,7 @@ def _choose(
     if len(matches) > 1:
         found = " and ".join(f"{table} of {tool.name}" for tool, table in matches)
         choices = " or ".join(f"#migration-tool={tool.name.lower()}" for tool, _ in matches)
-        seen = f"{session.peer} has several tables of migrations: {found}"
+        seen = f"{session.peer} has several migration tables: {found}"
         raise NotReady(Verdict(Cause.FAILED, seen, f"add {choices}", final=True))
     return matches[0]
 

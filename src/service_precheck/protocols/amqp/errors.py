@@ -47,7 +47,7 @@ def explain(error: ServerError, user: str = "") -> NotReady:
         hint = "use another user: by default, guest may log in only from the broker's own machine"
         if error.peer.startswith(("127.", "[::1]")):
             # Behind a container's published port, the broker sees another address than loopback.
-            hint = "check the password; if this port is forwarded, use another user than guest"
+            hint = "check the password; if this port is forwarded, use a user other than guest"
     elif code == 530 and text.endswith("not found"):
         cause, hint = Cause.MISSING_OBJECT, "create the vhost: `rabbitmqctl add_vhost VHOST`"
     elif code == 530 and ("limit (" in text or "maximum allowed" in text):

@@ -88,7 +88,9 @@ def _check(target: Target, client: Client, password: str) -> Verdict:
     elif user:
         client.log_in(broker, "PLAIN", messages.raw(f"\0{user}\0{password}"))
     else:
-        return ready(f"{client.peer} ({broker.name}) answers and requires a login ({NO_LOGIN})")
+        return ready(
+            f"{client.peer} ({broker.name}) answers and requires authentication ({NO_LOGIN})"
+        )
     client.send(messages.method(0, messages.OPEN, messages.short(vhost(target)), bytes(2)))
     client.expect(messages.OPEN_OK)
     user = user or "the certificate's user"

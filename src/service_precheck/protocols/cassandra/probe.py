@@ -82,7 +82,7 @@ def _check_node(target: Target, client: Client) -> str:
     keyspace, user = target.path.strip("/"), target.login_user
     authenticator = client.start()
     if authenticator and not user:
-        seen = f"{client.peer} requires a login"
+        seen = f"{client.peer} requires authentication"
         if keyspace:
             raise blocked(Cause.AUTH_REQUIRED, seen, "log in with #user= and #password-file=")
         return f"{seen} ({security.NO_LOGIN})"
@@ -101,7 +101,7 @@ def _log_in(target: Target, client: Client, authenticator: str) -> str:
     """Log in if the node requires it, and return a description of the result."""
     password = credentials.password(target)
     if not authenticator:
-        return "requires no login"
+        return "requires no authentication"
     if not client.log_in(target.login_user, password):
         reason = f"{printable(authenticator, 100)} checks the logins"
         raise blocked(
@@ -260,8 +260,9 @@ SCHEMES = (
         Form.HOSTS,
         probe,
         proves=(
-            "a node answers queries, or requires a login; with a user, it accepts the login; with "
-            "`table`, enough replicas are up to read the table at the level in `consistency`"
+            "a node answers queries, or requires authentication; with a user, it accepts the "
+            "login; with `table`, enough replicas are up to read the table at the level in "
+            "`consistency`"
         ),
         not_proves="that the user may write",
         example=(

@@ -83,9 +83,9 @@ SCHEMES = (
         not_proves="that a search or a write succeeds",
         example="elasticsearch://search.logs.svc#index=orders#status=green#nodes=3",
         cost=(
-            "one request that the server answers from memory, and one more for each `index`; "
-            "without `index`, `writable` adds one request; it also adds one for each alias; "
-            "the status yellow adds one"
+            "one request that the server answers from memory; one more for each `index`, and one "
+            "more if the status is yellow; `writable` adds one for each alias, or one if the "
+            "target has no `index`"
         ),
         logins=("Basic", "ApiKey", "Bearer", "client certificate"),
         causes=(

@@ -132,6 +132,8 @@ def _explain(error: StatusError) -> NotReady:
         if part in error.message:
             return StatusError(verdict.replace(cause=cause, hint=hint), error.code, error.message)
     if error.code in (grpc.Status.PERMISSION_DENIED, grpc.Status.UNAUTHENTICATED):
-        hint = "this is not a message of etcd: check the proxy or service mesh in front of it"
+        hint = (
+            "this message does not come from etcd: check the proxy or service mesh in front of it"
+        )
         return StatusError(verdict.replace(hint=hint), error.code, error.message)
     return error

@@ -81,7 +81,10 @@ def _compare(found: list[tuple[Client, str]]) -> Verdict:
     for client, _ in found:
         if not client.cluster:
             seen = f"{client.peer} does not report which cluster it belongs to"
-            hint = "remove #member; the gate then opens as soon as one host serves, not each one"
+            hint = (
+                "remove #member; the gate then opens as soon as one host serves clients, and does "
+                "not check the others"
+            )
             raise blocked(Cause.UNSUPPORTED, seen, hint)
         if client.cluster != first.cluster:
             seen = f"{first.peer} belongs to the cluster {first.cluster:x}"
@@ -144,7 +147,11 @@ def _read(target: Target, client: Client) -> str:
             raise NotReady(error.verdict.replace(hint=hint)) from error
         if must_read or cause not in (Cause.FORBIDDEN, Cause.AUTH_REQUIRED):
             raise
-        login = f", requires a login ({security.NO_LOGIN})" if cause == Cause.AUTH_REQUIRED else ""
+        login = (
+            f", requires authentication ({security.NO_LOGIN})"
+            if cause == Cause.AUTH_REQUIRED
+            else ""
+        )
         return f"has a majority for reads{login}"
     if key and not exists:
         raise blocked(Cause.MISSING_OBJECT, f"{client.peer} has no key {shown}")

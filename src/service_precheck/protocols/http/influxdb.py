@@ -46,13 +46,13 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     _get(target, attempt, "/health", ("status", (200, 299)), ("status", (404, 404)))
     if database := percent_decoded(target.path[1:]):
         seen = f"InfluxDB lists no database {printable(database)}"
-        hint = "create it, or grant the login access to it"
+        hint = "create it, or grant the user access to it"
         with amending(Cause.UNEXPECTED_BODY, cause=Cause.MISSING_OBJECT, seen=seen, hint=hint):
             _get(target, attempt, "/query", ("contains", f'["{database}"]'), query=_DATABASES)
         return ready(f"{started.seen}, and the database {printable(database)} exists")
     if target.login_user:
         _get(target, attempt, "/query", ("json", "results"), query=_DATABASES)
-        return ready(f"{started.seen}, and the login can send queries")
+        return ready(f"{started.seen}, and the user can send queries")
     if ignores_token and target.text("token-file"):
         # The query cannot check it, because InfluxDB 2 accepts no bearer token there.
         return ready(f"{started.seen} (token not checked)")
@@ -97,7 +97,7 @@ SCHEMES = (
             "InfluxDB has loaded its data and reports no problem; with a user, "
             "it accepts the login; if the target names a database, it exists"
         ),
-        not_proves="that the login may write to the database",
+        not_proves="that the user may write to the database",
         example="influxdb://metrics.shop.svc",
         cost=(
             "two or three requests that the server answers from memory; a user or a database adds "

@@ -151,11 +151,13 @@ OPTIONS = (
     *security.LOGIN_OPTIONS,
     security.TOKEN_FILE,
     security.ON_AUTH_REFUSED,
-    Option("contains", TEXT, "text that the first 64 KiB of the page must contain", many=True),
+    Option(
+        "contains", TEXT, "text that the first 64 KiB of the response body must contain", many=True
+    ),
     Option(
         "matches",
         ValueKind("REGEX", _read_pattern),
-        "a regular expression that must match somewhere in the first 64 KiB of the body",
+        "a regular expression that must match somewhere in the first 64 KiB of the response body",
         many=True,
     ),
     Option(
@@ -167,7 +169,7 @@ OPTIONS = (
     Option(
         "json",
         JSON,
-        "a field of the page's JSON and its value, such as status:UP or count:>0; "
+        "a field of the JSON response and its value, such as status:UP or count:>0; "
         "without a value, the field only has to exist",
         many=True,
     ),

@@ -181,7 +181,9 @@ def _judge(
         raise NotReady(verdict.replace(inconclusive=is_doubtful))
     if is_doubtful and response.status >= 400 and response.status not in (401, 404):
         seen = f"{request} returned {response}, which may come from {connection.peer} itself"
-        raise blocked(Cause.UNREACHABLE, seen, "check the server, or let the proxy send Via")
+        raise blocked(
+            Cause.UNREACHABLE, seen, "check the server, or configure the proxy to add a Via header"
+        )
     seen = f"{request} returned {response.status}"
     with amending(when=is_doubtful, inconclusive=True):
         found = [check_header(response, seen, expected) for expected in spec.headers]
@@ -197,8 +199,8 @@ _HTTP = Scheme(
     "http",
     Form.URL,
     probe,
-    proves="the page returns an expected status and the content that the options require",
-    not_proves="that the services behind the page work, unless the page checks them",
+    proves="the endpoint returns an expected status and the content that the options require",
+    not_proves="that the services behind the endpoint work, unless the endpoint checks them",
     example="http://api.shop.svc/healthz#json=status:UP",
     gone=(*NOBODY, Cause.MISSING_OBJECT, Cause.UNEXPECTED_BODY),
     looks_inside=lambda target: any(map(target.values, (*BODY_CHECKS, "expect-header"))),

@@ -45,7 +45,7 @@ def explain_status(
         return blocked(cause, f"{seen}: the server refused the credentials")
     if cause == Cause.AUTH_REQUIRED:
         scheme = printable(response.header("www-authenticate").partition(" ")[0], 40)
-        required = f": the server requires a login ({scheme})" if scheme else ""
+        required = f": the server requires authentication ({scheme})" if scheme else ""
         hint = "log in with #user= and #password-file= (Basic), or with #token-file= (Bearer)"
         return blocked(cause, f"{seen}{required}", hint)
     if cause == Cause.FORBIDDEN:
@@ -77,7 +77,7 @@ def check(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[s
             complete = False
             break
     del body[MAX_BODY_BYTES:]
-    where = "the page does" if complete else f"its first {len(body)} bytes do"
+    where = "the body does" if complete else f"its first {len(body)} bytes do"
     if missing:
         text = printable(next(iter(missing)), 80)
         raise _unexpected(response, body, f"{seen}, but {where} not contain '{text}'", complete)
@@ -87,8 +87,10 @@ def check(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[s
         text = printable(others[0], 80)
         raise _unexpected(response, body, f"{seen}, but {where} not match '{text}'", complete)
     if spec.json and not complete:
-        seen = f"{seen}, but the page is longer than {MAX_BODY_BYTES >> 10} KiB"
-        raise unproven(Cause.UNEXPECTED_BODY, seen, "use #json= with a shorter page")
+        seen = f"{seen}, but the body is longer than {MAX_BODY_BYTES >> 10} KiB"
+        raise unproven(
+            Cause.UNEXPECTED_BODY, seen, "use #json= with an endpoint that returns less data"
+        )
     found = [f"contains '{printable(text, 80)}'" for text in spec.contains]
     found += (f"matches '{printable(text, 80)}'" for text in spec.matches)
     if spec.json:
@@ -101,7 +103,7 @@ def _compare(response: Response, body: bytes, seen: str, rules: tuple[str, ...])
     try:
         values = json_rules.values(body, rules)
     except ValueError as error:
-        raise _unexpected(response, body, f"{seen}, but the page is not JSON", False) from error
+        raise _unexpected(response, body, f"{seen}, but the body is not JSON", False) from error
     for rule, value, accepted in values:
         is_proof = accepted is not None
         if value is None:
@@ -121,10 +123,13 @@ def _unexpected(response: Response, body: bytes | bytearray, seen: str, is_proof
     for name, coding in response.headers:
         is_coding = name in ("content-encoding", "transfer-encoding")
         if is_coding and coding.lower() not in ("", "identity", "chunked"):
-            hint = f"turn off compression for this page: it is compressed ({printable(coding, 40)})"
+            hint = (
+                "turn off compression for this endpoint: its response is compressed "
+                f"({printable(coding, 40)})"
+            )
             return unproven(Cause.UNEXPECTED_BODY, seen, hint)
     if b"\0" in body:
-        hint = "serve this page in UTF-8: it contains null bytes, as UTF-16 and binary data do"
+        hint = "send this response in UTF-8: it contains null bytes, as UTF-16 and binary data do"
         return unproven(Cause.UNEXPECTED_BODY, seen, hint)
     start = bytes(body[:120]).decode("utf-8", "replace").strip()
     begins = f"it begins with '{printable(start, 60)}'" if start else "it is empty"

@@ -115,7 +115,8 @@ class Connector:
         error, accepted = self._handshake(client)
         if error == ErrorCode.ILLEGAL_SASL_STATE:
             hint = (
-                "use the port of a listener with SASL, or remove the login, which stays unchecked"
+                "use the port of a listener with SASL, or remove the credentials, which then stay "
+                "unchecked"
             )
             raise blocked(Cause.UNSUPPORTED, f"{client.peer} does not accept logins", hint)
         if error:

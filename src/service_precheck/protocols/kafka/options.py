@@ -50,9 +50,19 @@ OPTIONS = (
     ),
     *security.LOGIN_OPTIONS,
     security.TOKEN_FILE,
-    Option("token-url", ValueKind("https://HOST/PATH", _read_url), "a token endpoint", secret=True),
+    Option(
+        "token-url",
+        ValueKind("https://HOST/PATH", _read_url),
+        "the OAuth endpoint from which the gate requests a token",
+        secret=True,
+    ),
     *_FOR_ENDPOINT,
-    Option("extension", ValueKind("NAME=VALUE", str), "a SASL extension", many=True),
+    Option(
+        "extension",
+        ValueKind("NAME=VALUE", str),
+        "a SASL extension to send with the token",
+        many=True,
+    ),
     Option(
         "mechanism",
         choice(*MECHANISMS, BEARER),

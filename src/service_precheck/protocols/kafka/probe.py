@@ -81,7 +81,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 def _without_login(client: Client, spec: Spec) -> Verdict:
     """Return the verdict on a broker that requires a login, for a target that has none."""
-    seen = f"{client.peer} answers and requires a login"
+    seen = f"{client.peer} answers and requires authentication"
     mechanisms = printable(", ".join(client.required_login), 200)
     if spec.topics or spec.brokers:
         hint = "log in with #user= and #password-file=, or with #token-file= or #token-url="
@@ -146,8 +146,8 @@ def _check_brokers(
     if len(nodes) < required:
         counted = f"the gate counts only {count(len(nodes), 'broker')}; {required} are required"
         hint = (
-            "give each its own address in advertised.listeners; behind a proxy, remove #brokers=, "
-            "and the gate no longer checks how many brokers answer"
+            "give each broker its own address in advertised.listeners; behind a proxy, remove "
+            "#brokers=, and the gate no longer checks how many brokers answer"
         )
         raise blocked(Cause.TOO_FEW, f"{first.peer} advertises both {shared}, so {counted}", hint)
     return answered
@@ -170,7 +170,7 @@ def _check_broker(
         raise NotReady(error.verdict.replace(seen=seen, hint=hint)) from error
     with nullcontext() if is_first else client:
         if not client.is_broker(first.cluster.cluster_id, broker.node):
-            hint = "give each broker its own address: brokers cannot share a proxy's or a Service's"
+            hint = "give each broker its own address, not that of a shared proxy or Service"
             raise blocked(Cause.NOT_READY, f"{advertised}, but another broker answers there", hint)
         if led:
             _check_leader(client, broker, led)

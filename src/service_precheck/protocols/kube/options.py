@@ -70,8 +70,8 @@ OPTIONS = (
     Option(
         "failed",
         choice("fail", "wait"),
-        "fail: a failed job, or a deployment past its progress deadline, ends the gate; wait: "
-        "keep waiting (default: fail for jobs, wait for deployments)",
+        "fail: a failed job, or a deployment past its progress deadline, makes the gate exit with "
+        "an error; wait: keep waiting (default: fail for jobs, wait for deployments)",
     ),
     PROXY,
     Option("kubeconfig", PATH, "the kubeconfig file to use instead of the files that kubectl uses"),

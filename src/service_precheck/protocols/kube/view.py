@@ -22,8 +22,8 @@ from .upgrades import with_age, with_serving_pods, with_serving_primary
 # Somebody may have deleted a missing job while it ran, or Kubernetes may have deleted it after its
 # time to live.
 _MISSING_JOB = (
-    "if the job was deleted, create it again; if it expired after its end, also remove "
-    "ttlSecondsAfterFinished from the job, or wait for what it creates, such as a schema: "
+    "if the job was deleted, create it again; if Kubernetes deleted it after it finished, also "
+    "remove ttlSecondsAfterFinished from the job, or wait for what it creates, such as a schema: "
     "mysql://USER@HOST/DATABASE#migration=ID"
 )
 # A verdict names at most this many objects, and only counts the others.
@@ -214,7 +214,7 @@ class View:
         needed = f", but {min_ready} {must}" if len(good) < min_ready else ""
         summary = "; ".join((f"{counted}{needed}", *reasons))
         if (own := self._own_pod()) and own in bad:
-            hint = f"{own} is the gate's own pod, so exclude it by its labels"
+            hint = f"{own} is the gate's own pod, so use a #selector= that excludes it"
             return Verdict(Cause.TOO_FEW, summary, hint)
         hint = next((verdict.hint for verdict in bad.values() if verdict.urgent), "")
         return Verdict(Cause.TOO_FEW, summary, hint, urgent=bool(hint))

@@ -49,7 +49,7 @@ _MAX_MESSAGES = 8
 _HINTS = {
     "client_ed25519": f"let the account log in with {NATIVE} as well: ALTER USER ... IDENTIFIED "
     "VIA ed25519 USING PASSWORD('...') OR mysql_native_password USING PASSWORD('...')",
-    "mysql_old_password": "set the account's password again: it is from before MySQL 4.1",
+    "mysql_old_password": "set the account's password again: its hash predates MySQL 4.1",
 }
 
 
@@ -154,7 +154,9 @@ class Login:
             what = f"requires the login method {self._name}, which is not supported"
             return self._give_up(what, hint)
         if not self._trusted:
-            hint = "use #tls=require: then only a server with a trusted certificate gets it"
+            hint = (
+                "use #tls=require: then only a server with a trusted certificate gets the password"
+            )
             return self._give_up(f"requires the password in clear text ({self._name})", hint)
         return self._password + b"\0"
 

@@ -134,7 +134,10 @@ def _check_without_login(target: Target, spec: Spec, server: Client) -> Verdict:
         if not errors.refuses_login(refusal):
             raise refusal
         if "ProxySQL Error" in refusal.message:
-            seen = f"{server.peer} is a proxy, and may refuse logins without a server: {refusal}"
+            seen = (
+                f"{server.peer} is a proxy, and may refuse logins even if its server is down: "
+                f"{refusal}"
+            )
             raise blocked(Cause.AUTH_REQUIRED, seen, BEHIND_PROXY)
     return ready(f"{server.peer} handles logins ({server.greeting.product}; {NO_LOGIN})")
 
@@ -217,7 +220,7 @@ def _check_query(server: Client, query: str, limit: float) -> None:
     # If the limit interrupts SLEEP() or GET_LOCK(), the server may return a value instead of an
     # error. The server's clock may run slightly faster than this one.
     if clock.monotonic() - started >= 0.99 * limit:
-        seen = f"{server.peer} did not finish the query within the time limit"
+        seen = f"{server.peer} did not finish the query within the timeout"
         raise blocked(Cause.NO_REPLY, seen)
     check_row(server.peer, row)
 

@@ -46,7 +46,9 @@ def _check_host(target: Target, host: str, port: int, attempt: Attempt) -> Verdi
             if has_login or error.verdict.cause != Cause.AUTH_REFUSED:
                 raise
             hint = f"add {security.LOGIN}, #token-file=PATH or #creds-file=PATH"
-            raise blocked(Cause.AUTH_REQUIRED, f"{client.peer} requires a login", hint) from error
+            raise blocked(
+                Cause.AUTH_REQUIRED, f"{client.peer} requires authentication", hint
+            ) from error
         proven = ["the login" if has_login else f"clients ({security.NO_LOGIN})"]
         if target.flag("jetstream") or target.texts("stream"):
             jetstream.check_leader(client)

@@ -128,11 +128,14 @@ def _check_without_login(spec: Spec, server: Client) -> Verdict:
         if not is_unknown and _explain(spec, error).verdict.cause not in UNKNOWN_USER:
             raise
         if error.from_pooler:
-            seen = f"{server.peer} is a pooler, and may refuse logins without a server: {error}"
+            seen = (
+                f"{server.peer} is a pooler, and may refuse logins even if its server is down: "
+                f"{error}"
+            )
             raise blocked(Cause.AUTH_REQUIRED, seen, security.BEHIND_PROXY) from error
         return ready(f"{server.peer} handles logins ({security.NO_LOGIN})")
     name = login.METHODS.get(method, f"method {method}")
-    return ready(f"{server.peer} requires a login by {name} ({security.NO_LOGIN})")
+    return ready(f"{server.peer} requires authentication by {name} ({security.NO_LOGIN})")
 
 
 def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verdict:

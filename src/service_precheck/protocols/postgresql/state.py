@@ -74,7 +74,10 @@ def _check_lag(max_lag: float, user: str, peer: str, text: str | None, receives:
     hint = ""
     if receives is None:
         user = printable(user)
-        receiver = f"; its primary may be idle, but {user} may not see whether the standby streams"
+        receiver = (
+            f"; its primary may be idle, but {user} is not allowed to see whether the standby "
+            "streams"
+        )
         hint = f"run GRANT pg_read_all_stats TO {identifier(user)} on the primary"
     if text is None:
         seen = f"{peer} has not replayed any transaction since it started{receiver}"

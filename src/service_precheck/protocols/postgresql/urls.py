@@ -222,7 +222,7 @@ def _read_demands(
     if demands != of_url:
         address.inherits_tls = of_url.tls is Tls.UNSPECIFIED
         names = ", ".join(filter(environment.get, libpq.VARIABLES.values()))
-        address.notes.append(f"where the target is silent, the gate follows {names}")
+        address.notes.append(f"for settings that the target omits, the gate follows {names}")
     if _has_socket(address):
         # PostgreSQL does not offer TLS on Unix sockets, and its drivers ignore the mode there.
         return replace(demands, tls=Tls.UNSPECIFIED)

@@ -29,7 +29,9 @@ from .options import OPTIONS, check, database, sentinel_login
 
 # The most redirections to follow for one key. A slot that moves between two nodes needs two.
 MAX_REDIRECTIONS = 3
-_SENTINEL_LOGIN = "set its own login with #sentinel-password-file=PATH, and perhaps #sentinel-user="
+_SENTINEL_LOGIN = (
+    "set the sentinel's credentials with #sentinel-password-file=PATH, and perhaps #sentinel-user="
+)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:

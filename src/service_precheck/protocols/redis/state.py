@@ -154,7 +154,7 @@ def _check_cluster_state(client: Client, info: Info, *, every_slot: bool) -> Non
     if served < SLOTS and (every_slot or state != "ok"):
         assigned = max(0, info.number("cluster_slots_assigned"))
         slots = f"{served} of {SLOTS} slots served, {assigned} assigned"
-        hint = f"only in the Job that forms the cluster, {port_only('that the cluster works')}"
+        hint = f"if this is the Job that forms the cluster, {port_only('that the cluster works')}"
         raise NotReady(Verdict(Cause.TOO_FEW, f"{seen} ({slots})", hint, urgent=not assigned))
     if state != "ok":
         raise blocked(Cause.NOT_READY, seen)

@@ -238,7 +238,7 @@ def _explain(error: ServerError, client: Client, spec: Spec) -> NotReady:
     if cause or status >= 500:
         return error.response.blocked(cause or Cause.NOT_READY, seen)
     if not code:
-        return blocked(Cause.PROTOCOL, f"{seen}, which is not a reply of an S3 store")
+        return blocked(Cause.PROTOCOL, f"{seen}, which is not a reply of an S3 server")
     return blocked(Cause.UNEXPECTED_STATUS, seen)
 
 

@@ -109,7 +109,7 @@ class Client:
             raise blocked(Cause.PROTOCOL, f"{self.peer} sent an invalid reply to a session request")
         opened = Session(number, password, read_only)
         if not opened.number and not known.number:
-            raise blocked(Cause.PROTOCOL, f"{self.peer} opened a session without a number")
+            raise blocked(Cause.PROTOCOL, f"{self.peer} opened a session without an ID")
         return opened
 
     def log_in(self, user: str, password: str) -> None:

@@ -128,13 +128,13 @@ def _judge(target: Target, session: SharedSession, password: str) -> Verdict:
         raise _explain(error, client.peer, printable(path), printable(user)) from error
     if not session.end():
         # With `enforce.auth.enabled`, the server refuses everything else. The session will expire.
-        proof = f", but anything else requires a login ({security.NO_LOGIN})"
+        proof = f", but anything else requires authentication ({security.NO_LOGIN})"
     elif path and user:
         proof = f", and {printable(user)} may read {printable(path)}"
     elif path:
         proof = f", and {printable(path)} exists"
     else:
-        proof = "; the login was not checked, because the target has no path" if user else ""
+        proof = "; the credentials were not checked, because the target has no path" if user else ""
     servers, count = ", ".join(map(str, session.servers)), len(session.servers)
     if count == 1:
         return ready(f"{servers} opened a session{proof}")
@@ -151,7 +151,7 @@ def _explain(error: ServerError, peer: str, path: str, user: str) -> NotReady:
         case ErrorCode.AuthFailed:
             return blocked(Cause.AUTH_REFUSED, f"{peer} refused the login: {error}")
         case ErrorCode.NoAuth | ErrorCode.SessionClosedRequireSaslAuth if not user:
-            seen = f"{peer} requires a login to check {path}: {error}"
+            seen = f"{peer} requires authentication to check {path}: {error}"
             return blocked(Cause.AUTH_REQUIRED, seen, "add #user=NAME and #password-file=PATH")
         case ErrorCode.NoAuth:
             seen = f"{peer} does not allow {user} to read {path}: {error}"
@@ -161,7 +161,7 @@ def _explain(error: ServerError, peer: str, path: str, user: str) -> NotReady:
             seen = f"{peer} requires a login method other than digest: {error}"
             hint = (
                 "the gate does not support SASL; if you remove the user and the path, "
-                "it checks the server, but no longer the login or the znode"
+                "it checks the server, but no longer the credentials or the znode"
             )
             return blocked(Cause.UNSUPPORTED, seen, hint)
     request = f"the request for {path}" if path else "the login"

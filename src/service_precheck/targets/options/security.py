@@ -118,7 +118,7 @@ ON_AUTH_REFUSED = Option(
     "wait",
 )
 # Ready verdicts contain this text if the target has no login.
-NO_LOGIN = "no login given"
+NO_LOGIN = "no credentials given"
 # The hint if a proxy has refused the gate, and the target has no login.
 BEHIND_PROXY = (
     "add a user and a database to check the server behind it; "

@@ -58,11 +58,14 @@ def test_the_version_is_listed(rabbit: RabbitMQ) -> None:
 def test_without_login(rabbit: RabbitMQ, ask: Ask) -> None:
     """If a target has no login, it is ready when the broker replies.
 
-    The verdict adds "no login given".
+    The verdict adds "no credentials given".
     """
     verdict = ask(target(rabbit, login=""))
     assert verdict.ready
-    answers = f"{rabbit.place} ({rabbit.version}) answers and requires a login (no login given)"
+    answers = (
+        f"{rabbit.place} ({rabbit.version}) answers and requires authentication "
+        "(no credentials given)"
+    )
     assert verdict.seen == answers
 
 

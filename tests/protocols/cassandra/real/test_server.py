@@ -93,7 +93,7 @@ def test_refused_login(
 def test_without_a_login(node: Cassandra, ask: Ask, driver: Driver) -> None:
     """A target without a login is ready if the node replies, unless it has a keyspace."""
     verdict = ask(f"cassandra://{node.place}")
-    assert verdict.seen == f"{node.place} requires a login (no login given)"
+    assert verdict.seen == f"{node.place} requires authentication (no credentials given)"
     check_blocked(ask(f"cassandra://{node.place}/shop"), "auth-required", "#user=")
     assert not driver.works(node.place)
 

@@ -222,7 +222,7 @@ def test_login(
 @pytest.mark.parametrize(
     ("login", "seen"),
     [
-        ("", "has a majority for reads, requires a login (no login given)"),
+        ("", "has a majority for reads, requires authentication (no credentials given)"),
         ("precheck:precheck-secret@", "has a majority for reads"),
         ("root:root-secret@", "serves linearizable reads"),
     ],

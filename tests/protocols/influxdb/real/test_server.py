@@ -63,7 +63,7 @@ def test_logins(ask: Ask, enter: Enter) -> None:
     assert ask(f"influxdb://{guarded.address}/shop").cause == "auth-required"
     verdict = ask(f"influxdb://app:secret@{guarded.address}")
     assert verdict.ready, verdict
-    assert verdict.seen.endswith(", and the login can send queries")
+    assert verdict.seen.endswith(", and the user can send queries")
 
 
 def test_starts_under_the_gate(enter: Enter, gate: Callable[..., Gate]) -> None:

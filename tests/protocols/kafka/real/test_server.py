@@ -290,8 +290,8 @@ def test_without_a_login(cluster: Kafka, ask: Ask, driver: Driver) -> None:
     verdict = ask(f"kafka://{place}")
     assert verdict.ready
     mechanisms = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512"
-    requires = f"{place} answers and requires a login ({mechanisms}"
-    assert verdict.seen == f"{requires}; no login given)"
+    requires = f"{place} answers and requires authentication ({mechanisms}"
+    assert verdict.seen == f"{requires}; no credentials given)"
     for option in ("#topic=orders", "#brokers=1"):
         check_blocked(ask(f"kafka://{place}{option}"), "auth-required", requires, "#user=")
     assert not driver.works(place, "other", 1)
@@ -369,7 +369,7 @@ def test_plain_over_tls(cluster: Kafka, authority: Authority, ask: Ask) -> None:
     place = cluster.where("GUARDED").replace("127.0.0.1", "localhost")
     assert ask(f"kafka://app:{PASSWORD}@{place}#ca={authority.file}#topic=orders").ready
     assert (
-        "requires a login (PLAIN; no login given)"
+        "requires authentication (PLAIN; no credentials given)"
         in ask(f"kafka://{place}#ca={authority.file}").seen
     )
 

@@ -52,7 +52,7 @@ def test_ready(plain: MongoDB, ask: Ask) -> None:
     assert verdict.ready
     assert (
         verdict.seen
-        == f"{plain.place} is a standalone server and answers commands (no login given)"
+        == f"{plain.place} is a standalone server and answers commands (no credentials given)"
     )
     assert writes(plain.client())
     check_version("mongodb", f"MongoDB {plain.run('buildInfo')['version']}")
@@ -156,7 +156,7 @@ def test_without_login(guarded: MongoDB, ask: Ask) -> None:
     """
     verdict = ask(f"mongodb://{guarded.place}")
     assert verdict.ready
-    assert verdict.seen.endswith("(no login given)")
+    assert verdict.seen.endswith("(no credentials given)")
 
 
 def test_refused_login_is_final(guarded: MongoDB, gate: Callable[..., Gate]) -> None:

@@ -109,7 +109,7 @@ def test_no_login(ask: Ask, db: MariaDB) -> None:
     """If a target has no user, it is ready when the server can handle logins."""
     verdict = ask(f"mysql://{db.place}")
     assert verdict.ready
-    assert verdict.seen == f"{db.place} handles logins ({db.version}; no login given)"
+    assert verdict.seen == f"{db.place} handles logins ({db.version}; no credentials given)"
 
 
 @pytest.mark.smoke

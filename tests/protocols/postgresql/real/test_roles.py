@@ -147,7 +147,7 @@ def test_lag_without_the_grant(pair: Pair, ask: Ask) -> None:
     standby.wait_until(lambda: ask(target(standby, "#max-lag=1ms")).ready)
     verdict = ask(near)
     assert verdict.cause == "replica-lag"
-    assert verdict.seen.endswith("writer may not see whether the standby streams")
+    assert verdict.seen.endswith("writer is not allowed to see whether the standby streams")
     assert verdict.hint == "run GRANT pg_read_all_stats TO writer on the primary"
     primary.sql("GRANT pg_read_all_stats TO writer")
     standby.wait_until(lambda: ask(near).ready)

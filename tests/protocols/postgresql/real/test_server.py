@@ -89,7 +89,9 @@ def test_without_a_user(server: PostgreSQL, ask: Ask) -> None:
     since = len(server.log)
     verdict = ask(f"postgresql://{server.address}")
     assert verdict.ready
-    assert verdict.seen == f"{server.address} requires a login by SASL (no login given)"
+    assert (
+        verdict.seen == f"{server.address} requires authentication by SASL (no credentials given)"
+    )
     assert server.logged(since) == ""
     # For comparison: pg_isready leaves a line in the server's log each time.
     ready = [program("pg_isready"), "-h", "127.0.0.1", "-p", str(server.port), "-U", "trusty"]
@@ -103,7 +105,7 @@ def test_without_a_user_where_nobody_needs_a_password(ask: Ask) -> None:
     with PostgreSQL(hba=("local all all trust", "host all all 127.0.0.1/32 trust")) as trusting:
         verdict = ask(f"postgresql://{trusting.address}")
         assert verdict.ready
-        assert verdict.seen == f"{trusting.address} handles logins (no login given)"
+        assert verdict.seen == f"{trusting.address} handles logins (no credentials given)"
         trusting.sql('CREATE ROLE "service-precheck" LOGIN')
         assert "accepts logins without a password" in ask(f"postgresql://{trusting.address}").seen
 

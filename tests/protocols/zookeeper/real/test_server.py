@@ -502,13 +502,13 @@ def test_enforced_logins(ask: Ask) -> None:
     with ZooKeeper(system=enforced | {"zookeeper.enforce.auth.schemes": "digest"}) as server:
         assert ask(f"zookeeper://{server.place}").seen == (
             f"{server.place} (standalone) opened a session, "
-            "but anything else requires a login (no login given)"
+            "but anything else requires authentication (no credentials given)"
         )
         assert ask(f"zookeeper://{server.place}/zookeeper").cause == "auth-required"
         assert ask(f"zookeeper://me:secret@{server.place}/zookeeper").ready
         assert ask(f"zookeeper://me:secret@{server.place}").seen == (
-            f"{server.place} (standalone) opened a session; "
-            "the login was not checked, because the target has no path"
+            f"{server.place} (standalone) opened a session; the credentials were not checked, "
+            "because the target has no path"
         )
         with pytest.raises(KazooException):
             with driver(server.place) as client:
