@@ -57,15 +57,16 @@ def _plain(markdown: str) -> str:
 # `precheck causes` lists the first sentence of each meaning.
 ADVICE = {
     Cause.NAME_NOT_FOUND: Advice(
-        "The DNS server reports that this name does not exist (NXDOMAIN). This makes `not(...)` "
-        "ready, although the server may only be not ready.",
+        "The DNS server reports that this name does not exist (NXDOMAIN). A `not(...)` group "
+        "counts this as gone, even if the server is still running but not ready.",
         "Check the name. `precheck explain NAME` lists all names that the gate tries.",
         pod="Check that the Service exists: `kubectl get service -n NAMESPACE`. For another "
         "namespace, write `mysql.shop.svc`. A pod's name (`mysql-0.mysql.shop.svc`) needs a "
         "StatefulSet whose `serviceName` names the Service, and a ready pod or "
         "`publishNotReadyAddresses`.",
-        container="A container has a name only while it runs: see `docker ps --all`. It must share "
-        "a network with the gate, and Docker's default network `bridge` has no names.",
+        container="A container's name resolves only while the container runs: see `docker ps "
+        "--all`. The container must share a network with the gate. Names do not resolve in "
+        "Docker's default network, `bridge`.",
         machine="A private name may need a VPN. The names of containers do not resolve here: write "
         "`localhost` and the published port.",
     ),
@@ -73,8 +74,9 @@ ADVICE = {
         "The name exists, but it has no address, or no record of the requested type.",
         "For an alias (CNAME), check the name that it points to. Otherwise, check the records of "
         "the name.",
-        pod="For a headless Service, no pod is ready, or its selector matches none. Run `kubectl "
-        "get endpointslices -n NAMESPACE`, then look at the pods' events and logs.",
+        pod="A headless Service has no address if none of its pods is ready, or if its selector "
+        "matches no pods. Run `kubectl get endpointslices -n NAMESPACE`, then look at the pods' "
+        "events and logs.",
     ),
     Cause.RESOLVER_FAILURE: Advice(
         "The DNS server could not look up the name (SERVFAIL, REFUSED or a similar error).",
@@ -82,43 +84,45 @@ ADVICE = {
         "check the servers to which it forwards queries. If only one name fails, its zone may be "
         "broken.",
         container="Check that the other container runs, and shares a network with the gate: "
-        "`docker network inspect NETWORK`. Docker forwards all other names, so then check the "
-        "host's DNS servers.",
-        machine="Check the name, and the DNS servers that `precheck explain NAME` shows. Some fail "
-        "for every unknown name without a dot. The names of containers do not resolve here: write "
-        "`localhost` and the published port.",
+        "`docker network inspect NETWORK`. If the name is not that of a container, check the "
+        "host's DNS servers, to which Docker forwards it.",
+        machine="Check the name, and the DNS servers that `precheck explain NAME` shows. Some DNS "
+        "servers fail for every unknown name without a dot. The names of containers do not resolve "
+        "here: write `localhost` and the published port.",
     ),
     Cause.RESOLVER_TIMEOUT: Advice(
         "No DNS server replied in time.",
         "`precheck explain NAME` shows the DNS servers.",
         pod="Check that CoreDNS runs, that no NetworkPolicy blocks port 53 (UDP and TCP), and that "
         "the node's network is up.",
-        container="Docker forwards a name to the host's DNS servers unless a running container in "
-        "the same network has it. Check the container first: `docker ps --all`.",
+        container="Docker forwards a name to the host's DNS servers unless it belongs to a running "
+        "container in the same network. Check the container first: `docker ps --all`.",
         machine="Check the network and the VPN, and that no firewall blocks port 53 (UDP and TCP).",
     ),
     Cause.WILDCARD: Advice(
-        "Only a wildcard matches the name. Any other name would get an address, too, "
-        "so this does not prove that the dependency exists.",
-        "If the server exists, write its full name with a dot at its end, which turns off the "
+        "The name resolves only through a wildcard DNS record. Any other name would get an "
+        "address, too, so this does not prove that the dependency exists.",
+        "If the server exists, write its full name with a final dot, which turns off the "
         "search domains.",
         pod="Otherwise, check that the Service exists.",
     ),
     Cause.AMBIGUOUS_NAME: Advice(
-        "The cluster does not know this name, but somebody outside has it, perhaps a stranger.",
+        "The name does not exist in the cluster, but resolves outside it, perhaps to somebody "
+        "else's server.",
         "If you mean a Service, check that it exists, and write its name with `.svc`: "
-        "`mysql.dev.svc`. If you mean the server outside, write a final dot: `example.com.`. Until "
-        "then, the gate sends no login to its public address. The gate does trust the node's "
-        "search domains: if they complete `db` to `db.corp.example`, this server gets the login.",
+        "`mysql.dev.svc`. If you mean the server outside, add a final dot: `example.com.`. "
+        "Until then, the gate sends no credentials to the public address. The gate does trust the "
+        "node's search domains: if they complete `db` to `db.corp.example`, that server gets the "
+        "credentials.",
     ),
     Cause.REFUSED: Advice(
-        "The host is up, but nothing listens on the port. This makes `not(...)` ready, although "
-        "the server may only be not ready.",
+        "The host is up, but nothing listens on the port. A `not(...)` group counts this as gone, "
+        "even if the server is still running but not ready.",
         "Usually the service is still starting: look at its log. Otherwise, check the port, and "
         "that the server does not listen only on 127.0.0.1.",
         pod="A Service refuses connections if it has no ready pods, or a wrong `targetPort`.",
-        container="`localhost` is the gate's own container. For another one, write its name and "
-        "its inner port, not the published one.",
+        container="`localhost` is the gate's own container. For another container, write its name "
+        "and its container port, not the published port.",
         machine="A server in a container needs a published port: see `docker ps`.",
     ),
     Cause.MESH: Advice(
@@ -141,7 +145,7 @@ ADVICE = {
         "Nothing replied to the attempt to connect.",
         "Usually a firewall or a security group drops the packets, or the machine is gone. For a "
         "slow network, allow more time: `#attempt-timeout=10s`.",
-        pod="A NetworkPolicy drops packets, too. Try another pod.",
+        pod="A NetworkPolicy can drop packets, too. To find out, try to connect from another pod.",
         container="Docker drops packets between its networks, so both containers must share one.",
     ),
     Cause.CLOSED_EARLY: Advice(
@@ -193,22 +197,23 @@ ADVICE = {
         "servers switch to TLS later (STARTTLS), or only after they have loaded their certificate.",
     ),
     Cause.UNEXPECTED_STATUS: Advice(
-        "The page returned an unexpected HTTP status. By default, the gate expects 200 to 299.",
+        "The endpoint returned an unexpected HTTP status. By default, the gate expects 200 to 299.",
         "For 500, look at the service's log. For 502 and 504, check the service behind the proxy. "
-        "If the service returns this status only when it works, expect it, as in `#status=302`.",
+        "If the service returns this status only when it works, tell the gate to expect it, as in "
+        "`#status=302`.",
     ),
     Cause.UNEXPECTED_BODY: Advice(
         "The reply does not contain the expected text or value.",
         "Compare the reply with the target's options, such as `#contains=`, `#json=` or "
         "`#expect=`, including upper and lower case and spaces. The gate "
-        "searches only the first 64 KiB of a page, 1 MiB of a file, and "
+        "searches only the first 64 KiB of an HTTP response, 1 MiB of a file, and "
         "4 KiB of a TCP reply. With `#json=`, a file must not be longer than 64 KiB.",
     ),
     Cause.REDIRECT: Advice(
         "The server sends a redirect that the gate does not follow. It leads to another host, port "
         "or scheme, or the redirects form a loop, or there are more than ten.",
         "If the redirect leads to the service that you need, use its address in the target. If it "
-        "leads to a login page, use a health page that needs no login.",
+        "leads to a login page, use a health endpoint that needs no authentication.",
     ),
     Cause.STARTING: Advice(
         "The service reports that it is still starting.",
@@ -247,21 +252,21 @@ ADVICE = {
         "Free the resource that the message names. Until then, many services block all writes.",
     ),
     Cause.AUTH_REQUIRED: Advice(
-        "The service requires a login.",
-        "Add a login: `#user=app#password-file=/run/secrets/db`, or `#token-file=` for a token. "
-        "`HOST:PORT` needs no login, but checks only that the port is open, not that the service "
-        "works.",
+        "The service requires authentication.",
+        "Add credentials: `#user=app#password-file=/run/secrets/db`, or `#token-file=` for a "
+        "token. `HOST:PORT` needs no credentials, but checks only that the port is open, not that "
+        "the service works.",
     ),
     Cause.AUTH_REFUSED: Advice(
-        "The service runs, but refuses the login.",
+        "The service runs, but refuses the credentials.",
         "Compare the user and the password with those of the service. The user may not exist yet, "
-        "or the password may end with a line break. Many logins can lock an account, so the pauses "
-        "grow from 1 s to 30 s, until the password file changes. With `#aws-iam`, check the role's "
-        "trust policy and its permission `rds-db:connect`, and that the database and its user "
-        "allow IAM logins.",
+        "or the password may end with a line break. Repeated failed logins can lock an account, so "
+        "the delay between attempts grows from 1 s to 30 s. If the password file changes, the gate "
+        "retries early. With `#aws-iam`, check the role's trust policy and its permission "
+        "`rds-db:connect`, and that the database and its user allow IAM logins.",
         pod="After a Secret has changed, restart the pods that read it as a variable.",
         container="Most database images set the password only at their first start, so an old "
-        "volume keeps the old one.",
+        "volume keeps the old password.",
     ),
     Cause.NO_SUCH_DATABASE: Advice(
         "The service accepts the login, but the database does not exist.",
@@ -269,7 +274,7 @@ ADVICE = {
         "If it existed before, find out who has dropped it.",
     ),
     Cause.MISSING_OBJECT: Advice(
-        "An object in the target does not exist, such as a file, a page, a record, "
+        "An object in the target does not exist, such as a file, a URL, a record, "
         "a topic or a table. In HTTP, these are the statuses 404 and 410.",
         "Check its name or path, and whether the job that creates it has run.",
         pod="For a file, also mount its volume into the gate's container.",
@@ -278,16 +283,18 @@ ADVICE = {
     Cause.MIGRATION_PENDING: Advice(
         "A migration that the application needs has not succeeded yet. It may be running. It may "
         "also have failed, because many tools do not record a failure.",
-        "Read the log of the job that migrates. Waiting is right only if something else migrates, "
-        "without waiting for this application. If the application migrates when it starts, remove "
-        "`#migration=` and `#migration-dir=`.",
-        pod="With `helm --wait`, a `post-install` or `post-upgrade` hook waits for the pod, so use "
-        "an ordinary Job.",
+        "Read the log of the migration job. The gate runs no migrations, so a separate process "
+        "must run them, and that process must not wait for this application. If the application "
+        "migrates when it starts, remove `#migration=` and `#migration-dir=`.",
+        pod="With `helm --wait`, a `post-install` or `post-upgrade` hook starts only after the pod "
+        "is ready, so the hook and the gate wait for each other. Run the migrations in an ordinary "
+        "Job.",
     ),
     Cause.MIGRATION_FAILED: Advice(
         "The migration tool has recorded a failure, and a needed migration is missing.",
-        "Read the log of the job that migrates, repair the migration, and run it again. The gate "
-        "keeps waiting, and then opens. Or roll back: the old version's gate ignores this failure.",
+        "Read the log of the migration job, repair the migration, and run it again. The gate keeps "
+        "waiting until the migration has succeeded. You can also roll back the application: the "
+        "gate of the old version does not need this migration.",
     ),
     Cause.NOT_READY: Advice(
         "The service reports that it is not ready. Examples are HTTP status 503, "
@@ -298,19 +305,21 @@ ADVICE = {
     Cause.FAILED: Advice(
         "The dependency or the check has failed. Examples are a failed job, a stalled rollout with "
         "`#failed=fail`, an invalid `#query=`, and an application's own check.",
-        "Look at the log of the job or rollout, and run it again. A query must be correct, and "
-        "only read. The gate stops, because waiting rarely helps. It keeps waiting with "
-        "`--keep-waiting`, or for a custom resource that may recover. The monitor always keeps "
-        "checking.",
+        "Look at the log of the job or rollout, and run it again. For `#query=`, check that the "
+        "query is valid and does not write. The gate stops, because waiting rarely helps. It keeps "
+        "waiting with `--keep-waiting`, or for a custom resource that may recover. The monitor "
+        "always keeps checking.",
     ),
     Cause.FORBIDDEN: Advice(
         "The service does not allow this request. In HTTP, this is status 403.",
         "Grant the permission that the message names. Otherwise, check the access rules of the "
-        "service and its proxy, such as an IP allow-list. If the page needs a login, add one.",
+        "service and its proxy, such as an IP allow-list. If the endpoint needs credentials, add "
+        "them.",
     ),
     Cause.TOO_FEW: Advice(
         "There are fewer addresses, objects or ready members than the target requires.",
-        "Look at the missing ones. For a group, the message shows why each member is not ready.",
+        "Find out which of them are missing or not ready, and read their logs. For a group, the "
+        "message shows why each member is not ready.",
         pod="For a headless Service, each ready pod counts as one address.",
     ),
     Cause.LOST: Advice(
@@ -319,7 +328,7 @@ ADVICE = {
         "`#successes=3` requires three successful attempts in a row.",
     ),
     Cause.UNSUPPORTED: Advice(
-        "The gate does not support the service's login method or protocol version.",
+        "The gate does not support the service's authentication method or protocol version.",
         "The message shows what the service requires, and what you can use instead. "
         "You can also run the service's own client with `exec://`.",
     ),
@@ -327,7 +336,7 @@ ADVICE = {
         "The problem is in the gate's own container or on its machine.",
         "Check that the files in the target exist, and that the gate's user has access to them. "
         "Check the target's environment variables. Also check the limits on memory, processes and "
-        "open files. With too few threads, the targets take turns, and have this cause while they "
-        "wait.",
+        "open files. If the gate cannot start enough threads, it checks the targets in turn, and "
+        "reports this cause for those that are waiting for a thread.",
     ),
 }
