@@ -45,7 +45,7 @@ RUNTIMES = {
 # The options that only one page explains, by their topics.
 SHARED = {
     "migrations": MIGRATION_OPTIONS,
-    "logins": (
+    "credentials": (
         *security.LOGIN_OPTIONS,
         *(security.TOKEN_FILE, AWS_IAM, AWS_REGION, security.ON_AUTH_REFUSED),
     ),
@@ -149,8 +149,8 @@ def options(rows: list[Scheme]) -> str:
         if option not in shared
     ]
     links = []
-    if logins := [option.name for option in fullest.options if option in SHARED["logins"]]:
-        links.append(f"[logins](index.md#logins) ({listed(logins, '#{}')})")
+    if logins := [option.name for option in fullest.options if option in SHARED["credentials"]]:
+        links.append(f"[credentials](index.md#credentials) ({listed(logins, '#{}')})")
     if any(option in MIGRATION_OPTIONS for option in fullest.options):
         names = listed([option.name for option in MIGRATION_OPTIONS], "#{}")
         links.append(f"[migrations](../reference/migrations.md) ({names})")
@@ -176,14 +176,14 @@ def details(rows: list[Scheme]) -> str:
     if plain.cost and plain.name in schemes.BUILT_IN:
         tested = ", ".join(facts_of(plain.name).tested) or "no real server"
     facts = {
-        "Also written": listed(
+        "Aliases": listed(
             (alias for alias, name in schemes.ALIASES.items() if name in names), "{}://"
         ),
         "Default port": port,
         "Attempt timeout": write_duration(plain.attempt_timeout),
-        "Logins": ", ".join(dict.fromkeys(login for row in rows for login in row.logins)),
+        "Authentication": ", ".join(dict.fromkeys(login for row in rows for login in row.logins)),
         "Cost per attempt": plain.cost,
-        "Own causes": ", ".join(
+        "Causes specific to this scheme": ", ".join(
             f"[`{cause}`](../reference/causes.md#{cause})" for cause in sorted(plain.causes)
         ),
         "Tested with": tested,
