@@ -190,7 +190,7 @@ def test_s3_needs_verified_tls(cloud: Cloud, ask: Ask) -> None:
 
 
 def test_hung_calls_do_not_pile_up(cloud: Cloud, ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Attempts end while botocore hangs. They share one process, which has a time limit."""
+    """Attempts end while botocore hangs. They share one process, which has a timeout."""
     monkeypatch.setattr(cache, "RUN_TIMEOUT_SECONDS", 1.0)
     cloud.sts.on("*", [HOLD])
     while "botocore hangs" not in ask(cloud.target, 0.05).seen:

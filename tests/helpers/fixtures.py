@@ -1,4 +1,4 @@
-"""Pytest fixtures for the test bed. `tests/conftest.py` loads them for every test.
+"""Pytest fixtures for the test helpers. `tests/conftest.py` loads them for every test.
 
 | fixture     | returns                                                                        |
 |-------------|--------------------------------------------------------------------------------|

@@ -59,7 +59,7 @@ def over_unix(path: Path, target: str) -> tuple[int, bytes]:
 
 
 def test_nginx_locations(enter: Enter) -> None:
-    """nginx can return any status, a redirect, a page that appears later, and a page that needs a
+    """nginx can return any status, a redirect, a file that appears later, and a URL that needs a
     password."""
     nginx = enter(
         Nginx(
@@ -102,7 +102,7 @@ def test_nginx_as_a_proxy(enter: Enter) -> None:
 def test_nginx_with_tls_and_in_a_netns(
     enter: Enter, netns: NetworkNamespace, authority: Authority
 ) -> None:
-    """nginx returns the same pages with and without TLS. It can also run in a namespace."""
+    """nginx returns the same responses with and without TLS. It can also run in a namespace."""
     locations = "location / { return 200 fine; }"
     context = ssl.create_default_context(cafile=authority.file)
     nginx = enter(Nginx(locations, certificate=authority.issue()))

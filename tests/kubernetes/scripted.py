@@ -225,5 +225,5 @@ class FakePlugin:
 
 
 def prints(**status: str) -> str:
-    """Return the shell script of a plugin that prints a login with these fields."""
+    """Return the shell script of a plugin that prints credentials with these fields."""
     return f"printf %s '{json.dumps({'kind': 'ExecCredential', 'status': status})}'"

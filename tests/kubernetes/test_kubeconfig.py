@@ -402,9 +402,9 @@ def test_unsupported_settings_are_refused(tmp_path: Path, ask: Ask) -> None:
     ],
 )
 def test_login_in_server_address_is_hidden(tmp_path: Path, ask: Ask, server: str) -> None:
-    """If the server's address contains a login, the client refuses the address.
+    """If the server's address contains credentials, the client refuses the address.
 
-    No verdict contains the login.
+    No verdict contains the credentials.
     """
     config = kubeconfig(tmp_path, server)
     verdict = ask(f"kube://cm/a#kubeconfig={config}")

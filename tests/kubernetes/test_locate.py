@@ -96,7 +96,7 @@ def test_missing_files_in_kubeconfig_variable_are_ignored(
 
 
 def test_error_without_any_login(tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
-    """If there is no login, the hint in a pod is about the service account.
+    """If there are no credentials, the hint in a pod is about the service account.
 
     Elsewhere the verdict says that there is no kubeconfig file.
     """

@@ -1,4 +1,4 @@
-"""Credential plugins, which print a login for the API server.
+"""Credential plugins, which print credentials for the API server.
 
 All targets share one run, and no process remains.
 """
@@ -195,7 +195,7 @@ def test_all_targets_share_one_run(api: ApiServer, tmp_path: Path) -> None:
 def test_slow_plugin_continues_between_attempts(api: ApiServer, tmp_path: Path) -> None:
     """If an attempt ends before the plugin does, the verdict says so.
 
-    The plugin continues, and a later attempt uses its login.
+    The plugin continues, and a later attempt uses its credentials.
     """
     program = FakePlugin(
         tmp_path, f"while ! test -e {tmp_path}/now; do sleep 0.02; done\n{prints(token='tok')}"

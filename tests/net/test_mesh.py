@@ -99,7 +99,7 @@ def test_a_server_that_speaks_first_behind_a_proxy(mesh: Mesh, delay: float) -> 
 def test_a_host_that_never_answers_behind_a_proxy(mesh: Mesh) -> None:
     """With `settle`, the gate waits until the proxy gives up.
 
-    The time may be longer than the time limit of an attempt.
+    The time may be longer than the timeout of an attempt.
     """
     assert ask(mesh, f"{SILENT}:80")[0].ready
     assert ask(mesh, f"{SILENT}:80#settle=6s")[0].cause == "closed-early"

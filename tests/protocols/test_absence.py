@@ -80,13 +80,13 @@ def test_endpoint_with_an_error_is_not_gone(web: ScriptedHTTP, status: int) -> N
 
 @pytest.mark.parametrize("status", [404, 410])
 def test_missing_endpoint_is_gone(web: ScriptedHTTP, status: int) -> None:
-    """The statuses 404 and 410 mean that there is no such page."""
+    """The statuses 404 and 410 mean that there is no such endpoint."""
     web.on("/", respond(status))
     assert is_gone(f"{web.url}/")
 
 
 def test_value_that_cannot_be_compared_is_not_gone(web: ScriptedHTTP, tmp_path: Path) -> None:
-    """Only a value that refutes the rule is a proof, in a page and in a file."""
+    """Only a value that refutes the rule is a proof, in a response and in a file."""
     body = b'{"lock": {"by": "x"}, "jobs": [1], "d": "99.5", "c": "-3", "no": null, "n": NaN}'
     web.on("/", respond(200, body))
     (tmp_path / "state").write_bytes(body)
@@ -101,9 +101,9 @@ def test_value_that_cannot_be_compared_is_not_gone(web: ScriptedHTTP, tmp_path: 
 
 
 def test_missing_text_is_gone(web: ScriptedHTTP) -> None:
-    """If a target requires a text or a value, a page without it proves that it is gone.
+    """If a target requires a text or a value, a response without it proves that it is gone.
 
-    A page that the gate cannot read proves nothing.
+    A response that the gate cannot read proves nothing.
     """
     web.on("/", respond(200, b'{"role": "replica"}'))
     web.on("/error", respond(200, b"<h1>Please wait</h1>"))
@@ -117,7 +117,8 @@ def test_missing_text_is_gone(web: ScriptedHTTP) -> None:
 
 
 def test_encoded_body_is_not_gone(web: ScriptedHTTP) -> None:
-    """The gate cannot find a text in a page that is in UTF-16, or compressed for the transfer."""
+    """The gate cannot find a text in a response that is in UTF-16, or compressed for the
+    transfer."""
     web.on("/wide", respond(200, "running".encode("utf-16")))
     web.on("/zip", respond(200, b"\x1f\x8b", ("Transfer-Encoding", "gzip")))
     web.on("/chunks", respond(200, b"4\r\ndone\r\n0\r\n\r\n", ("Transfer-Encoding", "chunked")))
@@ -127,7 +128,7 @@ def test_encoded_body_is_not_gone(web: ScriptedHTTP) -> None:
 
 
 def test_last_response_of_a_redirect_counts(web: ScriptedHTTP) -> None:
-    """A redirect to a missing page proves that the page is gone, unless the target allows no
+    """A redirect to a missing URL proves that the endpoint is gone, unless the target allows no
     redirects."""
     web.on("/old", redirect("/new"))
     web.on("/new", respond(404))
@@ -142,7 +143,7 @@ def test_redirect_to_a_closed_port_is_not_gone(web: ScriptedHTTP) -> None:
 
 
 def test_proxy_that_is_down_proves_nothing(enter: Enter, web: ScriptedHTTP) -> None:
-    """If the proxy in `proxy` refuses connections, nobody knows whether the page exists.
+    """If the proxy in `proxy` refuses connections, nobody knows whether the endpoint exists.
 
     If the proxy cannot reach the server, the proxy may be the problem.
     """

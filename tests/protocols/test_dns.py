@@ -256,7 +256,7 @@ def test_the_verdict_contains_the_real_name_of_an_alias(names: ScriptedDNS) -> N
 
 @pytest.mark.slow
 def test_a_silent_dns_server_is_reported(names: ScriptedDNS) -> None:
-    """If a DNS server does not reply, the attempt ends at its time limit, and the verdict names the
+    """If a DNS server does not reply, the attempt ends at its timeout, and the verdict names the
     server."""
     names.script("*", Reply(silent=True))
     verdict = probe("db.shop", names, timeout=0.4)

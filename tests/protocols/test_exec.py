@@ -487,7 +487,7 @@ def test_invalid_options_are_errors(text: str, error: str) -> None:
 def test_a_supervisor_that_hangs_is_killed(
     ask: Ask, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The time limit also applies to the start of the supervisor, whose interpreter may hang."""
+    """The timeout also applies to the start of the supervisor, whose interpreter may hang."""
     monkeypatch.setattr(signals, "owns_children", False)
     script = tmp_path / "supervisor.py"
     script.write_text("import time; time.sleep(60)")

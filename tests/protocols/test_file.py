@@ -259,7 +259,7 @@ def test_invalid_options_are_errors(text: str, error: str) -> None:
 
 
 def test_a_text_after_the_limit_is_not_gone(tmp_path: Path, ask: Ask) -> None:
-    """If the probe has not read all of a file or a page, it does not know that a text is
+    """If the probe has not read all of a file or a response, it does not know that a text is
     missing."""
     content = b"x" * MAX_SEARCH_BYTES + b"running"
     (tmp_path / "long").write_bytes(content)

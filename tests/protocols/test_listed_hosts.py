@@ -64,8 +64,8 @@ def test_the_log_names_a_host_before_it_gets_the_login(
 def test_a_final_dot_applies_to_listed_hosts(names: ScriptedDNS, enter: Enter) -> None:
     """Nobody can add a final dot to a name that a server lists.
 
-    So the dot of the target's own host applies to the names in its domain, too. A stranger's server
-    in another domain gets no login.
+    So the dot of the target's own host applies to the names in its domain, too. Somebody else's
+    server in another domain gets no credentials.
     """
     names.add("redis.example.com", "A", "127.0.0.1")
     names.add("redis-0.redis.dev", "A", "203.0.113.66")

@@ -142,7 +142,7 @@ def test_error_response_is_not_ready(reply: bytes, web: ScriptedHTTP, ask: Ask) 
 
 @pytest.mark.parametrize("option", ["#contains=maintenance", "#json=state:maintenance"])
 def test_other_content_proves_no_absence(option: str, web: ScriptedHTTP) -> None:
-    """A page with the status 200 counts in `not(...)` only if the proxy has forwarded it."""
+    """A response with the status 200 counts in `not(...)` only if the proxy has forwarded it."""
     target, body = f"http://x.example{option}#proxy={web.url}", b'{"state": "other"}'
     web.on("*", respond(200, body))
     assert not is_gone(target)

@@ -145,7 +145,7 @@ def test_the_hint_does_not_repeat_a_short_settle(ask: Ask) -> None:
 
 @pytest.mark.slow
 def test_settle_sets_how_long_a_connection_must_stay_open(ask: Ask) -> None:
-    """`settle` replaces the usual 100 ms, and may exceed the time limit of an attempt."""
+    """`settle` replaces the usual 100 ms, and may exceed the timeout of an attempt."""
     with Server(after(1.0, close)) as server:
         assert ask(server.address).ready
         assert ask(f"{server.address}#settle=30s", timeout=0.5).cause == "closed-early"
@@ -354,7 +354,7 @@ def test_a_secret_in_quotes_or_tags_is_masked(text: str, ask: Ask) -> None:
 def test_a_full_connection_queue_is_a_timeout(ask: Ask) -> None:
     """If a server's queue of connections is full, the attempt times out.
 
-    The verdict contains the time limit.
+    The verdict contains the timeout.
     """
     with Full() as server:
         verdict = ask(server.address, timeout=0.4)
@@ -430,7 +430,7 @@ def named(netns: NetworkNamespace, *addresses: str) -> Callable[[str], Verdict]:
 
 @pytest.mark.system
 def test_many_addresses_are_watched_at_the_same_time() -> None:
-    """With `each`, the time limit is long enough for sixty addresses.
+    """With `each`, the timeout is long enough for sixty addresses.
 
     Watching one connection after the other would take six seconds.
     """

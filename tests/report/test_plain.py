@@ -401,7 +401,7 @@ def test_time_runs_out_during_the_last_check() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("more", [[], ["-v"]])
 def test_time_limit_of_a_target_is_named(more: list[str]) -> None:
-    """If a target fails because of its own time limit, the line with the last reason also mentions
+    """If a target fails because of its own timeout, the line with the last reason also mentions
     the limit."""
     with Server(hang, opened=False, host=REMOTE) as server:
         done = run(f"{server.address}#timeout=300ms", "localhost", "--output", "plain", *more)

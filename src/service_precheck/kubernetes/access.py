@@ -1,4 +1,4 @@
-"""The address of a Kubernetes API server, and the login for it."""
+"""The address of a Kubernetes API server, and the credentials for it."""
 
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -10,9 +10,9 @@ from service_precheck.net.tls_settings import Settings
 
 @dataclass
 class Access:
-    """The address of a Kubernetes API server, and the login for it.
+    """The address of a Kubernetes API server, and the credentials for it.
 
-    `token(refused)` returns the current token, or "" if the login has none. Tokens rotate, so call
+    `token(refused)` returns the current token, or "" if there is none. Tokens rotate, so call
     it for each request. If the server has just refused a token, pass that token; otherwise pass
     None. The path of every request starts with `path`. `settings` holds the TLS settings, or None
     for plain HTTP. `namespace` is the default namespace for objects.

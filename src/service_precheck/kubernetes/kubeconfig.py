@@ -1,4 +1,4 @@
-"""Read the address of an API server, and the login for it, from kubeconfig files.
+"""Read the address of an API server, and the credentials for it, from kubeconfig files.
 
 See "Organizing Cluster Access Using kubeconfig Files" in the Kubernetes documentation. An
 unsupported setting is an error if the gate would otherwise use another server or another user than
@@ -32,7 +32,7 @@ _SUPPORTED = "use a token, a client certificate or an exec plugin"
 
 
 def read_access(files: list[str], context: str, attempt: Attempt) -> Access:
-    """Return the API server and the login of a context. An empty `context` means the current one.
+    """Return a context's API server and credentials. An empty `context` means the current one.
 
     Raises NotReady (`local`, `unsupported`).
     """

@@ -1,4 +1,4 @@
-"""Find the API server and a login for it, as kubectl does.
+"""Find the API server and credentials for it, as kubectl does.
 
 There are four sources, in this order of priority: the kubeconfig file that the caller names, the
 files in $KUBECONFIG, the file ~/.kube/config, and the pod's service account. See "Accessing the API
@@ -22,7 +22,7 @@ ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 
 def locate(attempt: Attempt, kubeconfig: str = "", context: str = "") -> Access:
-    """Return the API server's address and a login. Raises NotReady (`local`, `unsupported`).
+    """Return the API server's address and credentials. Raises NotReady (`local`, `unsupported`).
 
     `kubeconfig` is the path of the kubeconfig file to use, and `context` is the name of a context.
     If one of them is empty, kubectl's default applies.

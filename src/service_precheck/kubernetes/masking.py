@@ -22,7 +22,7 @@ _VALUE = r"""(?P<value>\\".*?(?:\\"|$)|"(?:\\.|[^"\\])*"?|'[^']*'?|\S+)"""
 _SECRETS = tuple(
     re.compile(pattern, re.IGNORECASE)
     for pattern in (
-        # The login in a URL. Its password may contain `@`, `/` and spaces.
+        # The credentials in a URL. The password may contain `@`, `/` and spaces.
         r"(://)\S*(?=@)",
         r"(://)[^\s/:@]*:(?!\d+\b)[^@]*(?=@)",
         # The same in `user:password@db`, but not in an image's `name:tag@sha256`.

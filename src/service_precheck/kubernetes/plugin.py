@@ -1,8 +1,8 @@
-"""Run exec plugins, which are programs that print a login for the API server.
+"""Run exec plugins, which are programs that print credentials for the API server.
 
 See "client-go credential plugins" in the Kubernetes documentation. If several targets use the same
-program with the same arguments and environment, they share one run and its login. The login stays
-in use until shortly before it expires, or until the API server refuses it.
+program with the same arguments and environment, they share one run and its credentials. The
+credentials stay in use until shortly before they expire, or until the API server refuses them.
 
 A run may take longer than an attempt. In that case, the attempt ends at its own deadline, and the
 next attempt waits for the same run. Once no target waits for a run any more, the run is killed.
@@ -34,12 +34,12 @@ Environment = tuple[tuple[str, str], ...]
 
 # The variable that describes the cluster to a plugin.
 INFO_VARIABLE = "KUBERNETES_EXEC_INFO"
-# Kill a plugin that has not returned a login after this many seconds.
+# Kill a plugin that has not returned credentials after this many seconds.
 RUN_TIMEOUT_SECONDS = 60.0
-# Run the plugin again this many seconds before its login expires.
+# Run the plugin again this many seconds before its credentials expire.
 REFRESH_MARGIN_SECONDS = 10.0
-# Wait this many seconds before the next run if the last run failed, or if its login was expired or
-# refused.
+# Wait this many seconds before the next run if the last run failed, or if its credentials were
+# expired or refused.
 RETRY_SECONDS = 5.0
 
 
@@ -53,7 +53,7 @@ class Credentials:
 
 
 class _Waiter:
-    """A target that waits for a plugin's login. It keeps waiting between its attempts."""
+    """A target that waits for a plugin's credentials. It keeps waiting between its attempts."""
 
     def __init__(self, plugin: Plugin) -> None:
         self._plugin = plugin
@@ -64,7 +64,7 @@ class _Waiter:
 
 
 class Plugin:
-    """An exec plugin and its login.
+    """An exec plugin and its credentials.
 
     Several threads may wait for one run of the plugin. Only the thread that holds the lock `_turn`
     reads the plugin's output, for at most a second at a time. The other threads wait for the lock.
@@ -85,18 +85,18 @@ class Plugin:
         self._run: Command | None = None
         self._began = 0.0
         self._credentials: Credentials | None = None
-        # The time at which to replace the login. It is wall-clock time, because plugins report the
-        # expiry that way.
+        # The time at which to replace the credentials. It is wall-clock time, because plugins
+        # report the expiry that way.
         self._refresh_at = 0.0
         # The time of the last failure, and the error that it caused.
         self._failed: tuple[float, NotReady] | None = None
-        # `_replaces` is true if the current run replaces a refused login. `_replaced` is the time
-        # when the last such run ended.
+        # `_replaces` is true if the current run replaces refused credentials. `_replaced` is the
+        # time when the last such run ended.
         self._replaces = False
         self._replaced = float("-inf")
 
     def credentials(self, attempt: Attempt, refused: str | None = None) -> Credentials:
-        """Return the plugin's login. Raises NotReady (`local`).
+        """Return the plugin's credentials. Raises NotReady (`local`).
 
         `refused` is a token that the API server has refused, or None. The plugin then runs again to
         replace the token, unless another run has just done so.
@@ -146,11 +146,11 @@ class Plugin:
                 raise self._error(f"has not returned credentials after {waited}")
 
     def _take_turn(self, until: float, refused: str | None) -> Credentials | None:
-        """Start a run if necessary. Return its login, or None if it has none by `until`."""
+        """Start a run if necessary. Return its credentials, or None if it has none by `until`."""
         if self._run is None:
             credentials = self._credentials
             if credentials is not None and time.time() < self._refresh_at:
-                # Replace a refused login only if the last replacement was long enough ago.
+                # Replace refused credentials only if the last replacement was long enough ago.
                 if (
                     credentials.token != refused
                     or clock.monotonic() < self._replaced + RETRY_SECONDS
@@ -193,7 +193,7 @@ class Plugin:
             raise
 
     def _read(self, run: Command, status: int | None) -> None:
-        """Read the login from the output of a run that has ended."""
+        """Read the credentials from the output of a run that has ended."""
         if status:
             complaint = printable(run.errors.decode("utf-8", "replace").strip(), 200)
             how = (
@@ -214,7 +214,7 @@ class Plugin:
         if fault := _credentials_error(token, certificate, key):
             raise self._error(f"printed an unusable ExecCredential: {fault}")
         self._credentials = Credentials(token, certificate, key)
-        # Try a login for a short time even if it seems to have expired, because clocks differ.
+        # Try credentials for a short time even if they seem to have expired, because clocks differ.
         ends = _timestamp(text(credentials, "expirationTimestamp"))
         self._refresh_at = max(ends - REFRESH_MARGIN_SECONDS, time.time() + RETRY_SECONDS)
         if self._replaces:
@@ -266,7 +266,7 @@ def _secrets(arguments: tuple[str, ...], environment: Environment) -> Iterator[s
 
 
 def _credentials_error(token: str, certificate: str, key: str) -> str:
-    """Return the reason why a login is unusable, or an empty text if it is usable."""
+    """Return the reason why credentials are unusable, or an empty text if they are usable."""
     if token and (fault := http1.check_header("Authorization", token)):
         return fault
     if not certificate:

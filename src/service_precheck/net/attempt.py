@@ -79,7 +79,7 @@ class Attempt:
     cancelled: Callable[[], bool] | None = None
     # Returns True once the gate or the monitor has ended, so that nobody needs the verdict.
     is_abandoned: Callable[[], bool] = lambda: False
-    # Returns True if the target contains a login.
+    # Returns True if the target contains credentials.
     sends_login: Callable[[], bool] = lambda: False
     # Writes a sentence to the gate's log at once.
     note: Callable[[str], None] = lambda _: None
@@ -101,13 +101,13 @@ class Attempt:
         self.started = clock.monotonic()
 
     def restart(self) -> None:
-        """Restart the time limit and forget old secrets, before a watch connects again."""
+        """Restart the timeout and forget old secrets, before a watch connects again."""
         forget_secrets()
         now = clock.monotonic()
         self.started, self.deadline = now, now + self.deadline - self.started
 
     def share(self, left: int) -> Attempt:
-        """Divide the remaining time by `left`, and return a new attempt with this time limit.
+        """Divide the remaining time by `left`, and return a new attempt with this timeout.
 
         It has no `since`, because a verdict on several hosts does not show how old each negative
         answer is.
@@ -133,7 +133,7 @@ class Attempt:
         return self.shared.resolver
 
     def limit(self) -> str:
-        """Return the time limit as text, like `3s`."""
+        """Return the timeout as text, like `3s`."""
         return seconds(max(0.0, self.deadline - self.started))
 
     def addresses(self, host: str, hold: float = 0.05, *, listed: bool = False) -> tuple[str, ...]:

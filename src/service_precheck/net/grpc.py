@@ -102,8 +102,9 @@ class Client:
     ) -> bytes:
         """Call the method at `path` (`/package.Service/Method`) and return its reply.
 
-        The time limit is the attempt's deadline, or `within` seconds if that is sooner. The request
-        tells the server this limit. After a StatusError or a timeout, you can make further calls.
+        The call ends at the attempt's deadline, or after `within` seconds if that is sooner. The
+        request tells the server this limit. After a StatusError or a timeout, you can make further
+        calls.
         """
         stream = self._stream
         deadline = stream.attempt.deadline

@@ -269,7 +269,7 @@ def max_retry_seconds(status: int) -> float:
 
 
 def first_line(body: bytes) -> str:
-    """Return the first line of a page for a message, or "" for HTML and binary data."""
+    """Return the first line of a body for a message, or "" for HTML and binary data."""
     text = body.decode("utf-8", "replace").strip()
     if not text or text.startswith("<") or "\ufffd" in text:
         return ""

@@ -166,7 +166,7 @@ class Stream:
         """Check that a new connection stays open until it is `duration` seconds old.
 
         The default is 100 ms, or longer if this target has closed connections before. The check
-        ends as soon as the peer sends something. It may exceed the attempt's time limit. Raises the
+        ends as soon as the peer sends something. It may exceed the attempt's timeout. Raises the
         same errors as `settle`.
         """
         attempt = self.attempt

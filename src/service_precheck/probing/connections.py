@@ -60,9 +60,9 @@ def connect(
     port. `tls` overrides the target's options. `alpn` is the protocol to offer in TLS.
 
     If a server listed the host, `listed_by` describes that server. The log then contains the host
-    before it can receive a login. If the target's own host ends in a dot, a host in the same domain
-    is a full name, too. Any other host may be a Service's short name, which a stranger could own on
-    the Internet.
+    before it can receive credentials. If the target's own host ends in a dot, a host in the same
+    domain is a full name, too. Any other host may be a Service's short name, which somebody else
+    could own on the Internet.
     """
     has_socket = target.scheme.option("unix-socket") and target.text("unix-socket")
     uses_socket = has_socket and not host

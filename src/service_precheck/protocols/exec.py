@@ -23,7 +23,7 @@ from service_precheck.targets.values import TEXT
 
 MAX_LINE_CHARACTERS = 300
 # Shells and programs such as `timeout` use the statuses from here on if they could not run a
-# command, or if a time limit or a signal ended it.
+# command, or if a timeout or a signal ended it.
 MIN_UNFINISHED_STATUS = 124
 
 # Without a command, they exit with status 0.

@@ -73,7 +73,7 @@ class Plain:
             # The gate is about to give up, and its last message contains this reason.
             return
         # With `verbose`, `attempted` has already written a line about this verdict. But it writes
-        # no line for a group or an expired time limit.
+        # no line for a group or an expired timeout.
         if not self.verbose or state.members or state.failed or state.skipped:
             self._explain([f"{word(state)}: {log_line(state, brief=True)}"], [state])
         if _urgent_hint(state) or state.cause in URGENT_CAUSES or state.skipped:

@@ -1,6 +1,6 @@
 """The termination log, which shows in `kubectl describe pod` what blocks the gate.
 
-The kubelet reads `/dev/termination-log` when the container ends, even if a time limit, the OOM
+The kubelet reads `/dev/termination-log` when the container ends, even if a timeout, the OOM
 killer or an eviction ended it. So the file always contains what blocks the gate now, in at most 1
 KiB. It is updated at most every 10 seconds, and is empty once the gate is open.
 """

@@ -44,7 +44,7 @@ def word(state: State) -> str:
 
 
 def has_expired(state: State) -> bool:
-    """Return True if a dependency failed because its own time limit has passed."""
+    """Return True if a dependency failed because its own timeout has passed."""
     final = state.verdict is not None and state.verdict.final
     return state.failed and not state.members and not final
 

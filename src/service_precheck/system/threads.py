@@ -67,10 +67,10 @@ def spawn(function: Callable[[], object], name: str) -> threading.Thread:
 
 
 class Mailbox(Generic[T]):
-    """A queue with one reader, who waits with a time limit.
+    """A queue with one reader, who waits with a timeout.
 
     Neither queue of the standard library fits. Before Python 3.13, `SimpleQueue.get` blocks for
-    ever if its time limit passes at the wrong moment. `Queue` holds a mutex in each method, so a
+    ever if its timeout passes at the wrong moment. `Queue` holds a mutex in each method, so a
     signal handler that closes a monitor, or a KeyboardInterrupt, could cause a deadlock.
     """
 

@@ -65,7 +65,7 @@ def test_a_locked_history(database: ShopDatabase, project: GolangMigrateProject,
         verdict = ask(f"{database.target}#migration=9", timeout=2)
         assert verdict.cause in ("not-ready", "no-reply"), verdict
         assert not verdict.final
-        # An overloaded server may be late. The test's own time limit ends this loop.
+        # An overloaded server may be late. The test's own timeout ends this loop.
         while database.is_blocked("app"):
             time.sleep(0.1)
     project.release(9).assert_starts()

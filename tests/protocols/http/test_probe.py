@@ -1,4 +1,4 @@
-"""Tests of `http:` and `https:` with scripted pages, nginx and an ASGI application."""
+"""Tests of `http:` and `https:` with scripted responses, nginx and an ASGI application."""
 
 from __future__ import annotations
 
@@ -40,9 +40,9 @@ from tests.helpers.webservers import Asgi, Health, Nginx
 
 
 def another_origin(enter: Enter) -> ScriptedHTTP:
-    """Return a second server, to which pages can redirect.
+    """Return a second server, to which the first one can redirect.
 
-    It returns the status 200 for every page.
+    It returns the status 200 for every path.
     """
     other = enter(ScriptedHTTP())
     other.on("*", respond())
@@ -231,7 +231,7 @@ def test_unix_socket(enter: Enter, folder: Path, ask: Ask) -> None:
 
 
 def test_status(web: ScriptedHTTP, ask: Ask) -> None:
-    """By default, a page with any 2xx status is ready.
+    """By default, an endpoint with any 2xx status is ready.
 
     `status` sets other statuses or ranges, and may be repeated.
     """
@@ -301,9 +301,9 @@ def test_fault_17_login(enter: Enter, ask: Ask, tmp_path: Path) -> None:
 
 
 def test_first_line_of_an_error_response(web: ScriptedHTTP, ask: Ask) -> None:
-    """If an error page is plain text, the verdict shows its first line.
+    """If an error response is plain text, the verdict shows its first line.
 
-    It shows nothing of a page with HTML or binary data.
+    It shows nothing of a body with HTML or binary data.
     """
     web.on("/", respond(500, b"\n  database \x1b[31mgone\nstack trace\n"))
     assert ask(f"{web.url}/").seen == (
@@ -319,8 +319,8 @@ def test_first_line_of_an_error_response(web: ScriptedHTTP, ask: Ask) -> None:
 
 @pytest.mark.slow
 def test_a_hanging_body_does_not_hide_its_status(web: ScriptedHTTP, ask: Ask) -> None:
-    """If a server sends the headers of a page but not the rest, the verdict reports the status long
-    before the deadline."""
+    """If a server sends the headers of a response but not the rest, the verdict reports the status
+    long before the deadline."""
     web.on("/", [head(500, ("Content-Length", "10")), b"half", HOLD])
     verdict = ask(f"{web.url}/", timeout=60)
     assert verdict.cause == "unexpected-status"
@@ -329,7 +329,7 @@ def test_a_hanging_body_does_not_hide_its_status(web: ScriptedHTTP, ask: Ask) ->
 
 @pytest.mark.slow
 def test_503_is_not_ready(enter: Enter, ask: Ask) -> None:
-    """If an application's health page returns 503, the target is `not-ready` until the page returns
+    """If an application's health endpoint returns 503, the target is `not-ready` until it returns
     200."""
     health = Health()
     server = enter(Asgi(health))
@@ -361,8 +361,8 @@ def test_502_and_504_come_from_a_proxy(enter: Enter, ask: Ask) -> None:
 
 def test_fault_24_retry_after(web: ScriptedHTTP, ask: Ask, now: float) -> None:
     """If a reply has the status 429, the gate waits as long as its Retry-After header requires, but
-    at most five minutes. After the status 503, it waits at most three seconds, because the page may
-    soon be back.
+    at most five minutes. After the status 503, it waits at most three seconds, because the endpoint
+    may soon be back.
 
     The header may contain seconds or a date.
     """
@@ -441,7 +441,7 @@ def test_redirects_change_the_method_as_browsers_do(web: ScriptedHTTP, ask: Ask)
 
 
 def test_fault_18_another_host(enter: Enter, web: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
-    """If a page redirects to another server, the cause is `redirect`.
+    """If an endpoint redirects to another server, the cause is `redirect`.
 
     The probe does not connect to that server.
     """
@@ -598,8 +598,8 @@ def test_ten_redirects_are_followed(web: ScriptedHTTP, ask: Ask) -> None:
 
 
 def test_invalid_redirects(web: ScriptedHTTP, ask: Ask) -> None:
-    """If a page redirects to a URL that is not HTTP, the cause is `redirect`, and the verdict does
-    not show the URL.
+    """If an endpoint redirects to a URL that is not HTTP, the cause is `redirect`, and the verdict
+    does not show the URL.
 
     If a redirect has no Location header, the verdict reports the status.
     """
@@ -611,11 +611,11 @@ def test_invalid_redirects(web: ScriptedHTTP, ask: Ask) -> None:
     assert ask(f"{web.url}/").cause == "unexpected-status"
 
 
-# -- content of the page
+# -- content of the response
 
 
 def test_contains(web: ScriptedHTTP, ask: Ask) -> None:
-    """The page must contain each text in `contains`.
+    """The body must contain each text in `contains`.
 
     A text may be split between chunks. If a text is missing, the verdict names it.
     """
@@ -634,7 +634,7 @@ def test_contains(web: ScriptedHTTP, ask: Ask) -> None:
 
 @pytest.mark.slow
 def test_contains_does_not_wait_for_the_end(web: ScriptedHTTP, ask: Ask) -> None:
-    """An endless page is ready as soon as it contains the text in `contains`."""
+    """An endless response is ready as soon as it contains the text in `contains`."""
     web.on("/", [head(200), b"data: up\n", HOLD])
     assert ask(f"{web.url}/#contains=up", timeout=60).ready
     verdict = ask(f"{web.url}/#contains=down", timeout=0.3)
@@ -671,7 +671,7 @@ def test_json(web: ScriptedHTTP, ask: Ask) -> None:
 
 
 def test_invalid_json(web: ScriptedHTTP, ask: Ask) -> None:
-    """With `json`, the cause is `unexpected-body` if the page is too long or is not valid JSON."""
+    """With `json`, the cause is `unexpected-body` if the body is too long or is not valid JSON."""
     for body in (b"hello", b"", b'{"a":', b"\xff", b"[" * 50_000, b"{} {}"):
         web.on("/", respond(200, body))
         verdict = ask(f"{web.url}/#json=a:1")
@@ -688,7 +688,7 @@ def test_invalid_json(web: ScriptedHTTP, ask: Ask) -> None:
 def test_faults_20_and_21_bodies_are_bounded(
     answer: Answer, options: str, web: ScriptedHTTP, ask: Ask
 ) -> None:
-    """A giant page or a gzip bomb does not make the probe use much memory."""
+    """A giant body or a gzip bomb does not make the probe use much memory."""
     sent = 0
 
     def counting(request: Request) -> Iterator[bytes | float]:
@@ -717,9 +717,9 @@ def test_faults_20_and_21_bodies_are_bounded(
 
 
 def test_fault_21_responses_are_not_decompressed(web: ScriptedHTTP, ask: Ask) -> None:
-    """The probe does not decompress pages.
+    """The probe does not decompress responses.
 
-    If a compressed page does not contain the text in `contains`, the hint mentions the compression.
+    If a compressed body does not contain the text in `contains`, the hint mentions the compression.
     """
     web.on("/", bomb(1 << 20))
     verdict = ask(f"{web.url}/#contains=00")
@@ -764,7 +764,7 @@ def test_fault_23_proxies_of_the_environment_are_ignored(
 def test_refusal_by_one_of_two_addresses_is_inconclusive(
     enter: Enter, ask: Ask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """If one address refuses and the other is silent, the page may still exist.
+    """If one address refuses and the other is silent, the endpoint may still exist.
 
     So `not(...)` keeps waiting.
     """
@@ -933,7 +933,7 @@ def test_tls_to_a_plain_port(enter: Enter, ask: Ask) -> None:
 
 @pytest.mark.system
 def test_real_nginx(enter: Enter, authority: Authority, ask: Ask) -> None:
-    """A page of a real nginx is ready over TCP, over TLS and through a Unix socket.
+    """An endpoint of a real nginx is ready over TCP, over TLS and through a Unix socket.
 
     It is also ready after a redirect.
     """
@@ -988,9 +988,9 @@ def test_servers_that_do_not_respond(enter: Enter, ask: Ask) -> None:
 
 @pytest.mark.slow
 def test_a_slow_body_ends_at_the_deadline(web: ScriptedHTTP, ask: Ask) -> None:
-    """A slow page does not extend the attempt beyond its deadline.
+    """A slow body does not extend the attempt beyond its deadline.
 
-    If only the status matters, the probe does not read the page.
+    If only the status matters, the probe does not read the body.
     """
     web.on("/", slow(b"x" * 100, every=0.1))
     began = time.monotonic()
@@ -1000,7 +1000,7 @@ def test_a_slow_body_ends_at_the_deadline(web: ScriptedHTTP, ask: Ask) -> None:
 
 
 def test_an_incomplete_body_is_closed_early(web: ScriptedHTTP, ask: Ask) -> None:
-    """If the connection ends in the middle of a page, and a text in `contains` is missing, the
+    """If the connection ends in the middle of a body, and a text in `contains` is missing, the
     cause is `closed-early`."""
     web.on("/", b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhello")
     assert ask(f"{web.url}/#contains=zz").cause == "closed-early"
@@ -1009,7 +1009,7 @@ def test_an_incomplete_body_is_closed_early(web: ScriptedHTTP, ask: Ask) -> None
 
 @pytest.mark.slow
 def test_a_small_body_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
-    """The probe reads a small page to its end.
+    """The probe reads a small body to its end.
 
     Otherwise, the server would see a connection reset.
     """

@@ -57,7 +57,7 @@ def test_versions(
 
 
 def test_a_redirect(web: ScriptedHTTP, ask: Ask) -> None:
-    """The hint fits this scheme. It suggests neither `#redirects=` nor the page as a target."""
+    """The hint fits this scheme. It suggests neither `#redirects=` nor the endpoint as a target."""
     web.on("/ping", redirect("https://127.0.0.2:1/ping"))
     verdict = ask(web.url.replace("http://", "influxdb://"))
     assert verdict.cause == "redirect"
@@ -82,7 +82,7 @@ def test_a_token(web: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
 
 
 def test_a_token_that_is_not_checked(web: ScriptedHTTP, ask: Ask, tmp_path: Path) -> None:
-    """InfluxDB 2 ignores a token on both pages, and the verdict shows that."""
+    """InfluxDB 2 ignores a token on both endpoints, and the verdict shows that."""
     web.on("/ping", respond(204))
     web.on("/health", HEALTHY)
     token = tmp_path / "token"

@@ -128,7 +128,7 @@ def test_a_record_without_a_port(names: ScriptedDNS) -> None:
     ],
 )
 def test_a_name_that_a_service_could_have(names: ScriptedDNS, name: str, full: str) -> None:
-    """A stranger may own the SRV record, so the gate does not use it.
+    """Somebody else may own the SRV record, so the gate does not use it.
 
     Both spellings in the hint work.
     """

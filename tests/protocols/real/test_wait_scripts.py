@@ -94,7 +94,7 @@ def test_ports(line: Line) -> None:
             swaps[line.program] = need("wait-for-it", "wait-for-it")
         has_cache = "cache" in line.old
         line = line.swap(swaps)
-        # wait-for-it prints nothing after an attempt, so it must reach its time limit.
+        # wait-for-it prints nothing after an attempt, so it must reach its timeout.
         expect(NEITHER, line.swap({"-t 30": "-t 2"}), side=side)
         db.open()
         if has_cache:
@@ -105,7 +105,7 @@ def test_ports(line: Line) -> None:
 
 @for_lines("curl http", "curl -f", "wget")
 def test_status(line: Line) -> None:
-    """`curl -f` and `wget` need a page without an error.
+    """`curl -f` and `wget` need a response without an error.
 
     `curl -L` and `wget` follow redirects to other servers.
     """
@@ -135,7 +135,7 @@ def test_exact_status(line: Line) -> None:
 
 @for_lines("curl -s")
 def test_text(line: Line) -> None:
-    """`grep` needs a text on the page, and also finds it within another word."""
+    """`grep` needs a text in the response, and also finds it within another word."""
     with ScriptedHTTP() as web:
         line = line.swap({"http://api:8080": web.url})
         web.on("/health", respond(200, b"starting"))

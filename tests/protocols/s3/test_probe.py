@@ -82,7 +82,7 @@ def test_the_permissions_in_the_hint(key: str, web: ScriptedHTTP, ask: Ask) -> N
 def test_two_requests(web: ScriptedHTTP, ask: Ask) -> None:
     """If the bucket exists, the probe sends one request.
 
-    MinIO's health page gets another, without keys.
+    MinIO's health endpoint gets another, without keys.
     """
     web.on("*", respond(200, b"", S3), respond(200, b"", S3, ("Server", "MinIO")), respond(200))
     assert ask(f"s3://{KEYS}{web.address}/uploads").ready
@@ -240,7 +240,8 @@ def test_the_health_of_minio(
     web: ScriptedHTTP,
     ask: Ask,
 ) -> None:
-    """MinIO must accept writes. If a proxy hides the health page, the verdict does not claim it."""
+    """MinIO must accept writes. If a proxy hides the health endpoint, the verdict does not claim
+    it."""
     web.on("/uploads", respond(200, b"", S3, ("Server", "MinIO")))
     web.on("/minio/health/cluster", respond(status, b"", *headers))
     verdict = ask(f"s3://{KEYS}{web.address}/uploads")

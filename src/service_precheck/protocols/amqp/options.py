@@ -25,7 +25,7 @@ TLS_ONLY = (
 )
 # RabbitMQ's own clients accept this parameter in the URL of a broker.
 QUERY = ("auth_mechanism",)
-# A broker does not show queues, exchanges and alarms without a login.
+# A broker does not show queues, exchanges and alarms without credentials.
 _NEED_LOGIN = ("queue", "exchange", "alarms")
 
 

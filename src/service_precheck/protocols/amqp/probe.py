@@ -4,8 +4,8 @@ See sections 2.2.4 (handshake) and 2.3.5 (frames) of the AMQP 0-9-1 specificatio
 of methods. The probe also uses RabbitMQ's extensions `authentication_failure_close` and
 `connection.blocked`.
 
-Without a login, the probe reads Connection.Start and disconnects. With a login, it logs in, opens
-the vhost, sends a passive Declare for each queue and exchange, and ends the connection with
+Without credentials, the probe reads Connection.Start and disconnects. With credentials, it logs in,
+opens the vhost, sends a passive Declare for each queue and exchange, and ends the connection with
 Connection.Close.
 
 **Alarms.** When memory or disk space runs low, RabbitMQ stops reading from publishers, and reports

@@ -53,7 +53,7 @@ class Client:
         self.peer = ""
 
     def check_http(self) -> None:
-        """Check that the server speaks HTTP, with a request without a login. Any status will do."""
+        """Check that the server speaks HTTP, without sending credentials. Any status will do."""
         self._fetch("OPTIONS", f"{self._root}/_cluster/health", (), _TLS_HINT)
 
     def get(self, path: str, max_bytes: int = MAX_REPLY_BYTES) -> Json:

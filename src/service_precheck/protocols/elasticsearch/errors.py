@@ -8,7 +8,7 @@ from service_precheck.net import http1
 from .client import ServerError, nested, text
 
 MAX_SHOWN_CHARACTERS = 200
-# Wait this many seconds after a request without a login. OpenSearch counts such a request as a
+# Wait this many seconds after a request without credentials. OpenSearch counts such a request as a
 # failed login, and may block the client's address after several of them.
 RETRY_WITHOUT_LOGIN_SECONDS = 30.0
 

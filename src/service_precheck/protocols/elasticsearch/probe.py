@@ -4,8 +4,8 @@ See "Cluster health" and "Cluster state" in the Elasticsearch Guide, and the sam
 OpenSearch documentation. The probe speaks HTTP/1.1 (RFC 9112), and opens a new connection for each
 of these requests:
 
-1. `OPTIONS`, if the target has a login but does not use TLS. This request contains no login. A
-   server that expects TLS may log whatever it receives, so the probe sends the login only to a
+1. `OPTIONS`, if the target has credentials but does not use TLS. This request contains none. A
+   server that expects TLS may log whatever it receives, so the probe sends credentials only to a
    server that speaks HTTP.
 2. `GET /_cluster/state`, for each index and for the option `writable`. The reply is limited to a
    few fields. It comes from the node that receives the request.

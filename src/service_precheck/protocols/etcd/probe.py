@@ -1,9 +1,10 @@
 """etcd: check that a cluster serves a linearizable read, which needs a majority of its members.
 
-The probe uses the v3 API over gRPC. If the target has a login, an attempt starts with Authenticate.
-It then sends Range, a linearizable read that counts one key and returns no value, and Status. The
-read takes one round of messages between the members and writes nothing. A login costs more, because
-the cluster logs it, and because checking the password with bcrypt takes about 0.1 s of CPU time.
+The probe uses the v3 API over gRPC. If the target has credentials, an attempt starts with
+Authenticate. It then sends Range, a linearizable read that counts one key and returns no value, and
+Status. The read takes one round of messages between the members and writes nothing. A login costs
+more, because the cluster logs it, and because checking the password with bcrypt takes about 0.1 s
+of CPU time.
 """
 
 import shlex

@@ -1,1 +1,1 @@
-"""The schemes `http:` and `https:`, which check a page."""
+"""The schemes `http:` and `https:`, which check an endpoint."""

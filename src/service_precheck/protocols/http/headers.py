@@ -33,6 +33,6 @@ def check_header(response: Response, seen: str, expected: str) -> str:
 
 
 def _shown(value: str) -> str:
-    """Quote a value. If it is a URL, leave out its login, parameters and fragment."""
+    """Quote a value. If it is a URL, leave out its credentials, parameters and fragment."""
     public = re.sub(r"([?#]|;(?! )).*", r"\1...", re.sub("//[^/]*@", "//", value))
     return f"the value '{printable(public, 80)}'"

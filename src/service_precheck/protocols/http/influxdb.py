@@ -1,12 +1,13 @@
-"""InfluxDB: check its pages `/ping` and `/health`.
+"""InfluxDB: check its endpoints `/ping` and `/health`.
 
-Neither page is enough alone. The newest releases of InfluxDB 2 return `/health` with 200 while they
-still load their data, but `/ping` with 503. And `/ping` does not report problems of a running
+Neither endpoint is enough alone. The newest releases of InfluxDB 2 return `/health` with 200 while
+they still load their data, but `/ping` with 503. And `/ping` does not report problems of a running
 server, but `/health` does. See the API references on docs.influxdata.com. An attempt costs the
 server two requests, or three for InfluxDB 3.
 
 If the target names a database, as in the URLs of InfluxDB's Python client, another request lists
-the databases that the login can use. This request also checks a password, which both pages ignore.
+the databases that the user can access. This request also checks a password, which both endpoints
+ignore.
 """
 
 from dataclasses import replace
@@ -42,7 +43,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         # InfluxDB 3 returns its version in JSON.
         started = _get(target, attempt, "/ping", ("json", "version"))
         ignores_token = False
-    # InfluxDB 1.7 and earlier do not have this page.
+    # InfluxDB 1.7 and earlier do not have this endpoint.
     _get(target, attempt, "/health", ("status", (200, 299)), ("status", (404, 404)))
     if database := percent_decoded(target.path[1:]):
         seen = f"InfluxDB lists no database {printable(database)}"
@@ -70,7 +71,7 @@ def _get(
 
 
 def _endpoint(target: Target, path: str, *expected: tuple[str, object], query: str = "") -> Target:
-    """Return a page of InfluxDB as an `http:` or `https:` target."""
+    """Return an endpoint of InfluxDB as an `http:` or `https:` target."""
     given = (*(pair for pair in target.given if pair[0] != "tls"), *expected)
     scheme = _HTTPS if security.wants_tls(target) else _HTTP
     return replace(target, scheme=scheme, path=path, query=query, given=given)

@@ -1,8 +1,8 @@
-"""HTTP and HTTPS: check that a page returns an expected status and expected content.
+"""HTTP and HTTPS: check that an endpoint returns an expected status and expected content.
 
 See RFC 9110 and RFC 9112 (HTTP/1.1). An attempt sends one request, and another one for each
 redirect that it follows. Each request has its own connection with `Connection: close`. It costs the
-server as much as any other request for the page.
+server as much as any other request for the URL.
 
 The probe sends credentials (headers, body, user, token and client certificate) only to the origin
 that the target names, even if a redirect leads to another one.
@@ -43,7 +43,7 @@ from .options import (
 
 Headers = list[tuple[str, str]]
 MAX_REDIRECTS = 10
-# Even if only the status matters, read at most this many bytes of the page, for at most this many
+# Even if only the status matters, read at most this many bytes of the body, for at most this many
 # seconds. If the probe closed the connection earlier, it would reset the connection, and servers
 # log that.
 MAX_DRAIN_BYTES = 65_536
@@ -53,12 +53,12 @@ _NEED_TLS_OPTIONS = (Cause.TLS_NAME, Cause.TLS_UNTRUSTED, Cause.TLS_CLIENT_CERT,
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if the page has an expected status and the expected content. Raises NotReady."""
+    """Return ready if the endpoint returns an expected status and content. Raises NotReady."""
     return check_endpoint(target, Spec(target), attempt)
 
 
 def check_endpoint(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
-    """Check the page in `spec`, with the login and the TLS options of `target`. Raises NotReady."""
+    """Check `spec`, with the credentials and the TLS options of `target`. Raises NotReady."""
     try_tls_files(target, attempt, "http/1.1")
     location, method = spec.location, target.text("method")
     headers, body = extra_headers(target), read_body(target)

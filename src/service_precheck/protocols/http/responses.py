@@ -1,4 +1,4 @@
-"""Check that a page has the expected texts and values in its JSON, or explain its status."""
+"""Check that a response has the expected texts and values in its JSON, or explain its status."""
 
 from collections.abc import Iterator
 
@@ -17,7 +17,7 @@ from . import patterns
 from .options import Spec
 
 MAX_BODY_BYTES = 65_536
-# To find the first line of an error page, read at most this many bytes, for this many seconds.
+# To find the first line of an error response, read at most this many bytes, for this many seconds.
 MAX_ERROR_BYTES = 2048
 READ_TIMEOUT_SECONDS = 0.25
 # nginx, Go, Apache and Tomcat return these phrases if a request on their TLS port is not encrypted.
@@ -32,7 +32,7 @@ _PLAIN_TO_TLS = (
 def explain_status(
     stream: Stream, response: Response, request: str, spec: Spec, logged_in: bool
 ) -> NotReady:
-    """Return the exception for an unexpected status. It shows the first line of the page."""
+    """Return the exception for an unexpected status. It shows the first line of the body."""
     stream.deadline = min(stream.deadline, clock.monotonic() + READ_TIMEOUT_SECONDS)
     start = response.read_start(MAX_ERROR_BYTES)
     line = http1.first_line(start)
@@ -60,9 +60,9 @@ def explain_status(
 
 
 def check(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[str]:
-    """Check the start of the page for the expected content, and describe it. Raises NotReady.
+    """Check the start of the body for the expected content, and describe it. Raises NotReady.
 
-    A page may never end. So with only `#contains=`, stop reading as soon as all texts are found.
+    A body may never end. So with only `#contains=`, stop reading as soon as all texts are found.
     """
     missing = {text: text.encode() for text in spec.contains}
     body = bytearray()
@@ -99,7 +99,7 @@ def check(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[s
 
 
 def _compare(response: Response, body: bytes, seen: str, rules: tuple[str, ...]) -> Iterator[str]:
-    """Check the expected values in the page's JSON, and yield a description of each."""
+    """Check the expected values in the body's JSON, and yield a description of each."""
     try:
         values = json_rules.values(body, rules)
     except ValueError as error:
@@ -116,9 +116,9 @@ def _compare(response: Response, body: bytes, seen: str, rules: tuple[str, ...])
 
 
 def _unexpected(response: Response, body: bytes | bytearray, seen: str, is_proof: bool) -> NotReady:
-    """Return the exception for a page without the expected content. It shows the page's start.
+    """Return the exception for a body without the expected content. It shows the body's start.
 
-    A page that the probe cannot read is never proof that the content is gone.
+    A body that the probe cannot read is never proof that the content is gone.
     """
     for name, coding in response.headers:
         is_coding = name in ("content-encoding", "transfer-encoding")

@@ -30,9 +30,9 @@ class Client:
     """A connection to one Kafka broker. Use it in a `with` block.
 
     `versions` contains the oldest and the newest version of each API that the broker supports. If
-    the broker requires a login and the target has none, `required_login` lists the login mechanisms
-    that the broker accepts. Otherwise, `cluster` contains the broker's metadata once it is loaded.
-    All methods that send a request raise NotReady.
+    the broker requires credentials and the target has none, `required_login` lists the login
+    mechanisms that the broker accepts. Otherwise, `cluster` contains the broker's metadata once it
+    is loaded. All methods that send a request raise NotReady.
     """
 
     def __init__(self, stream: Stream) -> None:

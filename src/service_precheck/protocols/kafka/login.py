@@ -53,7 +53,7 @@ class Connector:
     def connect_first(self, attempt: Attempt) -> Client:
         """Connect to the first of the target's hosts that answers, and load its metadata.
 
-        If the broker requires a login and the target has none, load no metadata. The client's
+        If the broker requires credentials and the target has none, load no metadata. The client's
         `required_login` then lists the mechanisms that the broker accepts.
         """
 

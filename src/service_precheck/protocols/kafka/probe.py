@@ -80,7 +80,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 
 def _without_login(client: Client, spec: Spec) -> Verdict:
-    """Return the verdict on a broker that requires a login, for a target that has none."""
+    """Return the verdict on a broker that requires credentials, for a target that has none."""
     seen = f"{client.peer} answers and requires authentication"
     mechanisms = printable(", ".join(client.required_login), 200)
     if spec.topics or spec.brokers:

@@ -86,8 +86,8 @@ class Spec:
         self.source = query.get("authsource") or database or default
         # A direct connection ignores the other members of the set, and has no read preference.
         self.direct = query.get("directconnection") == "true" or bool(target.text("unix-socket"))
-        # With a login, the target requires the same as a driver. Unlike `#role=`, the preference
-        # applies only to the members of a replica set.
+        # With credentials, the target requires the same as a driver. Unlike `#role=`, the
+        # preference applies only to the members of a replica set.
         preference = query.get("readpreference", "primary") if self.user and not self.direct else ""
         self.role = target.text("role") or _PREFERENCES.get(preference, "")
         self.has_role_option = bool(target.text("role"))

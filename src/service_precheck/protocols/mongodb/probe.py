@@ -5,9 +5,9 @@ Monitoring" in the specifications for MongoDB drivers. The probe sends `hello` t
 the first suitable server, it also logs in if the target has a user, and sends `ping`. The protocol
 has no message that ends a session, so the probe just closes its connections.
 
-If the target has a login, or requires a role, a replica set or a number of members, the probe finds
-members as drivers do. It also connects to the members that the set's configuration lists. A member
-counts only if the probe reached it by its name in that configuration.
+If the target has credentials, or requires a role, a replica set or a number of members, the probe
+finds members as drivers do. It also connects to the members that the set's configuration lists. A
+member counts only if the probe reached it by its name in that configuration.
 """
 
 from service_precheck.core.causes import Cause
@@ -39,7 +39,7 @@ _COMMAND_NOT_FOUND = 59
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if a server meets the target's requirements and accepts its login."""
+    """Return ready if a server meets the target's requirements and accepts its credentials."""
     try_tls_files(target, attempt)
     source = ""
     if target.flag("srv"):

@@ -23,8 +23,8 @@ _IN_TXT = ("authsource", "replicaset", "loadbalanced")
 def refuse_ambiguous(host: str, config: Config) -> None:
     """Raise `ambiguous-name` if a Service could have this name.
 
-    The look-up does not use the search list. So it would never find the Service, but maybe a
-    stranger's record.
+    The look-up does not use the search list. So it would never find the Service, but maybe somebody
+    else's record.
     """
     for candidate in plan(host, config):
         if candidate.service:

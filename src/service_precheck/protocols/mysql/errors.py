@@ -32,7 +32,7 @@ _CODES = (
     (Cause.NOT_READY, (1047, 1053, 1927, 3032, 4031)),
     # `init_connect` has failed, a subquery returns several rows, or ProxySQL reaches no server.
     (Cause.NOT_READY, (1184, 1242, 9001)),
-    # A lock or a query exceeded the time limit that the probe sets.
+    # A lock or a query exceeded the timeout that the probe sets.
     (Cause.NO_REPLY, (1205, 1969, 3024)),
     # The query tries to write, or it is invalid. For example, its syntax is wrong, no database is
     # selected, a column is ambiguous, or a GROUP BY or JOIN is not allowed.

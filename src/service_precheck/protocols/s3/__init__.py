@@ -1,1 +1,1 @@
-"""Buckets of Amazon S3 and of compatible stores, such as MinIO."""
+"""Buckets of Amazon S3 and of compatible object stores, such as MinIO."""

@@ -1,4 +1,4 @@
-"""Send requests to a store that is compatible with Amazon S3.
+"""Send requests to an object store that is compatible with Amazon S3.
 
 See "Actions" in the Amazon S3 API Reference. Errors are XML documents with a few short texts, so a
 search for their tags replaces a parser.
@@ -60,7 +60,7 @@ class Client:
 
 
 def is_s3(response: Response) -> bool:
-    """Return True if a response comes from a store like S3, which numbers its replies."""
+    """Return True if a response comes from a server like S3, which numbers its replies."""
     return bool(response.header("x-amz-request-id"))
 
 

@@ -1,4 +1,4 @@
-"""Amazon S3 and compatible stores: does the bucket exist, and may the user access it?
+"""Amazon S3 and compatible object stores: does the bucket exist, and may the user access it?
 
 See "HeadBucket", "HeadObject" and "ListObjectsV2" in the Amazon S3 API Reference. The probe speaks
 HTTP/1.1 (RFC 9112), and opens a new connection for each of these requests:
@@ -8,10 +8,10 @@ HTTP/1.1 (RFC 9112), and opens a new connection for each of these requests:
 2. `GET` for a list with one object, if the first request fails, or if the target names a prefix.
    This request returns the reason.
 3. `GET /minio/health/cluster`, if the server is MinIO. MinIO accepts connections, and even answers
-   requests, before it accepts writes. The command `mc ready` requests the same page.
+   requests, before it accepts writes. The command `mc ready` requests the same endpoint.
 
-Without a bucket, the first request is `GET /`, which lists all buckets. If the target has no login
-either, servers refuse it. This proves that they answer.
+Without a bucket, the first request is `GET /`, which lists all buckets. If the target has no
+credentials either, servers refuse it. This proves that they answer.
 """
 
 import re
@@ -103,7 +103,7 @@ def check(target: Target) -> tuple[str, ...]:
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if the store works, and has the bucket and the object that the target names."""
+    """Return ready if the server works, and has the bucket and the object that the target names."""
     connections.try_tls_files(target, attempt, "http/1.1")
     spec = Spec(target)
     keys = _read_keys(target, attempt)
@@ -136,7 +136,7 @@ def _read_keys(target: Target, attempt: Attempt) -> Keys | None:
 
 
 def _check(client: Client, spec: Spec) -> str:
-    """Check the store, and return a description of what it has. Raises ServerError, NotReady."""
+    """Check the server, and return a description of what it has. Raises ServerError, NotReady."""
     response, found = _check_bucket(client, spec) if spec.bucket else _check_server(client)
     if response.header("server").startswith("MinIO") and _accepts_writes(client):
         found += ", and the cluster accepts writes"

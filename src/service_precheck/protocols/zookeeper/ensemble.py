@@ -22,7 +22,7 @@ from .client import Client, ErrorCode, ServerError, Session
 # Wait at most this many seconds for the end of the session and its connections. By then, the
 # verdict is known.
 CLOSE_TIMEOUT_SECONDS = 0.5
-# If the gate cannot end a session, the ensemble drops it after this many seconds. If the time limit
+# If the gate cannot end a session, the ensemble drops it after this many seconds. If the timeout
 # of the attempt is shorter, that limit applies.
 MAX_SESSION_SECONDS = 60.0
 # Hints for a server that does not report its mode.

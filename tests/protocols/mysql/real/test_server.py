@@ -359,7 +359,7 @@ def test_a_long_query_ends_with_the_attempt(ask: Ask, db: MariaDB) -> None:
 
 @pytest.mark.parametrize("value", ["SLEEP(30)", "SLEEP(30) = 0", "GET_LOCK('migrate', 30)"])
 def test_an_interrupted_query_proves_nothing(ask: Ask, db: MariaDB, value: str) -> None:
-    """If the time limit interrupts a function, the value that it returns does not count."""
+    """If the timeout interrupts a function, the value that it returns does not count."""
     with db.connect() as holder, holder.cursor() as cursor:
         cursor.execute("SELECT GET_LOCK('migrate', 5)")
         verdict = ask(f"mysql://app:geheim-17@{db.place}/shop#query=SELECT {value}", timeout=1.0)

@@ -134,7 +134,7 @@ def test_too_many_rounds(server: PostgreSQL, ask: Ask) -> None:
     verifier = f"SCRAM-SHA-256$1000001:{salt}${key}:{proof}"
     server.sql(f"CREATE ROLE slow LOGIN PASSWORD '{verifier}'")
     target = f"postgresql://slow:{WORD}@{server.address}/shop"
-    # The driver's time limit includes all these iterations.
+    # The driver's timeout includes all these iterations.
     assert works(target, timeout=50)
     verdict = ask(target)
     assert verdict.cause == "unsupported"
