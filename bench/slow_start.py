@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from statistics import mean, stdev
 
-from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.http_servers import ScriptedHTTP, respond
 
 from .competitors import GATE, HTTP, PORT, WAIT4X, InstalledPrograms
 from .lateness import Steps, run_steps
@@ -113,7 +113,7 @@ def _stopped(installed: InstalledPrograms, kind: str) -> Iterator[Start]:
     """Set up a server that refuses connections until its launch."""
     if kind in (PORT, HTTP):
         with ScriptedHTTP(opened=False) as web:
-            web.on("*", page(200))
+            web.on("*", respond(200))
             target = web.address if kind == PORT else f"{web.url}/"
             programs = installed.of(kind, GATE, WAIT4X)
             commands = {name: command(target) for name, command in programs.items()}

@@ -19,7 +19,7 @@ from service_precheck.core.errors import NotReady
 from service_precheck.kubernetes import locate
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.tls import Authority
 from tests.kubernetes.objects import Object
 from tests.kubernetes.scripted import (
@@ -402,9 +402,9 @@ def test_unsupported_settings_are_refused(tmp_path: Path, ask: Ask) -> None:
     ],
 )
 def test_login_in_server_address_is_hidden(tmp_path: Path, ask: Ask, server: str) -> None:
-    """If the server's address contains a login, the client refuses the address.
+    """If the server's address contains credentials, the client refuses the address.
 
-    No verdict contains the login.
+    No verdict contains the credentials.
     """
     config = kubeconfig(tmp_path, server)
     verdict = ask(f"kube://cm/a#kubeconfig={config}")

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.kubernetes import locate
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate, need_root
 from tests.helpers.tls import Authority
 from tests.kubernetes.scripted import ApiServer, kubeconfig, listed, named
@@ -96,7 +96,7 @@ def test_missing_files_in_kubeconfig_variable_are_ignored(
 
 
 def test_error_without_any_login(tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
-    """If there is no login, the hint in a pod is about the service account.
+    """If there are no credentials, the hint in a pod is about the service account.
 
     Elsewhere the verdict says that there is no kubeconfig file.
     """

@@ -16,9 +16,9 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
 from service_precheck.net.tls import Contexts
 from service_precheck.net.tls_settings import Settings
-from tests.helpers.asking import probe
+from tests.helpers.attempts import probe
 from tests.helpers.fixtures import Enter
-from tests.helpers.pages import ScriptedHTTP, page
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.sockets import Server, echo
 from tests.helpers.tls import TLS, Authority
 
@@ -36,7 +36,7 @@ def test_forty_handshakes_at_once(enter: Enter, authority: Authority) -> None:
     for n in range(40):
         secured = TLS(certificate, demand=authority if n % 2 else None)
         servers.append(enter(ScriptedHTTP(tls=secured)))
-        servers[n].on("/", page())
+        servers[n].on("/", respond())
     verdicts: list[Verdict | None] = [None] * 40
     together = threading.Barrier(40)
 
@@ -84,14 +84,14 @@ def test_a_folder_is_read_for_each_connection(
     enter: Enter, authority: Authority, tmp_path: Path
 ) -> None:
     """If a certificate in a folder is replaced, the next attempt uses the new one."""
-    stranger = enter(Authority())
+    untrusted = enter(Authority())
     folder = shutil.copytree(authority.directory, tmp_path / "roots")
     (certificate,) = folder.iterdir()
     server = enter(Server(echo, tls=TLS(authority.issue())))
     shared = Shared()
     target = f"tls://localhost:{server.port}#ca={folder}"
     assert probe(target, shared).ready
-    certificate.write_bytes(stranger.file.read_bytes())
+    certificate.write_bytes(untrusted.file.read_bytes())
     assert probe(target, shared).cause == "tls-untrusted"
 
 

@@ -12,7 +12,7 @@ import pytest
 from service_precheck.core.errors import UsageError
 from service_precheck.protocols.file import MAX_JSON_BYTES, MAX_SEARCH_BYTES
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.process import GATE, need_root, run
 from tests.helpers.sockets import Server, say
@@ -259,7 +259,7 @@ def test_invalid_options_are_errors(text: str, error: str) -> None:
 
 
 def test_a_text_after_the_limit_is_not_gone(tmp_path: Path, ask: Ask) -> None:
-    """If the probe has not read all of a file or a page, it does not know that a text is
+    """If the probe has not read all of a file or a response, it does not know that a text is
     missing."""
     content = b"x" * MAX_SEARCH_BYTES + b"running"
     (tmp_path / "long").write_bytes(content)

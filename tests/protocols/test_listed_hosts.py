@@ -14,7 +14,7 @@ from service_precheck.core.errors import NotReady
 from service_precheck.net.attempt import Shared
 from service_precheck.net.dns import message
 from service_precheck.net.dns.resolver import Resolver
-from tests.helpers.asking import probe
+from tests.helpers.attempts import probe
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import Reply, ScriptedDNS
 from tests.helpers.process import Gate
@@ -49,23 +49,23 @@ def test_the_log_names_a_host_before_it_gets_the_login(
     finished = running.wait()
     text = (
         f"sentinel 127.0.0.1:{first.port} lists localhost:{primary.port} "
-        f"at 127.0.0.1:{primary.port}, which may get the login"
+        f"at 127.0.0.1:{primary.port}, which may get the credentials"
     )
     log = finished.stdout if output == "json" else finished.stderr
-    (note,) = [line for line in log.splitlines() if "which may get the login" in line]
+    (note,) = [line for line in log.splitlines() if "which may get the credentials" in line]
     assert text in note
     if output == "json":
         event = json.loads(note)
         assert (event["event"], event["seen"]) == ("note", text)
     assert b"first-secret" in primary.connections[0].received
-    assert log.index("which may get the login") < log.index("sent nothing for")
+    assert log.index("which may get the credentials") < log.index("sent nothing for")
 
 
 def test_a_final_dot_applies_to_listed_hosts(names: ScriptedDNS, enter: Enter) -> None:
     """Nobody can add a final dot to a name that a server lists.
 
-    So the dot of the target's own host applies to the names in its domain, too. A stranger's server
-    in another domain gets no login.
+    So the dot of the target's own host applies to the names in its domain, too. Somebody else's
+    server in another domain gets no credentials.
     """
     names.add("redis.example.com", "A", "127.0.0.1")
     names.add("redis-0.redis.dev", "A", "203.0.113.66")

@@ -19,7 +19,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.fixtures import Enter
 from tests.helpers.mistakes import reports
 from tests.helpers.sockets import (
@@ -112,8 +112,8 @@ def test_fault_13_an_unknown_authority(enter: Enter, authority: Authority, ask: 
 
     Otherwise, the cause is `tls-untrusted`.
     """
-    stranger = enter(Authority())
-    server = enter(Server(echo, tls=TLS(stranger.issue())))
+    untrusted = enter(Authority())
+    server = enter(Server(echo, tls=TLS(untrusted.issue())))
     for options in ("", f"#ca={authority.file}"):
         verdict = ask(f"tls://localhost:{server.port}{options}")
         assert verdict.cause == "tls-untrusted"
@@ -328,7 +328,7 @@ def test_min_days_requires_a_remaining_validity(
     assert verdict.seen == (
         f"the certificate of {server.address} is valid for 10 more days, but #min-days= requires 11"
     )
-    assert verdict.hint == "the certificates of its issuers count, too"
+    assert verdict.hint == "#min-days= also applies to the certificates of its issuers"
 
 
 def test_min_days_applies_to_issuers(enter: Enter, authority: Authority, ask: Ask) -> None:

@@ -401,12 +401,12 @@ def test_time_runs_out_during_the_last_check() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("more", [[], ["-v"]])
 def test_time_limit_of_a_target_is_named(more: list[str]) -> None:
-    """If a target fails because of its own time limit, the line with the last reason also mentions
+    """If a target fails because of its own timeout, the line with the last reason also mentions
     the limit."""
     with Server(hang, opened=False, host=REMOTE) as server:
         done = run(f"{server.address}#timeout=300ms", "localhost", "--output", "plain", *more)
     assert done.status == 124
-    seen = f"{server.address} refused the connection, and its time limit has passed [refused]"
+    seen = f"{server.address} refused the connection, and its timeout has expired [refused]"
     lines = texts(as_if_punctual(done.stderr, 0.3))
     assert lines[-3:] == [
         f"failed: {seen}",

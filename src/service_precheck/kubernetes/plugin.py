@@ -1,8 +1,8 @@
-"""Run exec plugins, which are programs that print a login for the API server.
+"""Run exec plugins, which are programs that print credentials for the API server.
 
 See "client-go credential plugins" in the Kubernetes documentation. If several targets use the same
-program with the same arguments and environment, they share one run and its login. The login stays
-in use until shortly before it expires, or until the API server refuses it.
+program with the same arguments and environment, they share one run and its credentials. The
+credentials stay in use until shortly before they expire, or until the API server refuses them.
 
 A run may take longer than an attempt. In that case, the attempt ends at its own deadline, and the
 next attempt waits for the same run. Once no target waits for a run any more, the run is killed.
@@ -34,17 +34,17 @@ Environment = tuple[tuple[str, str], ...]
 
 # The variable that describes the cluster to a plugin.
 INFO_VARIABLE = "KUBERNETES_EXEC_INFO"
-# Kill a plugin that has not returned a login after this many seconds.
+# Kill a plugin that has not returned credentials after this many seconds.
 RUN_TIMEOUT_SECONDS = 60.0
-# Run the plugin again this many seconds before its login expires.
+# Run the plugin again this many seconds before its credentials expire.
 REFRESH_MARGIN_SECONDS = 10.0
-# Wait this many seconds before the next run if the last run failed, or if its login was expired or
-# refused.
+# Wait this many seconds before the next run if the last run failed, or if its credentials were
+# expired or refused.
 RETRY_SECONDS = 5.0
 
 
 @dataclass(frozen=True)
-class Login:
+class Credentials:
     """A token, a certificate with its key in PEM format, or both. Missing parts are empty."""
 
     token: str = field(repr=False)
@@ -53,7 +53,7 @@ class Login:
 
 
 class _Waiter:
-    """A target that waits for a plugin's login. It keeps waiting between its attempts."""
+    """A target that waits for a plugin's credentials. It keeps waiting between its attempts."""
 
     def __init__(self, plugin: Plugin) -> None:
         self._plugin = plugin
@@ -64,7 +64,7 @@ class _Waiter:
 
 
 class Plugin:
-    """An exec plugin and its login.
+    """An exec plugin and its credentials.
 
     Several threads may wait for one run of the plugin. Only the thread that holds the lock `_turn`
     reads the plugin's output, for at most a second at a time. The other threads wait for the lock.
@@ -84,19 +84,19 @@ class Plugin:
         self._waiters: set[_Waiter] = set()
         self._run: Command | None = None
         self._began = 0.0
-        self._login: Login | None = None
-        # The time at which to replace the login. It is wall-clock time, because plugins report the
-        # expiry that way.
+        self._credentials: Credentials | None = None
+        # The time at which to replace the credentials. It is wall-clock time, because plugins
+        # report the expiry that way.
         self._refresh_at = 0.0
         # The time of the last failure, and the error that it caused.
         self._failed: tuple[float, NotReady] | None = None
-        # `_replaces` is true if the current run replaces a refused login. `_replaced` is the time
-        # when the last such run ended.
+        # `_replaces` is true if the current run replaces refused credentials. `_replaced` is the
+        # time when the last such run ended.
         self._replaces = False
         self._replaced = float("-inf")
 
-    def login(self, attempt: Attempt, refused: str | None = None) -> Login:
-        """Return the plugin's login. Raises NotReady (`local`).
+    def credentials(self, attempt: Attempt, refused: str | None = None) -> Credentials:
+        """Return the plugin's credentials. Raises NotReady (`local`).
 
         `refused` is a token that the API server has refused, or None. The plugin then runs again to
         replace the token, unless another run has just done so.
@@ -112,11 +112,11 @@ class Plugin:
         before, attempt.kept = attempt.kept, waiter
         if before is not None:
             before.close()
-        login = self._wait(attempt, refused)
+        credentials = self._wait(attempt, refused)
         attempt.kept = None
         waiter.close()
-        keep_secret(login.token)
-        return login
+        keep_secret(credentials.token)
+        return credentials
 
     def leave(self, waiter: _Waiter) -> None:
         """Remove a waiter. If it was the last one, kill the run that it waited for."""
@@ -127,32 +127,35 @@ class Plugin:
             run, self._run = self._run, None
         run.end()
 
-    def _wait(self, attempt: Attempt, refused: str | None) -> Login:
+    def _wait(self, attempt: Attempt, refused: str | None) -> Credentials:
         while True:
             now = clock.monotonic()
             next_check = min(attempt.deadline, now + CANCEL_CHECK_SECONDS)
             if self._turn.acquire(timeout=max(0.0, next_check - now)):
                 try:
-                    login = self._take_turn(next_check, refused)
+                    credentials = self._take_turn(next_check, refused)
                 finally:
                     self._turn.release()
-                if login is not None:
-                    return login
+                if credentials is not None:
+                    return credentials
             if attempt.cancelled is not None and attempt.cancelled():
                 raise Cancelled
             now = clock.monotonic()
             if now >= attempt.deadline:
                 waited = seconds(now - self._began) if self._run is not None else attempt.limit()
-                raise self._error(f"has not returned a login after {waited}")
+                raise self._error(f"has not returned credentials after {waited}")
 
-    def _take_turn(self, until: float, refused: str | None) -> Login | None:
-        """Start a run if necessary. Return its login, or None if it has none by `until`."""
+    def _take_turn(self, until: float, refused: str | None) -> Credentials | None:
+        """Start a run if necessary. Return its credentials, or None if it has none by `until`."""
         if self._run is None:
-            login = self._login
-            if login is not None and time.time() < self._refresh_at:
-                # Replace a refused login only if the last replacement was long enough ago.
-                if login.token != refused or clock.monotonic() < self._replaced + RETRY_SECONDS:
-                    return login
+            credentials = self._credentials
+            if credentials is not None and time.time() < self._refresh_at:
+                # Replace refused credentials only if the last replacement was long enough ago.
+                if (
+                    credentials.token != refused
+                    or clock.monotonic() < self._replaced + RETRY_SECONDS
+                ):
+                    return credentials
                 self._replaces = True
             self._start()
         assert self._run is not None
@@ -164,12 +167,12 @@ class Plugin:
         status = run.end()
         try:
             if not ended:
-                raise self._error(f"returned no login within {seconds(RUN_TIMEOUT_SECONDS)}")
+                raise self._error(f"returned no credentials within {seconds(RUN_TIMEOUT_SECONDS)}")
             self._read(run, status)
         except NotReady as error:
             self._failed = clock.monotonic(), error
             raise NotReady(error.verdict.replace(retry_after=RETRY_SECONDS)) from error
-        return self._login
+        return self._credentials
 
     def _start(self) -> None:
         if self._failed is not None:
@@ -177,7 +180,7 @@ class Plugin:
             left = since + RETRY_SECONDS - clock.monotonic()
             if left > 0:
                 raise NotReady(failure.verdict.replace(retry_after=left))
-        self._login = self._failed = None
+        self._credentials = self._failed = None
         self._began = clock.monotonic()
         environment = {**child_environment(), **dict(self._environment)}
         end = self._began + RUN_TIMEOUT_SECONDS
@@ -190,7 +193,7 @@ class Plugin:
             raise
 
     def _read(self, run: Command, status: int | None) -> None:
-        """Read the login from the output of a run that has ended."""
+        """Read the credentials from the output of a run that has ended."""
         if status:
             complaint = printable(run.errors.decode("utf-8", "replace").strip(), 200)
             how = (
@@ -199,20 +202,20 @@ class Plugin:
             detail = f": {complaint}" if complaint else ""
             raise self._error(f"{how}{detail}")
         try:
-            login = part(json.parse(run.output), "status")
+            credentials = part(json.parse(run.output), "status")
         except ValueError as error:
             raise self._error("did not print an ExecCredential") from error
         token, certificate, key = (
-            text(login, name) for name in ("token", "clientCertificateData", "clientKeyData")
+            text(credentials, name) for name in ("token", "clientCertificateData", "clientKeyData")
         )
         if not (token or certificate) or bool(certificate) != bool(key):
             needed = "it needs a token, or a certificate and its key"
             raise self._error(f"printed an incomplete ExecCredential: {needed}")
-        if fault := _login_error(token, certificate, key):
+        if fault := _credentials_error(token, certificate, key):
             raise self._error(f"printed an unusable ExecCredential: {fault}")
-        self._login = Login(token, certificate, key)
-        # Try a login for a short time even if it seems to have expired, because clocks differ.
-        ends = _timestamp(text(login, "expirationTimestamp"))
+        self._credentials = Credentials(token, certificate, key)
+        # Try credentials for a short time even if they seem to have expired, because clocks differ.
+        ends = _timestamp(text(credentials, "expirationTimestamp"))
         self._refresh_at = max(ends - REFRESH_MARGIN_SECONDS, time.time() + RETRY_SECONDS)
         if self._replaces:
             self._replaces = False
@@ -262,8 +265,8 @@ def _secrets(arguments: tuple[str, ...], environment: Environment) -> Iterator[s
                 left += setting.values() if isinstance(setting, dict) else setting
 
 
-def _login_error(token: str, certificate: str, key: str) -> str:
-    """Return the reason why a login is unusable, or an empty text if it is usable."""
+def _credentials_error(token: str, certificate: str, key: str) -> str:
+    """Return the reason why credentials are unusable, or an empty text if they are usable."""
     if token and (fault := http1.check_header("Authorization", token)):
         return fault
     if not certificate:

@@ -198,11 +198,11 @@ def request(
     response = Response(exchange.read_head(), exchange)
     if stream.proxy and response.status == 407:
         cause = Cause.AUTH_REFUSED if stream.proxy.login else Cause.AUTH_REQUIRED
-        hint = "write the proxy's URL with its login: http://USER:PASSWORD@HOST:PORT"
+        hint = "write the proxy's URL with its credentials: http://USER:PASSWORD@HOST:PORT"
         raise blocked(cause, f"the proxy returned {response}", hint)
     if stream.proxy and (response.status >= 300 if method == "CONNECT" else _is_by_proxy(response)):
         seen = f"{stream.peer} returned {response} to {method} {printable(stream.origin or target)}"
-        hint = "check that the server is up, and that the proxy allows this host, port and login"
+        hint = "check that the server is up, and that the proxy allows this host, port and user"
         raise blocked(Cause.UNREACHABLE, seen, hint)
     return response
 
@@ -268,9 +268,9 @@ def max_retry_seconds(status: int) -> float:
     return 300.0 if status == 429 else 3.0
 
 
-def first_line(page: bytes) -> str:
-    """Return the first line of a page for a message, or "" for HTML and binary data."""
-    text = page.decode("utf-8", "replace").strip()
+def first_line(body: bytes) -> str:
+    """Return the first line of a body for a message, or "" for HTML and binary data."""
+    text = body.decode("utf-8", "replace").strip()
     if not text or text.startswith("<") or "\ufffd" in text:
         return ""
     return printable(text.splitlines()[0], MAX_SHOWN_CHARACTERS)

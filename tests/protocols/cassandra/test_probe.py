@@ -16,7 +16,7 @@ from service_precheck.net.fields import blob, text
 from service_precheck.protocols.cassandra import frames
 from service_precheck.protocols.cassandra.probe import MAX_PARTS
 from service_precheck.targets.parsing.grammar import parse
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.sockets import Connection, Server
 
@@ -159,7 +159,7 @@ def test_login_that_is_not_required(ask: Ask) -> None:
     """If the node requires no login, the probe does not send the password."""
     with Node() as node:
         verdict = ask(f"cassandra://app:secret@{node.address}")
-        assert "requires no login" in verdict.seen
+        assert "requires no authentication" in verdict.seen
         assert b"secret" not in node.connections[0].received
 
 

@@ -20,7 +20,7 @@ from service_precheck.protocols.kafka.login import Connector
 from service_precheck.protocols.kafka.messages import Api
 from service_precheck.protocols.kafka.probe import MAX_FAILED_BROKERS
 from service_precheck.targets.parsing.grammar import parse
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.mistakes import reports
 from tests.helpers.recording import Recording
 from tests.helpers.sockets import Connection, Server, close, hang, say
@@ -464,7 +464,9 @@ def test_without_a_login(ask: Ask) -> None:
     assert verdict.cause == "protocol"
     verdict = verdict_on(ask, {"SaslHandshake": struct.pack(">h", 33) + array()})
     assert verdict.ready
-    assert "answers and requires a login (no mechanism; no login given)" in verdict.seen
+    assert (
+        "answers and requires authentication (no mechanism; no credentials given)" in verdict.seen
+    )
 
 
 def test_refused_login_with_several_hosts(ask: Ask) -> None:

@@ -17,7 +17,7 @@ from service_precheck.net.attempt import Attempt, Cancelled, Shared
 from service_precheck.system import clock
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate, own_threads
 from tests.helpers.sockets import Server, say
 from tests.kubernetes.objects import READY_OBJECTS, Object, changed, condition
@@ -295,7 +295,7 @@ def test_hint_after_the_deletion_of_a_running_job(api: ApiServer, config: Path) 
     verdicts = watching(f"kube://job/x#kubeconfig={config}")
     assert not next(verdicts).ready
     events.put(event("DELETED", _job("x")))
-    start = "if the job was deleted, create it again; if it expired after its end, "
+    start = "if the job was deleted, create it again; if Kubernetes deleted it after it finished, "
     assert next(verdicts).hint.startswith(start)
 
 

@@ -12,7 +12,7 @@ from service_precheck.net.attempt import Shared
 from service_precheck.net.dns.resolver import Resolver
 from service_precheck.report.explanation import explained
 from service_precheck.targets.parsing import grammar
-from tests.helpers.asking import probe
+from tests.helpers.attempts import probe
 from tests.helpers.names import ScriptedDNS
 from tests.net.dns.simulated import Set
 from tests.protocols.mongodb.server import Member, primary, secondary
@@ -128,7 +128,7 @@ def test_a_record_without_a_port(names: ScriptedDNS) -> None:
     ],
 )
 def test_a_name_that_a_service_could_have(names: ScriptedDNS, name: str, full: str) -> None:
-    """A stranger may own the SRV record, so the gate does not use it.
+    """Somebody else may own the SRV record, so the gate does not use it.
 
     Both spellings in the hint work.
     """

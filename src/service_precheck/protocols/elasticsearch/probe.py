@@ -4,8 +4,8 @@ See "Cluster health" and "Cluster state" in the Elasticsearch Guide, and the sam
 OpenSearch documentation. The probe speaks HTTP/1.1 (RFC 9112), and opens a new connection for each
 of these requests:
 
-1. `OPTIONS`, if the target has a login but does not use TLS. This request contains no login. A
-   server that expects TLS may log whatever it receives, so the probe sends the login only to a
+1. `OPTIONS`, if the target has credentials but does not use TLS. This request contains none. A
+   server that expects TLS may log whatever it receives, so the probe sends credentials only to a
    server that speaks HTTP.
 2. `GET /_cluster/state`, for each index and for the option `writable`. The reply is limited to a
    few fields. It comes from the node that receives the request.
@@ -83,9 +83,9 @@ SCHEMES = (
         not_proves="that a search or a write succeeds",
         example="elasticsearch://search.logs.svc#index=orders#status=green#nodes=3",
         cost=(
-            "one request that the server answers from memory, and one more for each `index`; "
-            "without `index`, `writable` adds one request; it also adds one for each alias; "
-            "the status yellow adds one"
+            "one request that the server answers from memory; one more for each `index`, and one "
+            "more if the status is yellow; `writable` adds one for each alias, or one if the "
+            "target has no `index`"
         ),
         logins=("Basic", "ApiKey", "Bearer", "client certificate"),
         causes=(

@@ -1,9 +1,10 @@
 """etcd: check that a cluster serves a linearizable read, which needs a majority of its members.
 
-The probe uses the v3 API over gRPC. If the target has a login, an attempt starts with Authenticate.
-It then sends Range, a linearizable read that counts one key and returns no value, and Status. The
-read takes one round of messages between the members and writes nothing. A login costs more, because
-the cluster logs it, and because checking the password with bcrypt takes about 0.1 s of CPU time.
+The probe uses the v3 API over gRPC. If the target has credentials, an attempt starts with
+Authenticate. It then sends Range, a linearizable read that counts one key and returns no value, and
+Status. The read takes one round of messages between the members and writes nothing. A login costs
+more, because the cluster logs it, and because checking the password with bcrypt takes about 0.1 s
+of CPU time.
 """
 
 import shlex
@@ -81,7 +82,10 @@ def _compare(found: list[tuple[Client, str]]) -> Verdict:
     for client, _ in found:
         if not client.cluster:
             seen = f"{client.peer} does not report which cluster it belongs to"
-            hint = "remove #member; the gate then opens as soon as one host serves, not each one"
+            hint = (
+                "remove #member; the gate then opens as soon as one host serves clients, and does "
+                "not check the others"
+            )
             raise blocked(Cause.UNSUPPORTED, seen, hint)
         if client.cluster != first.cluster:
             seen = f"{first.peer} belongs to the cluster {first.cluster:x}"
@@ -144,7 +148,11 @@ def _read(target: Target, client: Client) -> str:
             raise NotReady(error.verdict.replace(hint=hint)) from error
         if must_read or cause not in (Cause.FORBIDDEN, Cause.AUTH_REQUIRED):
             raise
-        login = f", requires a login ({security.NO_LOGIN})" if cause == Cause.AUTH_REQUIRED else ""
+        login = (
+            f", requires authentication ({security.NO_LOGIN})"
+            if cause == Cause.AUTH_REQUIRED
+            else ""
+        )
         return f"has a majority for reads{login}"
     if key and not exists:
         raise blocked(Cause.MISSING_OBJECT, f"{client.peer} has no key {shown}")

@@ -1,12 +1,13 @@
-"""InfluxDB: check its pages `/ping` and `/health`.
+"""InfluxDB: check its endpoints `/ping` and `/health`.
 
-Neither page is enough alone. The newest releases of InfluxDB 2 return `/health` with 200 while they
-still load their data, but `/ping` with 503. And `/ping` does not report problems of a running
+Neither endpoint is enough alone. The newest releases of InfluxDB 2 return `/health` with 200 while
+they still load their data, but `/ping` with 503. And `/ping` does not report problems of a running
 server, but `/health` does. See the API references on docs.influxdata.com. An attempt costs the
 server two requests, or three for InfluxDB 3.
 
 If the target names a database, as in the URLs of InfluxDB's Python client, another request lists
-the databases that the login can use. This request also checks a password, which both pages ignore.
+the databases that the user can access. This request also checks a password, which both endpoints
+ignore.
 """
 
 from dataclasses import replace
@@ -42,17 +43,17 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         # InfluxDB 3 returns its version in JSON.
         started = _get(target, attempt, "/ping", ("json", "version"))
         ignores_token = False
-    # InfluxDB 1.7 and earlier do not have this page.
+    # InfluxDB 1.7 and earlier do not have this endpoint.
     _get(target, attempt, "/health", ("status", (200, 299)), ("status", (404, 404)))
     if database := percent_decoded(target.path[1:]):
         seen = f"InfluxDB lists no database {printable(database)}"
-        hint = "create it, or grant the login access to it"
+        hint = "create it, or grant the user access to it"
         with amending(Cause.UNEXPECTED_BODY, cause=Cause.MISSING_OBJECT, seen=seen, hint=hint):
             _get(target, attempt, "/query", ("contains", f'["{database}"]'), query=_DATABASES)
         return ready(f"{started.seen}, and the database {printable(database)} exists")
     if target.login_user:
         _get(target, attempt, "/query", ("json", "results"), query=_DATABASES)
-        return ready(f"{started.seen}, and the login can send queries")
+        return ready(f"{started.seen}, and the user can send queries")
     if ignores_token and target.text("token-file"):
         # The query cannot check it, because InfluxDB 2 accepts no bearer token there.
         return ready(f"{started.seen} (token not checked)")
@@ -60,20 +61,20 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 
 def _get(
-    target: Target, attempt: Attempt, page: str, *expected: tuple[str, object], query: str = ""
+    target: Target, attempt: Attempt, path: str, *expected: tuple[str, object], query: str = ""
 ) -> Verdict:
-    http_target = _page(target, page, *expected, query=query)
+    http_target = _endpoint(target, path, *expected, query=query)
     spec = options.Spec(http_target)
     spec.tls_hint, spec.plaintext_hint = "add #tls", "remove #tls and the other TLS options"
     with amending(Cause.REDIRECT, hint=_REDIRECT):
-        return http.check_page(http_target, spec, attempt)
+        return http.check_endpoint(http_target, spec, attempt)
 
 
-def _page(target: Target, page: str, *expected: tuple[str, object], query: str = "") -> Target:
-    """Return a page of InfluxDB as an `http:` or `https:` target."""
+def _endpoint(target: Target, path: str, *expected: tuple[str, object], query: str = "") -> Target:
+    """Return an endpoint of InfluxDB as an `http:` or `https:` target."""
     given = (*(pair for pair in target.given if pair[0] != "tls"), *expected)
     scheme = _HTTPS if security.wants_tls(target) else _HTTP
-    return replace(target, scheme=scheme, path=page, query=query, given=given)
+    return replace(target, scheme=scheme, path=path, query=query, given=given)
 
 
 def check(target: Target) -> tuple[str, ...]:
@@ -85,7 +86,7 @@ def check(target: Target) -> tuple[str, ...]:
     if target.path == "/name":
         # Every list of databases contains this word.
         return ("the gate cannot check a database called name; use influxdb://HOST",)
-    return options.check(_page(target, "/ping"))
+    return options.check(_endpoint(target, "/ping"))
 
 
 SCHEMES = (
@@ -97,7 +98,7 @@ SCHEMES = (
             "InfluxDB has loaded its data and reports no problem; with a user, "
             "it accepts the login; if the target names a database, it exists"
         ),
-        not_proves="that the login may write to the database",
+        not_proves="that the user may write to the database",
         example="influxdb://metrics.shop.svc",
         cost=(
             "two or three requests that the server answers from memory; a user or a database adds "

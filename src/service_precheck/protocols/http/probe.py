@@ -1,8 +1,8 @@
-"""HTTP and HTTPS: check that a page returns an expected status and expected content.
+"""HTTP and HTTPS: check that an endpoint returns an expected status and expected content.
 
 See RFC 9110 and RFC 9112 (HTTP/1.1). An attempt sends one request, and another one for each
 redirect that it follows. Each request has its own connection with `Connection: close`. It costs the
-server as much as any other request for the page.
+server as much as any other request for the URL.
 
 The probe sends credentials (headers, body, user, token and client certificate) only to the origin
 that the target names, even if a redirect leads to another one.
@@ -28,7 +28,7 @@ from service_precheck.system import clock
 from service_precheck.targets.options.security import TLS_OPTIONS
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from . import page
+from . import responses
 from .headers import check_header
 from .options import (
     BODY_CHECKS,
@@ -43,7 +43,7 @@ from .options import (
 
 Headers = list[tuple[str, str]]
 MAX_REDIRECTS = 10
-# Even if only the status matters, read at most this many bytes of the page, for at most this many
+# Even if only the status matters, read at most this many bytes of the body, for at most this many
 # seconds. If the probe closed the connection earlier, it would reset the connection, and servers
 # log that.
 MAX_DRAIN_BYTES = 65_536
@@ -53,12 +53,12 @@ _NEED_TLS_OPTIONS = (Cause.TLS_NAME, Cause.TLS_UNTRUSTED, Cause.TLS_CLIENT_CERT,
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
-    """Return ready if the page has an expected status and the expected content. Raises NotReady."""
-    return check_page(target, Spec(target), attempt)
+    """Return ready if the endpoint returns an expected status and content. Raises NotReady."""
+    return check_endpoint(target, Spec(target), attempt)
 
 
-def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
-    """Check the page in `spec`, with the login and the TLS options of `target`. Raises NotReady."""
+def check_endpoint(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
+    """Check `spec`, with the credentials and the TLS options of `target`. Raises NotReady."""
     try_tls_files(target, attempt, "http/1.1")
     location, method = spec.location, target.text("method")
     headers, body = extra_headers(target), read_body(target)
@@ -177,16 +177,18 @@ def _judge(
     # A proxy adds Via to the responses that it forwards (RFC 9110 section 7.6.3).
     is_doubtful = connection.proxy is not None and not response.header("via")
     if not spec.expects(response.status):
-        verdict = page.explain_status(connection, response, request, spec, logged_in).verdict
+        verdict = responses.explain_status(connection, response, request, spec, logged_in).verdict
         raise NotReady(verdict.replace(inconclusive=is_doubtful))
     if is_doubtful and response.status >= 400 and response.status not in (401, 404):
         seen = f"{request} returned {response}, which may come from {connection.peer} itself"
-        raise blocked(Cause.UNREACHABLE, seen, "check the server, or let the proxy send Via")
+        raise blocked(
+            Cause.UNREACHABLE, seen, "check the server, or configure the proxy to add a Via header"
+        )
     seen = f"{request} returned {response.status}"
     with amending(when=is_doubtful, inconclusive=True):
         found = [check_header(response, seen, expected) for expected in spec.headers]
         if spec.contains or spec.matches or spec.json:
-            found += page.check(response, seen, spec, connection.attempt)
+            found += responses.check(response, seen, spec, connection.attempt)
         else:
             connection.deadline = min(connection.deadline, clock.monotonic() + DRAIN_SECONDS)
             response.read_start(MAX_DRAIN_BYTES)
@@ -197,8 +199,8 @@ _HTTP = Scheme(
     "http",
     Form.URL,
     probe,
-    proves="the page returns an expected status and the content that the options require",
-    not_proves="that the services behind the page work, unless the page checks them",
+    proves="the endpoint returns an expected status and the content that the options require",
+    not_proves="that the services behind the endpoint work, unless the endpoint checks them",
     example="http://api.shop.svc/healthz#json=status:UP",
     gone=(*NOBODY, Cause.MISSING_OBJECT, Cause.UNEXPECTED_BODY),
     looks_inside=lambda target: any(map(target.values, (*BODY_CHECKS, "expect-header"))),

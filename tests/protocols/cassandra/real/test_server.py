@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.verdict import Verdict
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.facts import check_version
 from tests.helpers.opening import opened
 from tests.helpers.process import Gate
@@ -93,7 +93,7 @@ def test_refused_login(
 def test_without_a_login(node: Cassandra, ask: Ask, driver: Driver) -> None:
     """A target without a login is ready if the node replies, unless it has a keyspace."""
     verdict = ask(f"cassandra://{node.place}")
-    assert verdict.seen == f"{node.place} requires a login (no login given)"
+    assert verdict.seen == f"{node.place} requires authentication (no credentials given)"
     check_blocked(ask(f"cassandra://{node.place}/shop"), "auth-required", "#user=")
     assert not driver.works(node.place)
 

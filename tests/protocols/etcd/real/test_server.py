@@ -14,7 +14,7 @@ import grpc
 import pytest
 
 from service_precheck.net import protobuf
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter
 from tests.helpers.opening import opened
@@ -222,7 +222,7 @@ def test_login(
 @pytest.mark.parametrize(
     ("login", "seen"),
     [
-        ("", "has a majority for reads, requires a login (no login given)"),
+        ("", "has a majority for reads, requires authentication (no credentials given)"),
         ("precheck:precheck-secret@", "has a majority for reads"),
         ("root:root-secret@", "serves linearizable reads"),
     ],

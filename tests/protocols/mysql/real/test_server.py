@@ -14,7 +14,7 @@ import pymysql
 import pytest
 
 from service_precheck.targets.options.security import USER_ALONE
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.facts import check_version
 from tests.helpers.fixtures import Enter
 from tests.helpers.process import Gate
@@ -109,7 +109,7 @@ def test_no_login(ask: Ask, db: MariaDB) -> None:
     """If a target has no user, it is ready when the server can handle logins."""
     verdict = ask(f"mysql://{db.place}")
     assert verdict.ready
-    assert verdict.seen == f"{db.place} handles logins ({db.version}; no login given)"
+    assert verdict.seen == f"{db.place} handles logins ({db.version}; no credentials given)"
 
 
 @pytest.mark.smoke
@@ -359,7 +359,7 @@ def test_a_long_query_ends_with_the_attempt(ask: Ask, db: MariaDB) -> None:
 
 @pytest.mark.parametrize("value", ["SLEEP(30)", "SLEEP(30) = 0", "GET_LOCK('migrate', 30)"])
 def test_an_interrupted_query_proves_nothing(ask: Ask, db: MariaDB, value: str) -> None:
-    """If the time limit interrupts a function, the value that it returns does not count."""
+    """If the timeout interrupts a function, the value that it returns does not count."""
     with db.connect() as holder, holder.cursor() as cursor:
         cursor.execute("SELECT GET_LOCK('migrate', 5)")
         verdict = ask(f"mysql://app:geheim-17@{db.place}/shop#query=SELECT {value}", timeout=1.0)

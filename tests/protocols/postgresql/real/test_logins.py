@@ -15,12 +15,12 @@ import pytest
 
 from service_precheck.targets.options.security import USER_ALONE
 from service_precheck.targets.target import MAX_UNMASKED_LENGTH
-from tests.helpers.asking import Ask
+from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate, need
 from tests.helpers.sockets import Server, hang, say
 from tests.helpers.tls import TLS, Authority
-from tests.protocols.false_servers import relay_to_postgresql
 from tests.protocols.postgresql.server import HBA, PostgreSQL, works
+from tests.protocols.rogue_servers import relay_to_postgresql
 from tests.stack.test_suggest import gates, pod, suggested
 from tests.stack.test_suggest_limits import hidden, run_gate
 
@@ -134,7 +134,7 @@ def test_too_many_rounds(server: PostgreSQL, ask: Ask) -> None:
     verifier = f"SCRAM-SHA-256$1000001:{salt}${key}:{proof}"
     server.sql(f"CREATE ROLE slow LOGIN PASSWORD '{verifier}'")
     target = f"postgresql://slow:{WORD}@{server.address}/shop"
-    # The driver's time limit includes all these iterations.
+    # The driver's timeout includes all these iterations.
     assert works(target, timeout=50)
     verdict = ask(target)
     assert verdict.cause == "unsupported"
