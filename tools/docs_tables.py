@@ -44,7 +44,7 @@ from service_precheck.cli import (
 from service_precheck.command_line import GATE_OPTIONS, SUBCOMMANDS, spellings, variable
 from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.model.operators.table import OPERATOR_KINDS
-from service_precheck.stack.why.answer.troubles import TROUBLES
+from service_precheck.stack.why.answer.cause_kinds import CAUSE_KINDS
 from service_precheck.targets.values import FLAG
 from tools import docs_api, scheme_tables
 
@@ -207,4 +207,6 @@ def operators() -> str:
 
 
 def kinds() -> str:
-    return table(("kind", "meaning"), ((code(kind), meaning) for kind, meaning in TROUBLES.items()))
+    return table(
+        ("kind", "meaning"), ((code(kind), meaning) for kind, meaning in CAUSE_KINDS.items())
+    )

@@ -286,12 +286,12 @@ def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
     central, home = shop.namespace, Namespace(shop.namespace.cluster, "flux-app")
     request.addfinalizer(home.delete)
 
-    def wait_for(question: str, trouble: str, *facts: str) -> None:
+    def wait_for(question: str, kind: str, *facts: str) -> None:
         def causes() -> list[Object]:
             return list(why(home, *question.split())["causes"])
 
         def is_expected(cause: Object) -> bool:
-            return cause["kind"] == trouble and all(fact in str(cause) for fact in facts)
+            return cause["kind"] == kind and all(fact in str(cause) for fact in facts)
 
         until(lambda: any(map(is_expected, causes())), lambda: str(causes()))
 

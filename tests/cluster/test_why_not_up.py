@@ -41,7 +41,7 @@ def why_as_viewer(namespace: Namespace, *words: str) -> Object:
     return document
 
 
-def troubles(answer: Object) -> list[str]:
+def cause_kinds(answer: Object) -> list[str]:
     return [cause["kind"] for cause in answer["causes"]]
 
 
@@ -72,11 +72,11 @@ def test_the_second_attempt_of_a_job(namespace: Namespace, policy: str) -> None:
         return attempts == number and any(status["ready"] for status in statuses)
 
     until(lambda: is_in_attempt(1), namespace.problems)
-    assert troubles(why(namespace)) == ["starting"]
+    assert cause_kinds(why(namespace)) == ["starting"]
     namespace.kubectl("exec", "job/tally", "--", "touch", "/fail", check=False)
     until(lambda: is_in_attempt(2), namespace.problems)
     answer = why(namespace)
-    assert troubles(answer) == ["job"]
+    assert cause_kinds(answer) == ["job"]
     assert "error: bad row" in str(answer["causes"])
 
 
@@ -125,7 +125,7 @@ def test_a_wait_for_an_operator(namespace: Namespace, custom: Callable[[str, str
     namespace.kubectl("create", "rolebinding", "gate", "--clusterrole=cluster-admin", account)
     namespace.apply(members, shop)
 
-    until(lambda: "image" in troubles(why(namespace, "shop")), namespace.problems)
+    until(lambda: "image" in cause_kinds(why(namespace, "shop")), namespace.problems)
     for answer in (why_as_viewer(namespace, "shop"), why(namespace, "broker/one")):
         (cause,) = (cause for cause in answer["causes"] if cause["kind"] == "image")
         assert "absent" in cause["text"]

@@ -39,9 +39,9 @@ class Broken:
         found = []
         if document["verdict"] != self.line("verdict"):
             found.append(f"the verdict is {document['verdict']}")
-        troubles = sorted(cause["kind"] for cause in document["causes"])
-        if troubles != sorted(self.line("trouble").split()):
-            found.append(f"the troubles are {troubles}")
+        kinds = sorted(cause["kind"] for cause in document["causes"])
+        if kinds != sorted(self.line("kinds").split()):
+            found.append(f"the kinds are {kinds}")
         roots = {_short(resource) for cause in document["causes"] for resource in cause["objects"]}
         if roots != {_short(root) for root in self.line("root").split(", ") if root}:
             found.append(f"the objects to correct are {sorted(roots)}")

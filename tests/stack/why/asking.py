@@ -11,8 +11,8 @@ from dataclasses import dataclass
 
 from service_precheck.stack.why.answer import show
 from service_precheck.stack.why.answer.answer import Answer, Conclusion
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis
-from service_precheck.stack.why.answer.troubles import Trouble
 from tests.stack.snapshot import Snapshot
 
 # In place of a fault, this expects that there is none.
@@ -27,8 +27,8 @@ class Fault:
     command: some words of the next command.
     """
 
-    def __init__(self, trouble: Trouble, objects: str = "", *facts: str, command: str = "") -> None:
-        self.trouble = trouble
+    def __init__(self, kind: CauseKind, objects: str = "", *facts: str, command: str = "") -> None:
+        self.kind = kind
         self.objects = sorted(objects.split())
         self.facts = facts
         self.command = command
@@ -108,9 +108,9 @@ def expect(
     if fault is None:
         assert found.answer.verdict is Conclusion.UP, text
         return found
-    conclusion = Conclusion.STARTING if fault.trouble is Trouble.STARTING else Conclusion.BROKEN
+    conclusion = Conclusion.STARTING if fault.kind is CauseKind.STARTING else Conclusion.BROKEN
     assert found.answer.verdict is conclusion, text
-    assert found.cause.kind is fault.trouble, text
+    assert found.cause.kind is fault.kind, text
     assert sorted(map(str, found.cause.objects)) == fault.objects, text
     assert bool(found.answer.down) != is_ready, text
     for fact in fault.facts:
@@ -120,7 +120,7 @@ def expect(
     return found
 
 
-def troubles(snapshot: Snapshot, question: str = "") -> list[Trouble]:
+def cause_kinds(snapshot: Snapshot, question: str = "") -> list[CauseKind]:
     """Return the kind of each cause."""
     return [cause.kind for cause in snapshot.answer(question).causes]
 

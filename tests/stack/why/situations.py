@@ -8,17 +8,17 @@ from __future__ import annotations
 import json
 from datetime import UTC, datetime
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.asking import Fault
 
-API_REFUSES = Fault(Trouble.PORT, "deployment/api", "80")
-API_FAILS_ITS_PROBE = Fault(Trouble.PROBE, "deployment/api", "readiness", "/healthz")
-WEB_KEEPS_WAITING = Fault(Trouble.UNKNOWN, "deployment/web", "api:80", command="logs")
-DNS_IS_DOWN = Fault(Trouble.OUTSIDE, command="k8s-app=kube-dns")
-WORKER_CRASHES = Fault(Trouble.CRASH, "deployment/worker", "1")
+API_REFUSES = Fault(CauseKind.PORT, "deployment/api", "80")
+API_FAILS_ITS_PROBE = Fault(CauseKind.PROBE, "deployment/api", "readiness", "/healthz")
+WEB_KEEPS_WAITING = Fault(CauseKind.UNKNOWN, "deployment/web", "api:80", command="logs")
+DNS_IS_DOWN = Fault(CauseKind.OUTSIDE, command="k8s-app=kube-dns")
+WORKER_CRASHES = Fault(CauseKind.CRASH, "deployment/worker", "1")
 RABBITMQ_LACKS_ITS_IMAGE = Fault(
-    Trouble.IMAGE, "deployment/rabbitmq", "registry.invalid/rabbitmq:4.0"
+    CauseKind.IMAGE, "deployment/rabbitmq", "registry.invalid/rabbitmq:4.0"
 )
 REFUSED = "api:80: refused the connection [refused]"
 QUOTA = {"type": "ReplicaFailure", "status": "True", "message": "exceeded quota: q"}

@@ -9,7 +9,7 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from service_precheck.stack.why.answer.troubles import TROUBLES
+from service_precheck.stack.why.answer.cause_kinds import CAUSE_KINDS
 from tests.stack.broken import IN_CLUSTER, Broken
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import Words, ask
@@ -30,7 +30,7 @@ def test_answer(stack: Broken) -> None:
     assert stack.problems(text, document) == [], text
     jsonschema.validate(document, SCHEMA)
     assert document["answer"] == text.partition("\n")[0]
-    assert {cause["kind"] for cause in document["causes"]} <= TROUBLES.keys()
+    assert {cause["kind"] for cause in document["causes"]} <= CAUSE_KINDS.keys()
     for cause in document["causes"]:
         assert cause["command"] in text
         assert cause["advice"] in text
@@ -93,7 +93,7 @@ def test_the_check_notices_wrong_answers() -> None:
     first, second = IN_CLUSTER[:2]
     snapshot = Snapshot.of(str(first))
     assert second.problems(snapshot.text(), snapshot.document()) == [
-        "the troubles are ['storage']",
+        "the kinds are ['storage']",
         "the objects to correct are ['persistentvolumeclaim/data-mysql-0']",
         "the path lacks Deployment/web",
         "the path lacks Deployment/api",

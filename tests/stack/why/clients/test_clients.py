@@ -5,9 +5,9 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Json, Snapshot
-from tests.stack.why.asking import UP, Fault, ask, expect, troubles
+from tests.stack.why.asking import UP, Fault, ask, cause_kinds, expect
 from tests.stack.why.situations import (
     API_FAILS_ITS_PROBE,
     RABBITMQ_LACKS_ITS_IMAGE,
@@ -84,7 +84,7 @@ TIMEOUTS = {
     "libpq": 'connection to server at "mq" (ADDRESS), port 5672 failed: timeout expired',
     "MySQL": "ERROR 2003 (HY000): Can't connect to MySQL server on 'mq:5672' (110)",
 }
-RABBITMQ_REFUSES = Fault(Trouble.PORT, "deployment/rabbitmq", "5672")
+RABBITMQ_REFUSES = Fault(CauseKind.PORT, "deployment/rabbitmq", "5672")
 
 
 def with_ready_server(log: str, seconds: int = 900) -> Snapshot:
@@ -113,7 +113,7 @@ def test_refusals(client: str, end: str) -> None:
     assert "mq:5672" in expect(snapshot, "worker", RABBITMQ_REFUSES).steps
     for port in ("amqp", 5673):
         snapshot.manifest("Service", "mq")["spec"]["ports"][0]["targetPort"] = port
-        expect(snapshot, "worker", Fault(Trouble.PORT, "service/mq", "targetPort", str(port)))
+        expect(snapshot, "worker", Fault(CauseKind.PORT, "service/mq", "targetPort", str(port)))
 
 
 @pytest.mark.slow
@@ -123,7 +123,7 @@ def test_timeouts(client: str) -> None:
     snapshot = with_ready_server(TIMEOUTS[client])
     expect(snapshot, "worker", WORKER_CRASHES)
     snapshot.manifest("Service", "mq")["spec"]["internalTrafficPolicy"] = "Local"
-    fault = Fault(Trouble.POLICY, "service/mq", "internalTrafficPolicy: Local")
+    fault = Fault(CauseKind.POLICY, "service/mq", "internalTrafficPolicy: Local")
     expect(snapshot, "worker", fault)
     expect(snapshot, "service/mq", fault, is_ready=True)
 
@@ -137,7 +137,7 @@ def test_host_aliases() -> None:
     expect(
         snapshot,
         "worker",
-        Fault(Trouble.LOOKUP, "deployment/worker", "mq", "10.1.2.3", "hostAliases"),
+        Fault(CauseKind.LOOKUP, "deployment/worker", "mq", "10.1.2.3", "hostAliases"),
     )
 
 
@@ -160,7 +160,7 @@ def test_an_unrelated_later_error(line: str) -> None:
 
 def test_a_refusal_from_before_the_server_was_ready() -> None:
     """Only a refusal by a ready pod shows that nothing listens."""
-    expect(with_ready_server(NC, 1), "worker", Fault(Trouble.BACK_OFF, "deployment/worker", "mq"))
+    expect(with_ready_server(NC, 1), "worker", Fault(CauseKind.BACK_OFF, "deployment/worker", "mq"))
     snapshot = with_ready_server(NC, 60)
     state = {"running": {"startedAt": ago(snapshot, 900)}}
     snapshot.manifest("Pod", "worker")["status"]["containerStatuses"][0].update(
@@ -168,7 +168,7 @@ def test_a_refusal_from_before_the_server_was_ready() -> None:
     )
     expect(snapshot, "worker", RABBITMQ_REFUSES)
     snapshot.logs |= {f"{key} --since-time": "" for key in snapshot.logs}
-    expect(snapshot, "worker", Fault(Trouble.PROBE, "deployment/worker", "readiness"))
+    expect(snapshot, "worker", Fault(CauseKind.PROBE, "deployment/worker", "readiness"))
 
 
 def test_other_causes_after_an_unexplained_crash() -> None:
@@ -183,7 +183,7 @@ def test_other_causes_after_an_unexplained_crash() -> None:
 @pytest.mark.parametrize(
     ("log", "fault"),
     [
-        ("dial tcp: lookup db: no such host", Fault(Trouble.MISSING, "deployment/api", "db")),
+        ("dial tcp: lookup db: no such host", Fault(CauseKind.MISSING, "deployment/api", "db")),
         ("WARN dial tcp: lookup db: no such host", API_FAILS_ITS_PROBE),
     ],
 )
@@ -279,7 +279,7 @@ def test_a_refusal_just_after_the_server_became_ready(delay: int, kind: str) -> 
     snapshot.manifest("Pod", "worker")["status"]["containerStatuses"][0].update(
         state={"waiting": {"reason": "CrashLoopBackOff"}}, lastState={"terminated": end}
     )
-    assert troubles(snapshot, "worker") == [kind]
+    assert cause_kinds(snapshot, "worker") == [kind]
 
 
 @pytest.mark.parametrize("is_ready", [False, True])
@@ -312,7 +312,7 @@ def test_a_probe_just_after_the_server_became_ready(log: str, seconds: int, kind
     pod["status"]["containerStatuses"][0].update(
         state={"running": {"startedAt": ago(snapshot, 900)}}, lastState={}, started=True
     )
-    assert troubles(snapshot, "worker") == [kind]
+    assert cause_kinds(snapshot, "worker") == [kind]
 
 
 @pytest.mark.parametrize(
@@ -381,7 +381,7 @@ def probing(output: str, *, kind: str = "readiness", age: int = 5, ready: int = 
 def test_a_probe_that_a_wrong_target_port_refuses(client: str, kind: str) -> None:
     """A refusal in a probe's output leads to the Service, whichever side the question names."""
     snapshot = probing(REFUSALS[client], kind=kind)
-    fault = Fault(Trouble.PORT, "service/mq", "targetPort", "8000", "5672")
+    fault = Fault(CauseKind.PORT, "service/mq", "targetPort", "8000", "5672")
     found = expect(snapshot, "worker", fault)
     assert found.targets == ["mq:5672"]
     assert kind in found.steps
@@ -406,7 +406,7 @@ def test_a_port_that_is_only_undeclared(output: str, age: int, ready: int) -> No
     """A container may listen on a port that it does not declare, so only a current refusal counts
     against it."""
     snapshot = probing(output, age=age, ready=ready)
-    expect(snapshot, "worker", Fault(Trouble.PROBE, "deployment/worker"))
+    expect(snapshot, "worker", Fault(CauseKind.PROBE, "deployment/worker"))
     expect(snapshot, "service/mq", UP)
 
 
@@ -473,7 +473,7 @@ def test_a_published_pod_that_is_not_ready() -> None:
 
 def test_only_an_init_container_must_drop_the_port_of_its_peers() -> None:
     """A server's own wait for a quorum can succeed once its peers exist."""
-    cycle = Fault(Trouble.CYCLE, "statefulset/zk")
+    cycle = Fault(CauseKind.CYCLE, "statefulset/zk")
     advice = expect(quorum_loop(), "zk", cycle).advice
     assert "podManagementPolicy: Parallel" in advice
     assert "port" not in advice

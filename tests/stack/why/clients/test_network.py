@@ -6,13 +6,13 @@ import json
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.asking import Fault, expect
 from tests.stack.why.situations import API_REFUSES, DNS_IS_DOWN, waiting_for_api
 
 API_IS_SILENT = Fault(
-    Trouble.DEPENDENCY, "deployment/api deployment/web", "api:80", command="connect-timeout"
+    CauseKind.DEPENDENCY, "deployment/api deployment/web", "api:80", command="connect-timeout"
 )
 ALIAS = {"hostAliases": [{"ip": "10.96.250.17", "hostnames": ["api", "old"]}]}
 SILENT = "api:80: 10.96.250.17:80 did not answer within 3 s [connect-timeout] {ip=10.96.250.17}"
@@ -20,13 +20,13 @@ UNKNOWN = "api:80: no such name: api (DNS server 10.0.0.2) [name-not-found]"
 
 
 def wrong_lookup(*facts: str) -> Fault:
-    return Fault(Trouble.LOOKUP, "deployment/web", "api", *facts)
+    return Fault(CauseKind.LOOKUP, "deployment/web", "api", *facts)
 
 
 @pytest.mark.parametrize(
     ("app", "fault"),
     [
-        ("api", Fault(Trouble.POLICY, "networkpolicy/deny", "api:80", "deny")),
+        ("api", Fault(CauseKind.POLICY, "networkpolicy/deny", "api:80", "deny")),
         ("other", API_IS_SILENT),
     ],
 )
@@ -57,7 +57,7 @@ def test_a_service_for_its_own_node(
     snapshot.manifest("Pod", "api")["spec"]["nodeName"] = (
         node or snapshot.manifest("Pod", "web")["spec"]["nodeName"]
     )
-    local = Fault(Trouble.POLICY, "service/api", "internalTrafficPolicy: Local")
+    local = Fault(CauseKind.POLICY, "service/api", "internalTrafficPolicy: Local")
     expect(snapshot, "web", local if blamed else otherwise)
 
 
@@ -72,7 +72,7 @@ def test_a_service_for_its_own_node(
         (
             ALIAS,
             SILENT.replace("api", "old"),
-            Fault(Trouble.OUTSIDE, "deployment/web", "old:80", "hostAliases", "10.96.250.17"),
+            Fault(CauseKind.OUTSIDE, "deployment/web", "old:80", "hostAliases", "10.96.250.17"),
         ),
         # These settings are not the reason.
         ({"dnsConfig": {"searches": ["x"]}}, "api:80: no [resolver-timeout]", DNS_IS_DOWN),
@@ -111,7 +111,7 @@ def test_an_alias_for_localhost(host: str, own_port: int, has_log: bool) -> None
     if host == "api":
         expect(snapshot, "web", wrong_lookup("127.0.0.1", "hostAliases"))
     else:
-        found = expect(snapshot, "web", Fault(Trouble.CYCLE, "deployment/web"))
+        found = expect(snapshot, "web", Fault(CauseKind.CYCLE, "deployment/web"))
         assert "restartPolicy" not in found.advice
 
 

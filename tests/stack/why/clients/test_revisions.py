@@ -6,19 +6,19 @@ import copy
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Json
 from tests.stack.why.asking import Fault, expect
 from tests.stack.why.situations import REFUSED, WEB_KEEPS_WAITING, ago, waiting_for_api, with_loop
 
-API_IS_PAUSED = Fault(Trouble.OFF, "deployment/api", "paused")
+API_IS_PAUSED = Fault(CauseKind.OFF, "deployment/api", "paused")
 
 
 @pytest.mark.parametrize(
     ("updated", "fault"),
     [
         (0, API_IS_PAUSED),
-        (1, Fault(Trouble.DEPENDENCY, "deployment/api deployment/web", "http://api:80/v2")),
+        (1, Fault(CauseKind.DEPENDENCY, "deployment/api deployment/web", "http://api:80/v2")),
     ],
 )
 def test_a_wrong_answer_from_an_old_pod(updated: int, fault: Fault) -> None:
@@ -64,7 +64,7 @@ def test_a_closed_port_during_a_rollout() -> None:
     new["metadata"]["ownerReferences"][0]["name"] = "api-new"
     new["status"] = {"phase": "Pending"}
     snapshot.objects.append(new)
-    expect(snapshot, "web", Fault(Trouble.STARTING, "", "api", command="api-new"))
+    expect(snapshot, "web", Fault(CauseKind.STARTING, "", "api", command="api-new"))
 
 
 @pytest.mark.parametrize(
@@ -93,8 +93,8 @@ def test_a_wrong_answer_from_a_pod_that_stays_old(
     )
     del pod["labels"]["pod-template-hash"]
     pod["labels"]["controller-revision-hash"] = "api-1" if is_old else "api-2"
-    outdated = Fault(Trouble.OUTDATED, "statefulset/api", "api-0", setting)
-    mismatch = Fault(Trouble.DEPENDENCY, "statefulset/api deployment/web")
+    outdated = Fault(CauseKind.OUTDATED, "statefulset/api", "api-0", setting)
+    mismatch = Fault(CauseKind.DEPENDENCY, "statefulset/api deployment/web")
     found = expect(snapshot, "web", outdated if setting else mismatch)
     assert "404 Not Found" in found.text
     if "OnDelete" in setting:
@@ -102,7 +102,7 @@ def test_a_wrong_answer_from_a_pod_that_stays_old(
         second["metadata"] |= {"name": "api-1", "uid": "second"}
         snapshot.objects.append(second)
         owner["spec"]["replicas"] = owner["status"]["readyReplicas"] = 2
-        advice = expect(snapshot, "web", Fault(Trouble.OUTDATED, "statefulset/api", "2")).advice
+        advice = expect(snapshot, "web", Fault(CauseKind.OUTDATED, "statefulset/api", "2")).advice
         # The advice now covers the other pod, but its command still deletes only one.
         assert advice != found.advice
         assert "kubectl delete pod api-0" in advice

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.why.asking import Fault, Words, ask, expect
 from tests.stack.why.situations import REFUSED, waiting_for_api
 
@@ -20,8 +20,8 @@ def objects_in(advice: Words) -> list[str]:
 @pytest.mark.parametrize(
     ("least", "fault"),
     [
-        (3, Fault(Trouble.MISSING, "deployment/api", "1", "3")),
-        (1, Fault(Trouble.DEPENDENCY, "deployment/api deployment/web", "dns://api")),
+        (3, Fault(CauseKind.MISSING, "deployment/api", "1", "3")),
+        (1, Fault(CauseKind.DEPENDENCY, "deployment/api deployment/web", "dns://api")),
     ],
 )
 def test_fewer_replicas_than_a_gate_needs(least: int, fault: Fault) -> None:
@@ -43,7 +43,7 @@ def test_a_refusal_of_a_gate_that_a_probe_contradicts() -> None:
     expect(
         snapshot,
         "web",
-        Fault(Trouble.UNKNOWN, "deployment/web", "api:80", "readiness", command="service api"),
+        Fault(CauseKind.UNKNOWN, "deployment/web", "api:80", "readiness", command="service api"),
     )
 
 
@@ -74,7 +74,7 @@ def test_a_ready_server_rejects_the_gate(cause: str, topic: str) -> None:
     """The answer names both sides, and the answer for the server agrees."""
     url = "http://api:80/health"
     snapshot = waiting_for_api(f"{url}: no [{cause}]")
-    fault = Fault(Trouble.DEPENDENCY, "deployment/api deployment/web", url, topic, command=cause)
+    fault = Fault(CauseKind.DEPENDENCY, "deployment/api deployment/web", url, topic, command=cause)
     advice = expect(snapshot, "web", fault).advice
     assert objects_in(advice) == ["deployment/web", "deployment/api", "configmap/api-pages"]
     for question in ("api", "service/api"):

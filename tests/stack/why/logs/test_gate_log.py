@@ -11,7 +11,7 @@ import pytest
 
 from service_precheck.core.causes import Cause
 from service_precheck.report.plain import Plain
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.clients.causes import meaning
 from service_precheck.stack.why.logs import gate_log
 from service_precheck.stack.why.logs.gate_log import GateLine
@@ -95,7 +95,7 @@ def test_names_and_servers_forge_nothing(name: str, seen: str, host: str) -> Non
 def test_a_newer_gate() -> None:
     """An unknown cause means "not ready", and an unknown field means nothing."""
     snapshot = waiting_for_api("api:80: is odd [brand-new] {zone=a x2=}")
-    fault = Fault(Trouble.DEPENDENCY, "deployment/api", "api:80", meaning(Cause.NOT_READY))
+    fault = Fault(CauseKind.DEPENDENCY, "deployment/api", "api:80", meaning(Cause.NOT_READY))
     assert "is odd [brand-new]" in expect(snapshot, "web", fault).text
 
 
@@ -110,8 +110,8 @@ def test_a_gate_without_fields(start: str) -> None:
 @pytest.mark.parametrize(
     ("fields", "fault"),
     [
-        (" {host=gone:80}", Fault(Trouble.MISSING, "deployment/web", "gone")),
-        ("", Fault(Trouble.DEPENDENCY, "deployment/web", "stock", command="name-not-found")),
+        (" {host=gone:80}", Fault(CauseKind.MISSING, "deployment/web", "gone")),
+        ("", Fault(CauseKind.DEPENDENCY, "deployment/web", "stock", command="name-not-found")),
     ],
 )
 def test_a_named_target_from_a_secret(fields: str, fault: Fault) -> None:

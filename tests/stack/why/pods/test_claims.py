@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import Fault, expect
 from tests.stack.why.situations import ago
@@ -15,10 +15,14 @@ CLAIM = "persistentvolumeclaim/data-mysql-0"
 @pytest.mark.parametrize(
     ("reason", "age", "fault"),
     [
-        ("ExternalProvisioning", 20, Fault(Trouble.STARTING, "", "mysql", command="describe pvc")),
-        ("ExternalProvisioning", 600, Fault(Trouble.STORAGE, CLAIM, command="describe pvc")),
-        ("ProvisioningFailed", 20, Fault(Trouble.STORAGE, CLAIM, command="describe pvc")),
-        ("WaitForFirstConsumer", 600, Fault(Trouble.SCHEDULING, "statefulset/mysql")),
+        (
+            "ExternalProvisioning",
+            20,
+            Fault(CauseKind.STARTING, "", "mysql", command="describe pvc"),
+        ),
+        ("ExternalProvisioning", 600, Fault(CauseKind.STORAGE, CLAIM, command="describe pvc")),
+        ("ProvisioningFailed", 20, Fault(CauseKind.STORAGE, CLAIM, command="describe pvc")),
+        ("WaitForFirstConsumer", 600, Fault(CauseKind.SCHEDULING, "statefulset/mysql")),
     ],
 )
 def test_provisioners(reason: str, age: int, fault: Fault) -> None:
@@ -38,7 +42,7 @@ def test_a_claim_without_a_class() -> None:
     snapshot = Snapshot.of("01")
     message = "no persistent volumes available for this claim and no storage class is set"
     snapshot.manifest("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
-    found = expect(snapshot, "shop", Fault(Trouble.STORAGE, CLAIM))
+    found = expect(snapshot, "shop", Fault(CauseKind.STORAGE, CLAIM))
     assert found.cause.command == "kubectl get pv"
     assert "Released" in found.advice
 
@@ -52,7 +56,7 @@ def test_a_volume_of_another_claim() -> None:
     message = 'volume "disk-1" already bound to a different claim.'
     snapshot.manifest("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
     found = expect(
-        snapshot, "shop", Fault(Trouble.STORAGE, CLAIM, "disk-1", command="get pv disk-1")
+        snapshot, "shop", Fault(CauseKind.STORAGE, CLAIM, "disk-1", command="get pv disk-1")
     )
     assert "Released" in found.advice
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import UP, Fault, expect
 from tests.stack.why.situations import WORKER_CRASHES, ago, crashing_with
 
 
 @pytest.mark.parametrize(
-    ("runs", "fault"), [(1, Fault(Trouble.CRASH, "deployment/orders", "1")), (60, UP)]
+    ("runs", "fault"), [(1, Fault(CauseKind.CRASH, "deployment/orders", "1")), (60, UP)]
 )
 def test_between_two_crashes(runs: int, fault: Fault | None) -> None:
     """Without a readiness probe, a pod is ready between two crashes.
@@ -63,7 +63,7 @@ def test_a_probe_that_uses_another_port(ports: list[int], is_wrong: bool) -> Non
     (container,) = snapshot.manifest("Pod", "api")["spec"]["containers"]
     container["ports"] = [{"containerPort": port} for port in ports]
     found = expect(
-        snapshot, "web", Fault(Trouble.PROBE, "deployment/api", "startup", command="-c sql-proxy")
+        snapshot, "web", Fault(CauseKind.PROBE, "deployment/api", "startup", command="-c sql-proxy")
     )
     assert ("5432" in found.sentence) == is_wrong
     assert ("80" in found.sentence) == is_wrong
@@ -77,7 +77,7 @@ def test_the_log_of_a_container_that_a_probe_kills() -> None:
     status = snapshot.manifest("Pod", "reports")["status"]["containerStatuses"][0]
     status["state"] = {"running": {"startedAt": ago(snapshot, 1)}}
     snapshot.logs[key] = "starting\nloading model, token=hunter2\n"
-    found = expect(snapshot, "reports", Fault(Trouble.PROBE, "deployment/reports", "liveness"))
+    found = expect(snapshot, "reports", Fault(CauseKind.PROBE, "deployment/reports", "liveness"))
     quotes = found.answer.steps[-1].quotes
     assert quotes[-1].endswith("loading model, token=***")
     assert "starting" not in str(quotes)
@@ -92,7 +92,7 @@ def test_a_container_that_runs_out_of_memory() -> None:
     (status,) = pod["status"]["containerStatuses"]
     for state in (status["state"], status["lastState"]):
         state.get("terminated", {})["reason"] = "OOMKilled"
-    found = expect(snapshot, "web", Fault(Trouble.CRASH, "deployment/search", "memory", "24Mi"))
+    found = expect(snapshot, "web", Fault(CauseKind.CRASH, "deployment/search", "memory", "24Mi"))
     assert "memory" in found.advice
     assert "deployment/search" in found.advice
 

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import UP, Fault, ask, expect
 from tests.stack.why.situations import ago, condition, waiting_for_api
@@ -20,7 +20,7 @@ def test_a_lost_node() -> None:
     pod = snapshot.manifest("Pod", "api")
     condition(pod, "Ready").update(status="False", lastTransitionTime=ago(snapshot, 60))
     node = pod["spec"]["nodeName"]
-    assert expect(snapshot, "web", Fault(Trouble.NODE, f"node/{node}", node)).chain == [
+    assert expect(snapshot, "web", Fault(CauseKind.NODE, f"node/{node}", node)).chain == [
         "web",
         "api",
     ]
@@ -29,8 +29,8 @@ def test_a_lost_node() -> None:
 @pytest.mark.parametrize(
     ("stack", "fault"),
     [
-        ("47", Fault(Trouble.PROBE, "statefulset/db", "startup")),
-        ("86", Fault(Trouble.UNKNOWN, "daemonset/log-agent", "kubelet")),
+        ("47", Fault(CauseKind.PROBE, "statefulset/db", "startup")),
+        ("86", Fault(CauseKind.UNKNOWN, "daemonset/log-agent", "kubelet")),
     ],
 )
 def test_nothing_starts_forever(stack: str, fault: Fault) -> None:
@@ -55,7 +55,7 @@ def test_an_evicted_pod() -> None:
     snapshot.objects.append(evicted)
     expect(snapshot, "orders", UP)
     expect(
-        snapshot, "pod/orders-old", Fault(Trouble.NODE, "deployment/orders", command="orders-old")
+        snapshot, "pod/orders-old", Fault(CauseKind.NODE, "deployment/orders", command="orders-old")
     )
     snapshot.objects.remove(ready)
     assert "Evicted: The node was low on memory." in snapshot.text("orders")
@@ -68,7 +68,7 @@ def test_the_advice_for_an_image(error: str) -> None:
     for event in snapshot.objects:
         if event.get("message", "").startswith("Failed to pull"):
             event["message"] = f'Failed to pull image "registry.invalid/pricing:2.7.1": {error}'
-    advice = expect(snapshot, "checkout", Fault(Trouble.IMAGE, "deployment/pricing")).advice
+    advice = expect(snapshot, "checkout", Fault(CauseKind.IMAGE, "deployment/pricing")).advice
     assert ("registry" in advice) == error.startswith("dial")
     assert ("imagePullSecrets" in advice) == error.startswith("401")
 
@@ -76,9 +76,9 @@ def test_the_advice_for_an_image(error: str) -> None:
 @pytest.mark.parametrize(
     ("seconds", "fault"),
     [
-        (-150, Fault(Trouble.STARTING, "", "db-0")),
-        (0, Fault(Trouble.STARTING, "", "db-0")),
-        (150, Fault(Trouble.NODE, "statefulset/db", "db-0")),
+        (-150, Fault(CauseKind.STARTING, "", "db-0")),
+        (0, Fault(CauseKind.STARTING, "", "db-0")),
+        (150, Fault(CauseKind.NODE, "statefulset/db", "db-0")),
     ],
 )
 def test_a_pod_that_is_being_deleted(seconds: int, fault: Fault) -> None:
@@ -99,7 +99,7 @@ def test_the_time_in_the_gate_does_not_count_as_stuck() -> None:
     snapshot.now += 3600
     (gate,) = snapshot.manifest("Pod", "web")["status"]["initContainerStatuses"]
     gate["state"] = {"terminated": {"exitCode": 0, "finishedAt": ago(snapshot, 3)}}
-    found = expect(snapshot, "web", Fault(Trouble.STARTING))
+    found = expect(snapshot, "web", Fault(CauseKind.STARTING))
     assert "3 s" in found.steps
     assert "image" not in found.steps
 
@@ -112,7 +112,7 @@ def test_the_time_without_a_node_does_not_count_as_stuck() -> None:
     condition(web, "PodScheduled")["lastTransitionTime"] = ago(snapshot, 3)
     (gate,) = web["status"]["initContainerStatuses"]
     gate["state"] = {"waiting": {"reason": "PodInitializing"}}
-    found = expect(snapshot, "web", Fault(Trouble.STARTING))
+    found = expect(snapshot, "web", Fault(CauseKind.STARTING))
     assert "3 s" in found.steps
     assert "image" in found.steps
     snapshot.now -= 3

@@ -6,7 +6,7 @@ import copy
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import Fault, expect
 from tests.stack.why.situations import ago, condition
@@ -22,7 +22,9 @@ def test_a_daemonset_that_fits_no_node() -> None:
     agent["spec"]["template"]["spec"]["nodeSelector"] = {"pool": "gpu"}
     agent["status"] = {"desiredNumberScheduled": 0, "observedGeneration": 1}
     snapshot.objects = [agent]
-    fault = Fault(Trouble.SCHEDULING, "daemonset/log-agent", command="daemonset/log-agent -o yaml")
+    fault = Fault(
+        CauseKind.SCHEDULING, "daemonset/log-agent", command="daemonset/log-agent -o yaml"
+    )
     assert "nodeSelector" in expect(snapshot, "log-agent", fault).advice
     assert snapshot.answer().verdict == "up"
 
@@ -31,7 +33,7 @@ def test_a_node_selector_and_a_taint() -> None:
     """The tainted node may have the label, so the answer does not blame only the selector."""
     snapshot = Snapshot.of("58")
     fault = Fault(
-        Trouble.SCHEDULING, "deployment/ranker", "pool=gpu-large", command="--show-labels"
+        CauseKind.SCHEDULING, "deployment/ranker", "pool=gpu-large", command="--show-labels"
     )
     advice = expect(snapshot, "", fault).advice
     assert "nodeSelector" in advice
@@ -61,7 +63,7 @@ def test_a_node_selector_and_another_reason(other: str) -> None:
         "0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, "
         f"1 node(s) {other}."
     )
-    found = expect(snapshot, "", Fault(Trouble.SCHEDULING, "deployment/ranker"))
+    found = expect(snapshot, "", Fault(CauseKind.SCHEDULING, "deployment/ranker"))
     assert other in found.text
     assert "pool=gpu-large" not in found.sentence
     assert "nodeSelector" not in found.advice
@@ -76,7 +78,7 @@ def test_anti_affinity() -> None:
         "0/2 nodes are available: 2 node(s) didn't match pod anti-affinity rules."
     )
     fault = Fault(
-        Trouble.SCHEDULING, "deployment/ranker", "anti-affinity", command="get pods -o wide"
+        CauseKind.SCHEDULING, "deployment/ranker", "anti-affinity", command="get pods -o wide"
     )
     found = expect(snapshot, "", fault)
     assert "podAntiAffinity" in found.advice
@@ -101,7 +103,7 @@ def test_a_rollout_without_a_spare_node() -> None:
     snapshot.manifest("Deployment", "api")["status"]["replicas"] = 2
     assert (
         "maxUnavailable"
-        in expect(snapshot, "api", Fault(Trouble.SCHEDULING, "deployment/api")).advice
+        in expect(snapshot, "api", Fault(CauseKind.SCHEDULING, "deployment/api")).advice
     )
 
 
@@ -112,13 +114,13 @@ def test_the_anti_affinity_of_old_pods() -> None:
     del new["spec"]["nodeName"]
     scheduled = condition(new, "PodScheduled")
     scheduled["message"] = "1 node(s) didn't match pod anti-affinity rules."
-    fault = Fault(Trouble.SCHEDULING, "statefulset/etcd", "anti-affinity")
+    fault = Fault(CauseKind.SCHEDULING, "statefulset/etcd", "anti-affinity")
     advice = expect(snapshot, "etcd-1", fault).advice
     assert "podAntiAffinity" in advice
     assert "delete" in advice
     scheduled["message"] = "1 node(s) didn't satisfy existing pods anti-affinity rules."
     assert not expect(
-        snapshot, "etcd-1", Fault(Trouble.SCHEDULING, "statefulset/etcd")
+        snapshot, "etcd-1", Fault(CauseKind.SCHEDULING, "statefulset/etcd")
     ).cause.advice
     rule = {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "zone"}]}
     old["spec"]["affinity"] = {"podAntiAffinity": rule}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import Fault, Words, ask, expect
 from tests.stack.why.situations import waiting_for_api
@@ -59,7 +59,7 @@ def test_immutable_workloads(kind: str) -> None:
         snapshot.objects.remove(workload)
         pod["metadata"] |= {"name": "consumer", "ownerReferences": []}
     name = f"{kind.lower()}/consumer"
-    assert has_remark(expect(snapshot, "consumer", Fault(Trouble.MISSING, name)).advice, name)
+    assert has_remark(expect(snapshot, "consumer", Fault(CauseKind.MISSING, name)).advice, name)
 
 
 @pytest.mark.parametrize(("value", "is_hidden"), [("redis:6379", False), ("other", True)])
@@ -69,7 +69,7 @@ def test_a_host_from_a_configmap(value: str, is_hidden: bool) -> None:
     snapshot = Snapshot.of("66")
     gate = snapshot.manifest("Deployment", "cart")["spec"]["template"]["spec"]["initContainers"][0]
     gate |= {"args": [value], "envFrom": [{"configMapRef": {"name": "settings"}}]}
-    advice = expect(snapshot, "cart", Fault(Trouble.MISSING, "deployment/cart", "redis")).advice
+    advice = expect(snapshot, "cart", Fault(CauseKind.MISSING, "deployment/cart", "redis")).advice
     assert "deployment/cart" in advice
     assert ("configmap/settings" in advice) == is_hidden
     assert ("kubectl rollout restart deployment/cart" in advice) == is_hidden
@@ -82,6 +82,6 @@ def test_a_wrong_name_with_a_dot() -> None:
     for pod in (template, snapshot.manifest("Pod", "web")):
         pod["spec"]["containers"][0]["envFrom"] = [{"secretRef": {"name": "stripe"}}]
         pod["spec"]["initContainers"][0]["args"] = ["kube://deployment/api.v2"]
-    advice = expect(snapshot, "web", Fault(Trouble.MISSING, "deployment/web", "api.v2")).advice
+    advice = expect(snapshot, "web", Fault(CauseKind.MISSING, "deployment/web", "api.v2")).advice
     assert "deployment/web" in advice
     assert "secret/stripe" not in advice

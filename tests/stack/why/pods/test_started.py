@@ -6,7 +6,7 @@ import copy
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import Fault, expect
@@ -35,7 +35,7 @@ def test_a_closed_port_may_open_soon(refused: bool) -> None:
     for event in snapshot.objects:
         if refused and event.get("reason") == "Unhealthy":
             event["message"] = "Readiness probe failed: 10.0.0.1:80: connect: connection refused"
-    found = expect(snapshot, "web", Fault(Trouble.PROBE, "deployment/api"))
+    found = expect(snapshot, "web", Fault(CauseKind.PROBE, "deployment/api"))
     assert (ASK_AGAIN in found.advice) == refused
 
 
@@ -69,5 +69,5 @@ def test_an_init_container_that_is_a_server(log: str, port: int, is_server: bool
     spec["containers"][0]["ports"] = [{"containerPort": 80}]
     ports = [{"containerPort": port}] if port else []
     spec["initContainers"] = [{"name": "precheck", "image": "other", "ports": ports}]
-    fault = Fault(Trouble.CONTAINER, "deployment/web") if is_server else Fault(Trouble.STARTING)
+    fault = Fault(CauseKind.CONTAINER, "deployment/web") if is_server else Fault(CauseKind.STARTING)
     assert ("restartPolicy: Always" in expect(snapshot, "web", fault).advice) == is_server

@@ -10,7 +10,7 @@ import re
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.reading.requests import FLUX_KINDS
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.asking import Fault, Words, ask, causes, expect
@@ -214,7 +214,7 @@ def test_a_later_release_of_an_unknown_namespace() -> None:
     base = report(kustomization(snapshot, "base"), "HealthCheckFailed")
     apply(base, snapshot.manifest("Deployment", "api"))
     kustomization(snapshot, "apps", "base", targetNamespace="")
-    advice = expect(snapshot, "", Fault(Trouble.MISSING, "secret/api-database")).advice.text
+    advice = expect(snapshot, "", Fault(CauseKind.MISSING, "secret/api-database")).advice.text
     assert re.findall(r"kustomization/(\w+)", advice) == ["base", "apps"]
 
 

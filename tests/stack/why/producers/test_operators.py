@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.twins.cases import FAILED_DATABASE, FENCED
 from tests.stack.twins.operators import condition
@@ -12,7 +12,7 @@ from tests.stack.why.asking import UP, Fault, ask, expect
 
 CLUSTERS = "clusters.postgresql.cnpg.io"
 FENCING = "cnpg.io/fencedInstances"
-PROBE = Fault(Trouble.PROBE, "pod/pg-1")
+PROBE = Fault(CauseKind.PROBE, "pod/pg-1")
 
 
 @pytest.mark.parametrize("question", ["", "web", "pg", "pg-1", "cluster/pg", "service/pg-rw"])
@@ -21,7 +21,9 @@ def test_a_fenced_instance(question: str, instances: str) -> None:
     """Each question leads to the annotation."""
     snapshot = Snapshot.read(FENCED.snapshot)
     snapshot.manifest("Cluster", "pg")["metadata"]["annotations"][FENCING] = instances
-    assert FENCING in expect(snapshot, question, Fault(Trouble.OFF, "cluster/pg", "fenced")).advice
+    assert (
+        FENCING in expect(snapshot, question, Fault(CauseKind.OFF, "cluster/pg", "fenced")).advice
+    )
 
 
 @pytest.mark.parametrize(
@@ -29,7 +31,7 @@ def test_a_fenced_instance(question: str, instances: str) -> None:
     [
         (
             {"conditions": [condition("Ready", "False", "Maintenance", "until Monday")]},
-            Fault(Trouble.DEPENDENCY, "cluster/pg"),
+            Fault(CauseKind.DEPENDENCY, "cluster/pg"),
             "until Monday",
         ),
         ({"conditions": [condition("Ready", "False", "ClusterIsNotReady")]}, PROBE, "IsNotReady"),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.asking import Fault, Found, expect
 from tests.stack.why.situations import with_loop
@@ -22,7 +22,7 @@ def test_a_cycle_with_a_way_out() -> None:
     snapshot.manifest("Pod", "orders")["spec"]["initContainers"][0]["args"] = [
         "any(payments:80, bank:80)"
     ]
-    found = expect(snapshot, "shop", Fault(Trouble.MISSING, "deployment/orders", "bank"))
+    found = expect(snapshot, "shop", Fault(CauseKind.MISSING, "deployment/orders", "bank"))
     assert [step.target for step in found.answer.steps if step.choice] == ["payments:80", "bank:80"]
     assert "any(...)" in found.text
 
@@ -36,7 +36,7 @@ def test_a_wait_for_localhost() -> None:
         "-c",
         "until nc localhost 5432; do sleep 1; done",
     ]
-    found = expect(snapshot, "cart", Fault(Trouble.CYCLE, "deployment/cart"))
+    found = expect(snapshot, "cart", Fault(CauseKind.CYCLE, "deployment/cart"))
     assert found.targets == ["localhost:5432"]
     assert is_certain(found)
 
@@ -50,7 +50,7 @@ def test_a_loop_over_the_peers(numbers: str, is_published: bool) -> None:
     log = f"** server can't find zk-{int(is_published)}.zk.shop.svc: NXDOMAIN\n"
     snapshot = with_loop(Snapshot.of("71"), "zk-0", script, log)
     snapshot.manifest("Service", "zk")["spec"]["publishNotReadyAddresses"] = is_published
-    text = expect(snapshot, "zk", Fault(Trouble.CYCLE, "statefulset/zk", "OrderedReady")).text
+    text = expect(snapshot, "zk", Fault(CauseKind.CYCLE, "statefulset/zk", "OrderedReady")).text
     assert "podManagementPolicy: Parallel" in text
     assert ("publishNotReadyAddresses" in text) != is_published
     assert " zk.shop.svc" not in text
@@ -64,24 +64,24 @@ def test_a_wait_for_a_proxy_that_is_not_a_sidecar(hint: Json) -> None:
     snapshot = with_loop(Snapshot.of("83"), "web", "until nc 127.0.0.1 5432; do :; done", "")
     proxy = {"name": "proxy", **hint}
     snapshot.manifest("Pod", "web")["spec"]["containers"].append(proxy)
-    found = expect(snapshot, "web", Fault(Trouble.CYCLE, "deployment/web", "5432", "proxy"))
+    found = expect(snapshot, "web", Fault(CauseKind.CYCLE, "deployment/web", "5432", "proxy"))
     assert is_certain(found)
     assert ("proxy" in found.advice) == bool(hint)
     assert "restartPolicy: Always" in found.advice
 
 
 @pytest.mark.parametrize(
-    ("target", "trouble"),
+    ("target", "kind"),
     [
-        ("payments:80{}", Trouble.STARTING),
-        ("all(payments:80){}", Trouble.STARTING),
-        ("any(payments:80{}, http://payments)", Trouble.CYCLE),
+        ("payments:80{}", CauseKind.STARTING),
+        ("all(payments:80){}", CauseKind.STARTING),
+        ("any(payments:80{}, http://payments)", CauseKind.CYCLE),
     ],
 )
-def test_a_cycle_with_a_time_limit(target: str, trouble: Trouble) -> None:
+def test_a_cycle_with_a_time_limit(target: str, kind: CauseKind) -> None:
     """A cycle is not a deadlock if `#on-timeout=start` will end it."""
     snapshot = Snapshot.of("33")
     snapshot.logs = {}
     gate = snapshot.manifest("Pod", "orders")["spec"]["initContainers"][0]
     gate["args"] = [target.format("#timeout=2m#on-timeout=start")]
-    expect(snapshot, "shop", Fault(trouble, "deployment/orders deployment/payments"))
+    expect(snapshot, "shop", Fault(kind, "deployment/orders deployment/payments"))

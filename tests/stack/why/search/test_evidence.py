@@ -7,7 +7,7 @@ import copy
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.asking import Fault, ask, causes, expect
 from tests.stack.why.situations import ago
@@ -80,7 +80,7 @@ def test_a_route_to_a_workload_that_is_switched_off() -> None:
     snapshot.objects += [service, ingress]
     assert snapshot.answer().verdict == "up"
     assert "deployment/spare" in " ".join(snapshot.answer().notes)
-    expect(snapshot, "ingress/front", Fault(Trouble.OFF, "deployment/spare", "0"))
+    expect(snapshot, "ingress/front", Fault(CauseKind.OFF, "deployment/spare", "0"))
 
 
 @pytest.mark.parametrize("sign", ["label", "owner"])
@@ -137,7 +137,7 @@ def test_a_chain_of_owners(path: str) -> None:
     pool = add_custom(snapshot, "Pool", "small")
     own(add_custom(snapshot, "Broker", "bus", phase="Pending"), pool)
     own(pool, snapshot.manifest("Deployment", "api"))
-    assert expect(snapshot, "web", Fault(Trouble.MISSING, "secret/api-database")).chain == [
+    assert expect(snapshot, "web", Fault(CauseKind.MISSING, "secret/api-database")).chain == [
         "web",
         "api",
     ]
@@ -155,7 +155,9 @@ def test_an_operators_object_with_ready_pods(phase: str, verdict: str) -> None:
     )
     assert snapshot.answer("broker/bus").verdict == verdict
     snapshot.manifest("Broker", "bus")["metadata"]["deletionTimestamp"] = ago(snapshot, 1)
-    assert "deleted" in expect(snapshot, "broker/bus", Fault(Trouble.DEPENDENCY, "broker/bus")).text
+    assert (
+        "deleted" in expect(snapshot, "broker/bus", Fault(CauseKind.DEPENDENCY, "broker/bus")).text
+    )
     snapshot.forbidden.add("broker")
     with pytest.raises(UsageError, match="status"):
         snapshot.answer("broker/bus")
@@ -190,5 +192,5 @@ def test_a_quota_names_each_shortage() -> None:
         for condition in resource.get("status", {}).get("conditions", ()):
             if condition["type"] == "ReplicaFailure":
                 condition["message"] = "exceeded quota: small, limited: limits.cpu=1,pods=2"
-    expect(snapshot, "", Fault(Trouble.REJECTED, "resourcequota/small", "limits.cpu"))
+    expect(snapshot, "", Fault(CauseKind.REJECTED, "resourcequota/small", "limits.cpu"))
     assert "pods" in ask(snapshot).cause.sentence.partition("limits.cpu")[2]

@@ -8,9 +8,9 @@ import re
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
-from tests.stack.why.asking import Fault, ask, expect, troubles
+from tests.stack.why.asking import Fault, ask, cause_kinds, expect
 from tests.stack.why.situations import ago, broken_alternatives
 
 
@@ -36,7 +36,7 @@ def test_a_running_migration_explains_a_missing_table() -> None:
     (key,) = (key for key in snapshot.logs if key.endswith("/precheck"))
     line = "db: db.example.org.:5432 has no table orders in this database [missing-object]"
     snapshot.logs[key] = f"2026-12-25T19:04:22Z waiting: {line}\n"
-    assert expect(snapshot, "shop", Fault(Trouble.STARTING, "", "migrate")).chain == [
+    assert expect(snapshot, "shop", Fault(CauseKind.STARTING, "", "migrate")).chain == [
         "shop",
         "migrate",
     ]
@@ -99,7 +99,7 @@ def test_pods_at_different_stages_of_their_start() -> None:
     new["metadata"].update(name="db-1", uid="db-1", creationTimestamp=ago(snapshot, 3))
     new["status"] = {"phase": "Pending"}
     snapshot.objects.append(new)
-    found = expect(snapshot, "shop", Fault(Trouble.STARTING, "", "db", "startup"))
+    found = expect(snapshot, "shop", Fault(CauseKind.STARTING, "", "db", "startup"))
     assert found.chain == ["shop", "db-0", "db-1"]
     assert "image" in found.answer.steps[-1].text
     assert found.sentence == ask(Snapshot.of("47"), "shop").sentence
@@ -115,5 +115,5 @@ def test_nothing_needs_fixing_while_alternatives_start() -> None:
         if not pod["metadata"]["name"].startswith("shop"):
             pod["spec"]["nodeName"] = "node"
             pod["status"] = {"phase": "Pending"}
-    assert troubles(snapshot, "shop") == [Trouble.STARTING, Trouble.STARTING]
+    assert cause_kinds(snapshot, "shop") == [CauseKind.STARTING, CauseKind.STARTING]
     assert remark not in snapshot.text("shop")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import UP, Fault, expect
 from tests.stack.why.situations import waiting_for_api
@@ -22,14 +22,14 @@ def test_pods_of_an_operator() -> None:
     )
     pod = snapshot.manifest("Pod", "search")["metadata"]["name"]
     for question in ("web", "cluster/es"):
-        expect(snapshot, question, Fault(Trouble.CRASH, f"pod/{pod}", "es", "78"))
+        expect(snapshot, question, Fault(CauseKind.CRASH, f"pod/{pod}", "es", "78"))
 
 
 @pytest.mark.parametrize(
     ("stack", "service", "fault"),
     [
-        ("15", "orders", Fault(Trouble.SELECTOR, "service/orders", "app=order")),
-        ("04", "api", Fault(Trouble.MISSING, "secret/api-database")),
+        ("15", "orders", Fault(CauseKind.SELECTOR, "service/orders", "app=order")),
+        ("04", "api", Fault(CauseKind.MISSING, "secret/api-database")),
     ],
 )
 def test_a_question_about_a_service(stack: str, service: str, fault: Fault) -> None:
@@ -40,12 +40,12 @@ def test_a_question_about_a_service(stack: str, service: str, fault: Fault) -> N
 @pytest.mark.parametrize(
     ("stack", "question", "fault"),
     [
-        ("93", "db", Fault(Trouble.PORT, "deployment/db", "5432")),
-        ("93", "service/db", Fault(Trouble.PORT, "deployment/db", "5432")),
-        ("93", "db-6cbfcb444c-hgk2h", Fault(Trouble.PORT, "deployment/db", "5432")),
-        ("64", "orders", Fault(Trouble.PORT, "service/orders", "targetPort", "8080")),
-        ("64", "service/orders", Fault(Trouble.PORT, "service/orders", "targetPort", "8080")),
-        ("15", "orders", Fault(Trouble.SELECTOR, "service/orders", "app=order")),
+        ("93", "db", Fault(CauseKind.PORT, "deployment/db", "5432")),
+        ("93", "service/db", Fault(CauseKind.PORT, "deployment/db", "5432")),
+        ("93", "db-6cbfcb444c-hgk2h", Fault(CauseKind.PORT, "deployment/db", "5432")),
+        ("64", "orders", Fault(CauseKind.PORT, "service/orders", "targetPort", "8080")),
+        ("64", "service/orders", Fault(CauseKind.PORT, "service/orders", "targetPort", "8080")),
+        ("15", "orders", Fault(CauseKind.SELECTOR, "service/orders", "app=order")),
     ],
 )
 def test_a_question_about_a_ready_culprit(stack: str, question: str, fault: Fault) -> None:
@@ -62,7 +62,7 @@ def test_a_ready_workload_without_its_service() -> None:
     expect(
         snapshot,
         "orders",
-        Fault(Trouble.MISSING, "service/orders", "deployment/orders"),
+        Fault(CauseKind.MISSING, "service/orders", "deployment/orders"),
         is_ready=True,
     )
 
@@ -73,7 +73,7 @@ def test_a_broken_service_that_nobody_waits_for(has_other_port: bool) -> None:
     snapshot = Snapshot.of("48")
     ports = snapshot.manifest("Service", "orders")["spec"]["ports"]
     ports[has_other_port:] = [{"port": 81, "targetPort": "wrong"}]
-    fault = Fault(Trouble.PORT, "service/orders", "targetPort", "wrong")
+    fault = Fault(CauseKind.PORT, "service/orders", "targetPort", "wrong")
     expect(snapshot, "orders", UP if has_other_port else fault, is_ready=True)
 
 

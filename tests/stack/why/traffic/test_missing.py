@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import Fault, expect
 from tests.stack.why.situations import waiting_for_api
@@ -18,7 +18,7 @@ def test_an_alias_for_a_missing_service(namespace: str) -> None:
         f"gone.{namespace}.svc.cluster.local"
     )
     found = expect(
-        snapshot, "shop", Fault(Trouble.MISSING, "service/db", host, command="get services -A")
+        snapshot, "shop", Fault(CauseKind.MISSING, "service/db", host, command="get services -A")
     )
     assert "externalName" in found.advice
     assert "service/db" in found.advice
@@ -27,7 +27,7 @@ def test_an_alias_for_a_missing_service(namespace: str) -> None:
 def test_a_service_in_a_namespace_without_objects() -> None:
     """The advice names the namespace that has the Service."""
     snapshot = waiting_for_api("api.old.svc:80: no such name [name-not-found]")
-    found = expect(snapshot, "web", Fault(Trouble.MISSING, "deployment/web", "api", "old"))
+    found = expect(snapshot, "web", Fault(CauseKind.MISSING, "deployment/web", "api", "old"))
     assert "api.shop.svc" in found.advice
 
 
@@ -35,7 +35,7 @@ def test_a_likely_backend_without_labels() -> None:
     """The sentence is complete even if the pods lack labels."""
     snapshot = Snapshot.of("15")
     snapshot.manifest("Deployment", "orders")["spec"]["template"]["metadata"]["labels"] = {}
-    expect(snapshot, "shop", Fault(Trouble.SELECTOR, "service/orders", "labels"))
+    expect(snapshot, "shop", Fault(CauseKind.SELECTOR, "service/orders", "labels"))
 
 
 def test_a_waiter_is_not_the_likely_backend() -> None:
@@ -43,6 +43,6 @@ def test_a_waiter_is_not_the_likely_backend() -> None:
     snapshot = Snapshot.of("15")
     snapshot.objects.remove(snapshot.manifest("Deployment", "orders"))
     snapshot.manifest("Service", "orders")["spec"]["selector"] = {"app": "shops"}
-    found = expect(snapshot, "shop", Fault(Trouble.SELECTOR, "service/orders", "app=shops"))
+    found = expect(snapshot, "shop", Fault(CauseKind.SELECTOR, "service/orders", "app=shops"))
     assert "shop" not in found.sentence
     assert "workload" in found.advice

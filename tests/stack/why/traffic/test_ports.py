@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.asking import UP, Fault, expect
 from tests.stack.why.situations import API_REFUSES, ago, condition, waiting_for_api
@@ -26,7 +26,7 @@ def test_nothing_listens_on_a_named_port() -> None:
     snapshot.manifest("Service", "api")["spec"]["ports"][0]["targetPort"] = "main"
     ports = [{"name": "main", "containerPort": 8080}]
     snapshot.manifest("Pod", "api")["spec"]["containers"][0]["ports"] = ports
-    expect(snapshot, "web", Fault(Trouble.PORT, "deployment/api", "8080"))
+    expect(snapshot, "web", Fault(CauseKind.PORT, "deployment/api", "8080"))
 
 
 @pytest.mark.parametrize("has_probe", [False, True])
@@ -61,7 +61,7 @@ def test_a_wrong_port_of_a_service_without_a_selector() -> None:
     for resource in snapshot.objects:
         if resource["kind"] == "Service":
             del resource["spec"]["selector"]
-    expect(snapshot, "", Fault(Trouble.PORT, "deployment/cart", "6380", "6379"))
+    expect(snapshot, "", Fault(CauseKind.PORT, "deployment/cart", "6380", "6379"))
 
 
 @pytest.mark.parametrize("question", ["", "api", "service/api"])
@@ -69,7 +69,7 @@ def test_a_worker_behind_a_service(question: str) -> None:
     """The answer names its pods."""
     snapshot = Snapshot.of("05")
     (cause,) = snapshot.answer(question).causes
-    assert cause.kind is Trouble.SELECTOR
+    assert cause.kind is CauseKind.SELECTOR
     assert snapshot.manifest("Pod", "worker")["metadata"]["name"] in snapshot.text(question)
 
 
@@ -106,4 +106,4 @@ def test_a_worker_that_differs_only_in_a_variable() -> None:
     api["containers"][0].update(command=["app"], args=[])
     mode = {"env": [{"name": "MODE", "value": "worker"}], "ports": [], "readinessProbe": None}
     worker["containers"] = [api["containers"][0] | mode | {"name": "worker"}]
-    assert [cause.kind for cause in snapshot.answer("").causes] == [Trouble.SELECTOR]
+    assert [cause.kind for cause in snapshot.answer("").causes] == [CauseKind.SELECTOR]

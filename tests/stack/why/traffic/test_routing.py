@@ -5,7 +5,7 @@ import json
 import pytest
 
 from service_precheck.stack.inputs.kubectl import Reply
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.situations import waiting_for_api
 
@@ -30,14 +30,14 @@ def with_rollouts(stack: str) -> Snapshot:
 
 
 @pytest.mark.parametrize(
-    ("rule", "trouble"),
+    ("rule", "kind"),
     [
-        ({}, Trouble.DEPENDENCY),
-        (from_team("sales"), Trouble.DEPENDENCY),
-        (from_team("other"), Trouble.POLICY),
+        ({}, CauseKind.DEPENDENCY),
+        (from_team("sales"), CauseKind.DEPENDENCY),
+        (from_team("other"), CauseKind.POLICY),
     ],
 )
-def test_a_policy_that_allows_the_connection(rule: Json, trouble: Trouble) -> None:
+def test_a_policy_that_allows_the_connection(rule: Json, kind: CauseKind) -> None:
     """A policy is blamed only if none of its rules allows the client."""
     snapshot = waiting_for_api("api:80: did not answer [connect-timeout]")
     policy = {
@@ -49,7 +49,7 @@ def test_a_policy_that_allows_the_connection(rule: Json, trouble: Trouble) -> No
     namespace = {"kind": "Namespace", "metadata": {"name": "shop", "labels": {"team": "sales"}}}
     snapshot.objects += [policy, namespace]
     (explanation,) = snapshot.answer("web").explanations
-    assert explanation.cause.kind == trouble
+    assert explanation.cause.kind == kind
 
 
 def test_an_outside_host_with_the_name_of_a_service() -> None:
@@ -96,5 +96,5 @@ def test_a_target_for_a_rollout(rest: str) -> None:
         return explanation.cause.kind, [resource.name for resource in explanation.resources]
 
     expected = cause(Snapshot.of("04"), "deployment")
-    assert expected[0] != Trouble.UNKNOWN
+    assert expected[0] != CauseKind.UNKNOWN
     assert cause(with_rollouts("04"), "rollout.argoproj.io") == expected

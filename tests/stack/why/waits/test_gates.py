@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.core.causes import Cause
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.clients.causes import meaning
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from tests.stack.snapshot import Snapshot
-from tests.stack.why.asking import Fault, expect, troubles
+from tests.stack.why.asking import Fault, cause_kinds, expect
 from tests.stack.why.situations import (
     API_REFUSES,
     DNS_IS_DOWN,
@@ -43,7 +43,7 @@ def gave_up(target: str, cause: str) -> Snapshot:
         (
             "postgresql://api:80/shop: wrong password [auth-refused]",
             Fault(
-                Trouble.DEPENDENCY,
+                CauseKind.DEPENDENCY,
                 "deployment/web",
                 "postgresql://api:80/shop",
                 "web",
@@ -53,28 +53,28 @@ def gave_up(target: str, cause: str) -> Snapshot:
         ("api:80: refused the connection [refused]", API_REFUSES),
         (
             "redis://api:80/0: it is loading [starting]",
-            Fault(Trouble.STARTING, "", "redis://api:80/0"),
+            Fault(CauseKind.STARTING, "", "redis://api:80/0"),
         ),
         ("api:80: no answer [resolver-timeout]", DNS_IS_DOWN),
         (
             "db01:80: refused the connection [refused]",
-            Fault(Trouble.OUTSIDE, "deployment/web", "db01:80", meaning(Cause.REFUSED)),
+            Fault(CauseKind.OUTSIDE, "deployment/web", "db01:80", meaning(Cause.REFUSED)),
         ),
         (
             "not(api:80): it is still there [not-ready]",
-            Fault(Trouble.DEPENDENCY, "deployment/web", "api:80"),
+            Fault(CauseKind.DEPENDENCY, "deployment/web", "api:80"),
         ),
         (
             "kube://secret/db: there is no secret db in shop yet [missing-object]",
-            Fault(Trouble.MISSING, "secret/db", "db", command="get secrets"),
+            Fault(CauseKind.MISSING, "secret/db", "db", command="get secrets"),
         ),
         (
             "kube://kafka.kafka.strimzi.io/a: no [not-ready]",
-            Fault(Trouble.DEPENDENCY, "kafka/a", "kafka.kafka.strimzi.io/a"),
+            Fault(CauseKind.DEPENDENCY, "kafka/a", "kafka.kafka.strimzi.io/a"),
         ),
         (
             "file:///done: no such file [missing-object]",
-            Fault(Trouble.DEPENDENCY, "deployment/web", "file:///done", command="missing-object"),
+            Fault(CauseKind.DEPENDENCY, "deployment/web", "file:///done", command="missing-object"),
         ),
     ],
 )
@@ -94,18 +94,18 @@ def test_a_dependency_that_has_just_become_ready() -> None:
     """
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
     condition(snapshot.manifest("Pod", "api"), "Ready")["lastTransitionTime"] = ago(snapshot, 2)
-    expect(snapshot, "web", Fault(Trouble.STARTING, "", "api", command="--watch"))
+    expect(snapshot, "web", Fault(CauseKind.STARTING, "", "api", command="--watch"))
 
 
 @pytest.mark.parametrize(
     ("more", "fault"),
     [
-        ([], Fault(Trouble.STARTING, "", "web", command="--watch")),
+        ([], Fault(CauseKind.STARTING, "", "web", command="--watch")),
         (
             ["--", "migrate"],
-            Fault(Trouble.STARTING, "", "precheck", command="-c precheck --follow"),
+            Fault(CauseKind.STARTING, "", "precheck", command="-c precheck --follow"),
         ),
-        (["api.shop:80"], Fault(Trouble.UNKNOWN, "deployment/web", "api.shop:80")),
+        (["api.shop:80"], Fault(CauseKind.UNKNOWN, "deployment/web", "api.shop:80")),
     ],
 )
 def test_targets_that_the_gate_has_found_ready(more: list[str], fault: Fault) -> None:
@@ -116,7 +116,7 @@ def test_targets_that_the_gate_has_found_ready(more: list[str], fault: Fault) ->
     snapshot = with_log(waiting_for_api("api:80"), "web", "2026-12-25T03:00:00Z ready: api:80: yes")
     snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]["args"] += more
     found = expect(snapshot, "web", fault)
-    assert (ASK_AGAIN in found.advice) == (fault.trouble is Trouble.UNKNOWN)
+    assert (ASK_AGAIN in found.advice) == (fault.kind is CauseKind.UNKNOWN)
 
 
 @pytest.mark.parametrize(
@@ -138,7 +138,7 @@ def test_objects_outrank_an_old_line(target: str, cause: str, kind: str) -> None
 
     But objects cannot disprove every line.
     """
-    assert troubles(gave_up(target, cause), "shop") == [kind]
+    assert cause_kinds(gave_up(target, cause), "shop") == [kind]
 
 
 @pytest.mark.parametrize(
@@ -160,4 +160,4 @@ def test_a_service_that_is_younger_than_the_line() -> None:
     """The pods have long been ready, but their Service came only after the gate had given up."""
     snapshot = gave_up("orders:80", "name-not-found")
     snapshot.manifest("Service", "orders")["metadata"]["creationTimestamp"] = ago(snapshot, 30)
-    expect(snapshot, "shop", Fault(Trouble.BACK_OFF, "deployment/shop", "orders:80"))
+    expect(snapshot, "shop", Fault(CauseKind.BACK_OFF, "deployment/shop", "orders:80"))

@@ -7,10 +7,10 @@ import re
 import pytest
 
 from service_precheck.stack.inputs.kubectl import Reply
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from tests.stack.snapshot import Snapshot
-from tests.stack.why.asking import Fault, ask, expect, troubles
+from tests.stack.why.asking import Fault, ask, cause_kinds, expect
 from tests.stack.why.situations import ago, waiting_for_api
 
 
@@ -34,8 +34,8 @@ def test_a_missing_permission_in_each_state_of_a_job(stack: str, count: int) -> 
     """A gate that may not read a Job would wait even if the Job were complete, so this is a cause
     of its own."""
     snapshot = with_gate_line(stack, "kube://job/migrate: 403 Forbidden [forbidden]")
-    kinds = troubles(snapshot, "shop")
-    assert (kinds.count(Trouble.PERMISSION), len(kinds)) == (1, count)
+    kinds = cause_kinds(snapshot, "shop")
+    assert (kinds.count(CauseKind.PERMISSION), len(kinds)) == (1, count)
 
 
 @pytest.mark.parametrize("cause", ["auth-refused", "tls-untrusted", "connect-timeout", "local"])
@@ -45,7 +45,7 @@ def test_a_gate_that_cannot_use_the_api_server(cause: str) -> None:
     expect(
         snapshot,
         "shop",
-        Fault(Trouble.DEPENDENCY, "deployment/shop", "job/migrate", "API", command=cause),
+        Fault(CauseKind.DEPENDENCY, "deployment/shop", "job/migrate", "API", command=cause),
     )
 
 
@@ -53,19 +53,19 @@ def test_a_missing_key_in_any_words() -> None:
     """The target and the cause decide, because another version of the gate may use other words."""
     snapshot = waiting_for_api("kube://secret/db#key=url: other words [missing-object]")
     expect(
-        snapshot, "web", Fault(Trouble.MISSING, "secret/db", "url", command="describe secret db")
+        snapshot, "web", Fault(CauseKind.MISSING, "secret/db", "url", command="describe secret db")
     )
 
 
 def test_a_missing_kind_in_any_words(monkeypatch: pytest.MonkeyPatch) -> None:
     """The cluster shows whether it lacks the object or its whole kind."""
     snapshot = waiting_for_api("kube://widget.example.com/a: other words [missing-object]")
-    expect(snapshot, "web", Fault(Trouble.MISSING, "widget/a", "widget.example.com"))
+    expect(snapshot, "web", Fault(CauseKind.MISSING, "widget/a", "widget.example.com"))
     run, refusal = snapshot.run, Reply(error="error: the server doesn't have a resource type")
     monkeypatch.setattr(
         snapshot, "run", lambda words: refusal if "widget.example.com" in words else run(words)
     )
-    expect(snapshot, "web", Fault(Trouble.MISSING, "", "widget.example.com", command="get crd"))
+    expect(snapshot, "web", Fault(CauseKind.MISSING, "", "widget.example.com", command="get crd"))
 
 
 def test_a_job_that_was_deleted_after_its_success() -> None:
@@ -82,7 +82,7 @@ def test_a_job_that_was_deleted_after_its_success() -> None:
     )
     newer = snapshot.manifest("Job", "migrate-v42")
     snapshot.objects.remove(newer)
-    missing = Fault(Trouble.MISSING, "deployment/shop", "migrate-v41")
+    missing = Fault(CauseKind.MISSING, "deployment/shop", "migrate-v41")
     assert "6 min" not in expect(snapshot, "shop", missing).sentence
     snapshot.objects[-1]["involvedObject"]["name"] = "migrate-v41"
     found = expect(snapshot, "shop", missing)
@@ -95,7 +95,7 @@ def test_a_job_that_was_deleted_after_its_success() -> None:
 
 def test_a_binding_may_name_the_wrong_account() -> None:
     """A second role would work, but it would leave the mistake in the first binding."""
-    fault = Fault(Trouble.PERMISSION, "deployment/shop", command="get rolebindings -o wide")
+    fault = Fault(CauseKind.PERMISSION, "deployment/shop", command="get rolebindings -o wide")
     advice = expect(Snapshot.of("67"), "", fault).advice.text
     assert advice.index("binding") < advice.index("kubectl precheck rbac --namespace")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import Fault, expect
 from tests.stack.why.situations import (
@@ -21,11 +21,11 @@ from tests.stack.why.situations import (
         ("will connect to rabbitmq later\nFATAL: unknown setting", WORKER_CRASHES),
         (
             "dial tcp: lookup rabitmq: no such host",
-            Fault(Trouble.MISSING, "deployment/worker", "rabitmq", "rabbitmq"),
+            Fault(CauseKind.MISSING, "deployment/worker", "rabitmq", "rabbitmq"),
         ),
         (
             "cannot connect to rabbitmq:5673",
-            Fault(Trouble.PORT, "deployment/worker", "rabbitmq", "5673", "5672", "main"),
+            Fault(CauseKind.PORT, "deployment/worker", "rabbitmq", "5673", "5672", "main"),
         ),
     ],
 )
@@ -97,7 +97,7 @@ def test_words_that_are_not_hosts(line: str, service: str) -> None:
 )
 def test_hosts_that_do_not_exist(line: str) -> None:
     """Each of these clients reports a name that does not resolve."""
-    expect(crashing_with(line), "worker", Fault(Trouble.MISSING, "deployment/worker", "db"))
+    expect(crashing_with(line), "worker", Fault(CauseKind.MISSING, "deployment/worker", "db"))
 
 
 @pytest.mark.parametrize(

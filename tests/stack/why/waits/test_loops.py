@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.why.asking import Fault, expect
 from tests.stack.why.situations import API_REFUSES, WEB_KEEPS_WAITING, waiting_for_api, with_loop
 
@@ -34,8 +34,8 @@ def test_a_loop_that_a_ready_pod_refuses(host: str, is_current: bool, fault: Fau
 @pytest.mark.parametrize(
     ("word", "fault"),
     [
-        ("$API_HOST", Fault(Trouble.MISSING, "deployment/web", "apis", "api")),
-        ("apis", Fault(Trouble.UNKNOWN, "deployment/web")),
+        ("$API_HOST", Fault(CauseKind.MISSING, "deployment/web", "apis", "api")),
+        ("apis", Fault(CauseKind.UNKNOWN, "deployment/web")),
     ],
 )
 def test_a_loop_that_prints_its_host(word: str, fault: Fault) -> None:
@@ -52,4 +52,4 @@ def test_a_loop_that_prints_a_url() -> None:
     """If the variable contains a URL, its scheme is not the host."""
     script = "until wget $API_HOST; do echo waiting for $API_HOST; done"
     snapshot = with_loop(waiting_for_api("api:80"), "web", script, "waiting for http://api\n")
-    expect(snapshot, "web", Fault(Trouble.UNKNOWN, "deployment/web"))
+    expect(snapshot, "web", Fault(CauseKind.UNKNOWN, "deployment/web"))

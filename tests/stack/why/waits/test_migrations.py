@@ -7,15 +7,15 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why import releases
-from tests.stack.why.asking import Fault, ask, expect, troubles
+from tests.stack.why.asking import Fault, ask, cause_kinds, expect
 from tests.stack.why.situations import ago, condition, with_log
 
 DATABASE = "postgresql://db.example.org:5432/shop"
-HOOK = Fault(Trouble.HOOK, "deployment/shop", "store", command="helm get hooks store")
-NO_JOB = Fault(Trouble.DEPENDENCY, "deployment/shop", "no job", command="get jobs")
+HOOK = Fault(CauseKind.HOOK, "deployment/shop", "store", command="helm get hooks store")
+NO_JOB = Fault(CauseKind.DEPENDENCY, "deployment/shop", "no job", command="get jobs")
 # The stacks in which the job has failed, is running, or is complete under another name.
 FAILED, RUNNING, COMPLETE = "12", "84", "69"
 
@@ -49,9 +49,9 @@ def from_helm(snapshot: Snapshot, release: str = "store") -> Snapshot:
 @pytest.mark.parametrize("cause", ["migration-pending", "migration-failed"])
 def test_an_unfinished_job_is_the_cause(cause: str) -> None:
     """The pod does not name the Job, but both have the same image."""
-    failed = expect(waiting_for_schema(FAILED, cause), "shop", Fault(Trouble.JOB, "job/migrate"))
+    failed = expect(waiting_for_schema(FAILED, cause), "shop", Fault(CauseKind.JOB, "job/migrate"))
     assert "at 9, needs 10" in failed.text
-    running = expect(waiting_for_schema(RUNNING, cause), "shop", Fault(Trouble.STARTING))
+    running = expect(waiting_for_schema(RUNNING, cause), "shop", Fault(CauseKind.STARTING))
     assert running.chain == ["shop", "migrate"]
 
 
@@ -62,21 +62,21 @@ def test_a_job_with_another_image_needs_the_same_settings() -> None:
     container["image"] = "flyway"
     expect(snapshot, "shop", NO_JOB)
     container["envFrom"] = gate_of(snapshot)["envFrom"] = [{"secretRef": {"name": "db"}}]
-    assert troubles(snapshot, "shop") == [Trouble.JOB]
+    assert cause_kinds(snapshot, "shop") == [CauseKind.JOB]
 
 
 def test_a_complete_job_has_not_run_this_migration() -> None:
     """It is to blame, unless it has only just ended."""
     snapshot = waiting_for_schema(COMPLETE)
-    expect(snapshot, "shop", Fault(Trouble.DEPENDENCY, "job/migrate-v42", command="logs"))
+    expect(snapshot, "shop", Fault(CauseKind.DEPENDENCY, "job/migrate-v42", command="logs"))
     snapshot.manifest("Job", "migrate")["status"]["completionTime"] = ago(snapshot, 1)
-    assert troubles(snapshot, "shop") == [Trouble.STARTING]
+    assert cause_kinds(snapshot, "shop") == [CauseKind.STARTING]
 
 
 def test_a_failed_migration_without_a_job() -> None:
     """Something has run, so it is not a pending hook."""
     snapshot = from_helm(without_job(waiting_for_schema(COMPLETE, "migration-failed")))
-    fault = Fault(Trouble.DEPENDENCY, "deployment/shop", "failed")
+    fault = Fault(CauseKind.DEPENDENCY, "deployment/shop", "failed")
     assert "repair" in expect(snapshot, "shop", fault).advice
 
 
@@ -98,7 +98,7 @@ def test_a_hook_in_an_upgrade(stuck: Snapshot) -> None:
     """The last release's Job shows whether the next one is a hook."""
     old = stuck.manifest("Job", "migrate")
     old["status"]["completionTime"] = ago(stuck, 9000)
-    assert Trouble.HOOK not in troubles(stuck, "shop")
+    assert CauseKind.HOOK not in cause_kinds(stuck, "shop")
     old["metadata"]["annotations"] = {"helm.sh/hook": "post-install,post-upgrade"}
     expect(stuck, "shop", HOOK)
 
@@ -107,7 +107,7 @@ def test_no_hook_after_a_complete_rollout(stuck: Snapshot) -> None:
     """Helm does not wait for the replacement of an evicted pod."""
     progress = condition(stuck.manifest("Deployment", "shop"), "Progressing")
     progress["reason"] = "NewReplicaSetAvailable"
-    assert Trouble.HOOK not in troubles(without_job(stuck), "shop")
+    assert CauseKind.HOOK not in cause_kinds(without_job(stuck), "shop")
 
 
 def test_a_hook_of_a_stateful_set() -> None:
@@ -118,19 +118,19 @@ def test_a_hook_of_a_stateful_set() -> None:
     metadata = snapshot.manifest("Pod", "shop")["metadata"]
     metadata["name"] = "shop-0"
     metadata["ownerReferences"][0].update(kind="StatefulSet", name="shop")
-    assert troubles(snapshot, "shop") == [Trouble.HOOK]
+    assert cause_kinds(snapshot, "shop") == [CauseKind.HOOK]
     owner["metadata"]["creationTimestamp"] = ago(snapshot, 9000)
-    assert troubles(snapshot, "shop") == [Trouble.MISSING]
+    assert cause_kinds(snapshot, "shop") == [CauseKind.MISSING]
     owner["status"].update(currentRevision="old", updateRevision="new")
     metadata["labels"] = {"app": "shop", "controller-revision-hash": "new"}
-    assert troubles(snapshot, "shop") == [Trouble.HOOK]
+    assert cause_kinds(snapshot, "shop") == [CauseKind.HOOK]
 
 
 def test_a_hook_under_flux(stuck: Snapshot) -> None:
     """A HelmRelease is ready only after its hooks, and has its own namespace for Helm's records."""
     release = releases.add(without_job(stuck), "HelmRelease", "store")
     releases.apply(release, stuck.manifest("Deployment", "shop"))
-    assert Trouble.HOOK not in troubles(stuck, "shop")
+    assert CauseKind.HOOK not in cause_kinds(stuck, "shop")
     for reason in ("Progressing", "InstallFailed"):
         releases.report(release, reason)
         found = expect(stuck, "shop", HOOK)

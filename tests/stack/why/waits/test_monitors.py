@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
-from tests.stack.why.asking import Fault, expect, troubles
+from tests.stack.why.asking import Fault, cause_kinds, expect
 from tests.stack.why.situations import ago, condition, waiting_for_api
 
-WEB_FAILS_ITS_PROBE = Fault(Trouble.PROBE, "deployment/web", "readiness", "/readyz")
+WEB_FAILS_ITS_PROBE = Fault(CauseKind.PROBE, "deployment/web", "readiness", "/readyz")
 STOCK = "api:80/#name=stock#on-lost=leave"
 REFUSED_LOGIN = "stock: GET / returned 401 [auth-refused]"
 REFUSED_LOCALLY = "127.0.0.1:8000 refused the connection [refused]"
 
 
 def refused_login(objects: str) -> Fault:
-    return Fault(Trouble.DEPENDENCY, objects, "stock", "web", command="auth-refused")
+    return Fault(CauseKind.DEPENDENCY, objects, "stock", "web", command="auth-refused")
 
 
 def monitoring(log: str, *args: str, listed: str = "") -> Snapshot:
@@ -126,10 +126,10 @@ def test_a_monitor_whose_application_is_down(args: list[str]) -> None:
 @pytest.mark.parametrize(
     ("line", "fault"),
     [
-        (REFUSED_LOCALLY, Fault(Trouble.PORT, "deployment/web", "8000", "127.0.0.1")),
+        (REFUSED_LOCALLY, Fault(CauseKind.PORT, "deployment/web", "8000", "127.0.0.1")),
         (
             "GET / returned 500 [unexpected-status]",
-            Fault(Trouble.DEPENDENCY, "deployment/web", "self", "status"),
+            Fault(CauseKind.DEPENDENCY, "deployment/web", "self", "status"),
         ),
     ],
 )
@@ -145,7 +145,7 @@ def test_a_monitor_whose_application_has_no_probe(line: str, fault: Fault) -> No
 def test_a_monitor_whose_application_is_not_ready() -> None:
     """The application's container has its own step, so the monitor's line adds no cause."""
     snapshot = beside_a_monitor(REFUSED_LOCALLY, ready=False)
-    assert set(troubles(snapshot, "web")) == {Trouble.PROBE}
+    assert set(cause_kinds(snapshot, "web")) == {CauseKind.PROBE}
 
 
 @pytest.mark.parametrize("ages", [(3, 3), (200, 3), (3, 200)])
@@ -175,8 +175,10 @@ def test_a_monitor_with_an_optional_target_in_a_configmap() -> None:
     assert "from-the-map" not in text
 
 
-@pytest.mark.parametrize(("attempts", "kind"), [(300, Trouble.STARTING), (1000000, Trouble.PROBE)])
-def test_a_startup_probe_that_never_gives_up(attempts: int, kind: Trouble) -> None:
+@pytest.mark.parametrize(
+    ("attempts", "kind"), [(300, CauseKind.STARTING), (1000000, CauseKind.PROBE)]
+)
+def test_a_startup_probe_that_never_gives_up(attempts: int, kind: CauseKind) -> None:
     """With the guides' startup probe, a stuck application does not count as starting for weeks."""
     snapshot = monitoring("")
     pod = snapshot.manifest("Pod", "web")
@@ -184,4 +186,4 @@ def test_a_startup_probe_that_never_gives_up(attempts: int, kind: Trouble) -> No
     probe = spec.pop("readinessProbe") | {"periodSeconds": 2, "failureThreshold": attempts}
     spec.update(command=["gunicorn"], startupProbe=probe)
     pod["status"]["containerStatuses"][0]["started"] = False
-    assert troubles(snapshot, "web") == [kind]
+    assert cause_kinds(snapshot, "web") == [kind]

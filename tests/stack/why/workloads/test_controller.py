@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import copy
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
-from tests.stack.why.asking import UP, Fault, expect, troubles
+from tests.stack.why.asking import UP, Fault, cause_kinds, expect
 from tests.stack.why.situations import QUOTA, ago, condition, stuck_rollout
 
 
 def test_a_rollout_that_is_stuck() -> None:
     """The old pods are ready, so others need not wait. But the workload is not fully up."""
     snapshot = stuck_rollout()
-    found = expect(snapshot, "orders", Fault(Trouble.MISSING, "secret/orders-database"))
+    found = expect(snapshot, "orders", Fault(CauseKind.MISSING, "secret/orders-database"))
     assert found.answer.ready_pods == (1,)
     expect(snapshot, "service/orders", UP)
 
@@ -28,7 +28,7 @@ def test_an_old_refusal() -> None:
         resource for resource in snapshot.objects if resource.get("reason") == "FailedCreate"
     ):
         event["lastTimestamp"] = ago(snapshot, 200)
-    found = expect(snapshot, "shop", Fault(Trouble.REJECTED, "deployment/orders"))
+    found = expect(snapshot, "shop", Fault(CauseKind.REJECTED, "deployment/orders"))
     assert "3 min" in found.steps
     assert message in found.text
     assert "kubectl rollout restart deployment/orders" in found.advice
@@ -40,12 +40,14 @@ def test_a_workload_with_a_ready_pod_is_not_starting() -> None:
     """Otherwise an answer could report that the same workload is both ready and starting."""
     snapshot = Snapshot.of("48")
     snapshot.manifest("Deployment", "orders")["status"]["replicas"] = 2
-    expect(snapshot, "orders", Fault(Trouble.STARTING, "", "rollout", command="deployment/orders"))
+    expect(
+        snapshot, "orders", Fault(CauseKind.STARTING, "", "rollout", command="deployment/orders")
+    )
     new = copy.deepcopy(snapshot.manifest("Pod", "orders"))
     new["metadata"].update(name="orders-new", creationTimestamp=ago(snapshot, 0))
     new["status"] = {"phase": "Pending"}
     snapshot.objects.append(new)
-    expect(snapshot, "orders", Fault(Trouble.STARTING, "", "pod", command="orders-new"))
+    expect(snapshot, "orders", Fault(CauseKind.STARTING, "", "pod", command="orders-new"))
 
 
 def test_a_refusal_in_the_middle_of_a_rollout() -> None:
@@ -62,4 +64,4 @@ def test_a_refusal_in_the_middle_of_a_rollout() -> None:
     old["metadata"]["ownerReferences"][0]["name"] = "orders-a1"
     old["status"]["containerStatuses"][0].update(ready=False, state={"terminated": {"exitCode": 1}})
     snapshot.objects.append(old)
-    assert troubles(snapshot, "orders") == ["rejected"]
+    assert cause_kinds(snapshot, "orders") == ["rejected"]

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import editable
-from service_precheck.stack.why.answer.troubles import Trouble
 from tests.stack.snapshot import Snapshot
-from tests.stack.why.asking import Fault, expect, troubles
+from tests.stack.why.asking import Fault, cause_kinds, expect
 from tests.stack.why.situations import ago
 
 
@@ -15,7 +15,7 @@ def test_a_job_that_makes_progress() -> None:
     """A job with many completions may have some failures on its way."""
     snapshot = Snapshot.of("84")
     snapshot.manifest("Job", "migrate")["status"].update(failed=2, succeeded=900)
-    expect(snapshot, "shop", Fault(Trouble.STARTING, "", "migrate", "2"))
+    expect(snapshot, "shop", Fault(CauseKind.STARTING, "", "migrate", "2"))
 
 
 @pytest.mark.parametrize(("seconds", "kind"), [(2, "starting"), (300, "job")])
@@ -29,9 +29,9 @@ def test_a_sidecar_keeps_a_job_open(seconds: int, kind: str) -> None:
     statuses.append({**statuses[0], "name": "proxy"})
     end = {"exitCode": 0, "finishedAt": ago(snapshot, seconds)}
     statuses[0].update(ready=False, state={"terminated": end})
-    assert troubles(snapshot, "shop") == troubles(snapshot, "job/migrate") == [kind]
+    assert cause_kinds(snapshot, "shop") == cause_kinds(snapshot, "job/migrate") == [kind]
     if kind == "job":
-        found = expect(snapshot, "shop", Fault(Trouble.JOB, "job/migrate", "0", "proxy", "5 min"))
+        found = expect(snapshot, "shop", Fault(CauseKind.JOB, "job/migrate", "0", "proxy", "5 min"))
         assert "restartPolicy: Always" in found.advice
         assert editable(found.cause.objects[0]) in found.advice
 

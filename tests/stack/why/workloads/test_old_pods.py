@@ -6,9 +6,9 @@ import copy
 
 import pytest
 
-from service_precheck.stack.why.answer.troubles import Trouble
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.snapshot import Snapshot
-from tests.stack.why.asking import Fault, expect, troubles
+from tests.stack.why.asking import Fault, cause_kinds, expect
 from tests.stack.why.situations import QUOTA, ago, condition
 
 
@@ -17,7 +17,7 @@ def test_a_pod_with_the_old_template() -> None:
     snapshot = Snapshot.of("47")
     snapshot.now += 86_400
     snapshot.manifest("StatefulSet", "db")["status"]["updateRevision"] = "db-new"
-    found = expect(snapshot, "shop", Fault(Trouble.OUTDATED, "pod/db-0", "StatefulSet"))
+    found = expect(snapshot, "shop", Fault(CauseKind.OUTDATED, "pod/db-0", "StatefulSet"))
     assert "kubectl delete pod db-0" in found.advice
 
 
@@ -32,27 +32,27 @@ def test_an_old_pod_without_a_node(has_claim: bool, kind: str) -> None:
         snapshot.manifest("Pod", "mysql-0")["spec"]["volumes"] = []
     mysql = snapshot.manifest("StatefulSet", "mysql")
     mysql["status"]["updateRevision"] = "mysql-new"
-    assert troubles(snapshot, "shop") == ["outdated"]
+    assert cause_kinds(snapshot, "shop") == ["outdated"]
     mysql["spec"]["updateStrategy"] = {"rollingUpdate": {"partition": 1}}
-    assert troubles(snapshot, "shop") == [kind]
+    assert cause_kinds(snapshot, "shop") == [kind]
 
 
 def test_an_old_pod_that_is_only_slow() -> None:
     """The StatefulSet replaces this pod as soon as it is ready."""
     snapshot = Snapshot.of("47")
     snapshot.manifest("StatefulSet", "db")["status"]["updateRevision"] = "db-new"
-    assert troubles(snapshot, "shop") == ["starting"]
+    assert cause_kinds(snapshot, "shop") == ["starting"]
 
 
 def test_an_old_pod_with_a_removed_wait() -> None:
     """A wait leads to its cause only as long as the template has it."""
     snapshot = Snapshot.of("71")
-    before = troubles(snapshot, "zk")
+    before = cause_kinds(snapshot, "zk")
     zk = snapshot.manifest("StatefulSet", "zk")
     zk["status"]["updateRevision"] = "zk-new"
-    assert troubles(snapshot, "zk") == before == ["cycle"]
+    assert cause_kinds(snapshot, "zk") == before == ["cycle"]
     del zk["spec"]["template"]["spec"]["initContainers"]
-    assert troubles(snapshot, "zk") == ["outdated"]
+    assert cause_kinds(snapshot, "zk") == ["outdated"]
 
 
 @pytest.mark.parametrize(
@@ -83,7 +83,7 @@ def test_a_pod_with_an_old_subdomain() -> None:
     snapshot = Snapshot.of("73")
     snapshot.manifest("StatefulSet", "mysql")["spec"]["serviceName"] = "mysql"
     found = expect(
-        snapshot, "shop", Fault(Trouble.OUTDATED, "pod/mysql-0", "subdomain", "mysql-headless")
+        snapshot, "shop", Fault(CauseKind.OUTDATED, "pod/mysql-0", "subdomain", "mysql-headless")
     )
     assert "kubectl delete pod mysql-0" in found.advice
 
@@ -99,9 +99,9 @@ def test_a_removed_wait_without_a_new_pod(kind: str) -> None:
     del payments["status"]["updatedReplicas"]
     payments["status"]["conditions"] += [QUOTA] * (kind == "rejected")
     payments["spec"]["paused"] = kind == "off"
-    assert troubles(snapshot, "shop") == ["cycle"]
+    assert cause_kinds(snapshot, "shop") == ["cycle"]
     del payments["spec"]["template"]["spec"]["initContainers"]
-    assert troubles(snapshot, "shop") == troubles(snapshot, "payments") == [kind]
+    assert cause_kinds(snapshot, "shop") == cause_kinds(snapshot, "payments") == [kind]
     # The old pod and the rollout each have a step.
     assert [step.subject.name for step in snapshot.answer("shop").steps].count("payments") == 2
 
@@ -111,6 +111,6 @@ def test_an_old_pod_of_a_daemon_set() -> None:
     snapshot = Snapshot.of("86")
     agent = snapshot.manifest("DaemonSet", "log-agent")
     agent["spec"]["updateStrategy"] = {"type": "OnDelete"}
-    assert troubles(snapshot, "log-agent") == ["storage"]
+    assert cause_kinds(snapshot, "log-agent") == ["storage"]
     del agent["status"]["updatedNumberScheduled"]
-    assert troubles(snapshot, "log-agent") == ["outdated"]
+    assert cause_kinds(snapshot, "log-agent") == ["outdated"]

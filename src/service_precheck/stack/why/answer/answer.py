@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from .cause_kinds import CauseKind
 from .steps import Diagnosis, Named, Step
-from .troubles import Trouble
 
 
 class Conclusion(StrEnum):
@@ -81,7 +81,7 @@ class Answer:
         """The state of all that the question is about."""
         if not self.explanations:
             return Conclusion.UNKNOWN if self.blind_spots else Conclusion.UP
-        if self.causes[0].kind is Trouble.STARTING:
+        if self.causes[0].kind is CauseKind.STARTING:
             return Conclusion.STARTING
         return Conclusion.BROKEN
 

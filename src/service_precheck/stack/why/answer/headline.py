@@ -8,8 +8,8 @@ from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.routers import Router
 
 from .answer import Answer, Conclusion, Explanation
+from .cause_kinds import CauseKind
 from .steps import Diagnosis, Named, Step, is_job
-from .troubles import Trouble
 from .words import first_few, listed, pods_are_ready
 
 # The sentence contains at most this many causes.
@@ -111,7 +111,7 @@ def _state(answer: Answer) -> str:
 
 
 def _is_certain_deadlock(explanation: Explanation) -> bool:
-    if explanation.cause.kind is not Trouble.CYCLE:
+    if explanation.cause.kind is not CauseKind.CYCLE:
         return False
     if any(step.kind and step.is_limited for step in explanation.steps):
         return False
@@ -120,7 +120,7 @@ def _is_certain_deadlock(explanation: Explanation) -> bool:
 
 
 def _absent_state(answer: Answer) -> str:
-    if all(cause.kind is Trouble.MISSING for cause in answer.causes):
+    if all(cause.kind is CauseKind.MISSING for cause in answer.causes):
         return "does not exist"
     return f"does not exist, and {listed(_tools(answer))} is blocked"
 

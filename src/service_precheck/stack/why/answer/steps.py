@@ -12,7 +12,7 @@ from service_precheck.stack.model.objects.workload_kinds import Lifetime, worklo
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.target import Target
 
-from .troubles import Trouble
+from .cause_kinds import CauseKind
 from .words import first_few
 
 # An object, or only its name if it does not exist or has not been requested.
@@ -113,7 +113,7 @@ class Diagnosis:
     products: the objects that are missing, empty or off. The search goes on to their producers.
     """
 
-    kind: Trouble
+    kind: CauseKind
     sentence: str
     objects: tuple[Reference, ...] = field(compare=False)
     command: str = field(compare=False)
@@ -162,7 +162,7 @@ class Step:
         object.__setattr__(self, "quotes", tuple(map(without_values, self.quotes)))
 
     @property
-    def kind(self) -> Trouble | None:
+    def kind(self) -> CauseKind | None:
         """The kind of the cause that the step leads to, or None if it leads to another subject."""
         return self.to.kind if isinstance(self.to, Diagnosis) else None
 
@@ -174,7 +174,7 @@ class Step:
 
 def are_only_slow(steps: list[Step]) -> bool:
     """Return True if all these steps lead to something that only takes time."""
-    return all(step.kind is Trouble.STARTING for step in steps)
+    return all(step.kind is CauseKind.STARTING for step in steps)
 
 
 def editable(resource: Named) -> str:

@@ -12,9 +12,9 @@ from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.parsing import class_for
 
 from .answer import Answer, Explanation
+from .cause_kinds import CauseKind
 from .headline import ROUTES
 from .steps import Named, Step
-from .troubles import Trouble
 from .words import MAX_QUOTE_LENGTH
 
 # If more workloads than this wait for a cause, the text only lists their names.
@@ -66,7 +66,7 @@ def _others(explanation: Explanation, steps: Sequence[Step]) -> list[Named]:
 
 
 def _fix_is_enough(explanation: Explanation) -> bool:
-    if explanation.cause.kind is Trouble.CYCLE:
+    if explanation.cause.kind is CauseKind.CYCLE:
         return False
     # Nobody knows whether the revision that is yet to be applied is enough for the waiters.
     return not any(

@@ -11,8 +11,8 @@ from service_precheck.stack.model.routing.lookups import (
     is_foreign_address,
 )
 from service_precheck.stack.model.routing.route import Route
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Diagnosis, Edit
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.destinations import ready_pods_in, service_in
 
 from .causes import NO_DNS, has_resolved
@@ -77,4 +77,4 @@ def _misses_service(waiter: LiveWaiter, service: Service, problem: str, remedy: 
     cluster, workload = waiter.cluster, waiter.workload
     sentence = f"the service {cluster.called(service)} exists, but {waiter.name} {problem}"
     command = cluster.command(workload.namespace, f"get {workload} -o yaml")
-    return waiter.blame(Trouble.LOOKUP, sentence, command, Edit(f"then {remedy}", workload))
+    return waiter.blame(CauseKind.LOOKUP, sentence, command, Edit(f"then {remedy}", workload))

@@ -3,8 +3,8 @@
 from service_precheck.stack.model.objects.networking import NetworkPolicy
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.routing.route import Route
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Diagnosis
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.reading.cluster import Cluster
 
@@ -14,7 +14,7 @@ def no_dns_server(cluster: Cluster, client: Pod) -> Diagnosis:
     if policies := cluster.policies_against_dns(client):
         return blocked_by(cluster, "the cluster's DNS server", policies)
     command = cluster.command("kube-system", "get pods -l k8s-app=kube-dns")
-    return Diagnosis(Trouble.OUTSIDE, "the cluster's DNS server does not work", (), command)
+    return Diagnosis(CauseKind.OUTSIDE, "the cluster's DNS server does not work", (), command)
 
 
 def blocked_by(cluster: Cluster, server: str, policies: list[NetworkPolicy]) -> Diagnosis:
@@ -23,7 +23,7 @@ def blocked_by(cluster: Cluster, server: str, policies: list[NetworkPolicy]) -> 
     sentence = f"{server} does not answer, probably because of the network policy {names}"
     command = cluster.command(policies[-1].namespace, "describe networkpolicies")
     objects = tuple(policy.reference for policy in policies)
-    return Diagnosis(Trouble.POLICY, sentence, objects, command, "then allow this connection")
+    return Diagnosis(CauseKind.POLICY, sentence, objects, command, "then allow this connection")
 
 
 def no_local_pod(cluster: Cluster, route: Route, node: str) -> Blocker | None:
@@ -36,7 +36,7 @@ def no_local_pod(cluster: Cluster, route: Route, node: str) -> Blocker | None:
         sentence = f"the service {cluster.called(service)} {problem}"
         command = cluster.command(service.namespace, "get pods -o wide")
         advice = f"then run one of its pods on {node}, or remove internalTrafficPolicy"
-        return Diagnosis(Trouble.POLICY, sentence, (service.reference,), command, advice)
+        return Diagnosis(CauseKind.POLICY, sentence, (service.reference,), command, advice)
     if service.publishes_early or any(pod.ready_since for pod in pods):
         return None
     return cluster.subject(pods[0])

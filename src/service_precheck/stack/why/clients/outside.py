@@ -9,8 +9,8 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.routing.faults import LacksSvc, NoService
 from service_precheck.stack.model.routing.lookups import host_alias
 from service_precheck.stack.model.routing.route import Destination
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.destinations import Unreadable, service_in
 from service_precheck.stack.why.traffic.missing import no_service
@@ -49,7 +49,7 @@ def _elsewhere(waiter: LiveWaiter, attempt: FailedAttempt, where: str) -> Diagno
     command = f"precheck check {shlex.quote(name)}"
     if attempt.cause:
         command = f"precheck causes {attempt.cause} --in pod"
-    return waiter.blame(Trouble.OUTSIDE, f"{name}, {where}, {meaning(attempt.cause)}", command)
+    return waiter.blame(CauseKind.OUTSIDE, f"{name}, {where}, {meaning(attempt.cause)}", command)
 
 
 def _external_service(cluster: Cluster, attempt: FailedAttempt, service: Service) -> Diagnosis:
@@ -59,10 +59,10 @@ def _external_service(cluster: Cluster, attempt: FailedAttempt, service: Service
         problem = f"must be a DNS name, but is the IP address {other_name}"
         sentence = f"the externalName of the service {cluster.called(service)} {problem}"
         advice = "then write a DNS name, or use a Service with an EndpointSlice"
-        return Diagnosis(Trouble.LOOKUP, sentence, (service.reference,), command, advice)
+        return Diagnosis(CauseKind.LOOKUP, sentence, (service.reference,), command, advice)
     what = f"another name for {other_name}" if other_name else "a service without a selector"
     sentence = f"{attempt.target.where()}, {what}, {meaning(attempt.cause)}"
-    return Diagnosis(Trouble.OUTSIDE, sentence, (service.reference,), command)
+    return Diagnosis(CauseKind.OUTSIDE, sentence, (service.reference,), command)
 
 
 def _unreadable(cluster: Cluster, attempt: FailedAttempt, place: Place) -> Diagnosis:
@@ -71,7 +71,9 @@ def _unreadable(cluster: Cluster, attempt: FailedAttempt, place: Place) -> Diagn
         reason = "you may not read its namespace"
     sentence = f"{_symptom(attempt)}, and {reason}"
     command = cluster.command(place.namespace, f"precheck why service/{place.service}")
-    return Diagnosis(Trouble.OUTSIDE, sentence, (), command, "ask somebody with access to run this")
+    return Diagnosis(
+        CauseKind.OUTSIDE, sentence, (), command, "ask somebody with access to run this"
+    )
 
 
 def _wrong_name(
@@ -83,7 +85,7 @@ def _wrong_name(
     if isinstance(destination, LacksSvc):
         command = waiter.cluster.command(destination.place.namespace, "get services")
         advice = Edit(f"then write {destination.place.host}", waiter.workload)
-        return waiter.blame(Trouble.MISSING, "the name lacks .svc", command, advice)
+        return waiter.blame(CauseKind.MISSING, "the name lacks .svc", command, advice)
     place = _guessed_place(waiter, attempt.target.host)
     if place is None:
         return None

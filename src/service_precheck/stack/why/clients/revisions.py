@@ -3,8 +3,8 @@
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.route import Route
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Diagnosis, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.destinations import ready_pods_in
 
@@ -57,4 +57,4 @@ def _held_back(cluster: Cluster, owner: Workload, pods: list[Pod]) -> Diagnosis:
     command = cluster.command(owner.namespace, "get pods -L controller-revision-hash")
     newest = owner.status.update_revision
     advice = f"if the client needs the revision {newest}, {remedy}; otherwise check its request"
-    return Diagnosis(Trouble.OUTDATED, sentence, (owner.reference,), command, advice)
+    return Diagnosis(CauseKind.OUTDATED, sentence, (owner.reference,), command, advice)

@@ -5,8 +5,8 @@ from dataclasses import replace
 from service_precheck.core.causes import Cause
 from service_precheck.stack.model.api.sources import SourceKind
 from service_precheck.stack.model.routing.route import Route
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Diagnosis, Edit, editable
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.logs.quotes import fails_to_connect
 from service_precheck.stack.why.pods import settings
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
@@ -68,7 +68,7 @@ def _too_few_replicas(waiter: LiveWaiter, attempt: FailedAttempt, route: Route) 
     sentence = f"{has_only_replicas(waiter.cluster, server)}, but {waiter.name} needs {needed}"
     command = waiter.cluster.command(server.namespace, f"get {server}")
     advice = Edit(f"then add replicas to {server}, or lower #min=", waiter.workload)
-    return Diagnosis(Trouble.MISSING, sentence, (server.reference,), command, advice)
+    return Diagnosis(CauseKind.MISSING, sentence, (server.reference,), command, advice)
 
 
 def _obstacle(waiter: LiveWaiter, attempt: FailedAttempt, route: Route) -> Blocker | None:
@@ -111,7 +111,7 @@ def _refusal(waiter: LiveWaiter, target: Target, route: Route) -> Blocker:
         problem = f"passes its readiness probe, but {waiter.name} has not reached it"
         command = cluster.command(service.namespace, f"describe service {service.name}")
         advice = f"{ASK_AGAIN}; otherwise check the network policies and kube-proxy"
-        return waiter.blame(Trouble.UNKNOWN, f"{target.where()} {problem}", command, advice)
+        return waiter.blame(CauseKind.UNKNOWN, f"{target.where()} {problem}", command, advice)
     pod = ready_pods_in(route)[0]
     if any(map(_may_still_wait, main_containers(pod))):
         return cluster.subject(pod)
@@ -154,7 +154,7 @@ def _closed_port(waiter: LiveWaiter, route: Route) -> Blocker | None:
 
 def _blame_server(cluster: Cluster, reported: Diagnosis, server: LiveContainer) -> Diagnosis:
     command = cluster.logs_command(server)
-    if reported.kind is Trouble.STARTING:
+    if reported.kind is CauseKind.STARTING:
         return replace(reported, command=command)
     owner = cluster.stack.owner(server.pod)
     return replace(reported, command=command, objects=(owner.reference,))

@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 
 from service_precheck.core.causes import Cause
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.targets.target import Target
@@ -49,22 +49,22 @@ class LiveWaiter:
             return time <= now - _SHORT_PAUSE
         return time <= now - _LONG_PAUSE
 
-    def blame(self, kind: Trouble, sentence: str, command: str, advice: Advice = "") -> Diagnosis:
+    def blame(self, kind: CauseKind, sentence: str, command: str, advice: Advice = "") -> Diagnosis:
         """Return a diagnosis that names the container's workload as the object to correct."""
         return Diagnosis(kind, sentence, (self.workload.reference,), command, advice)
 
     def just_ready(self, name: str) -> Diagnosis:
         """Return the cause that the container has not noticed yet that a dependency is ready."""
         command = self.cluster.command(self.pod.namespace, "get pods --watch")
-        return Diagnosis(Trouble.STARTING, f"{name} has just become ready", (), command)
+        return Diagnosis(CauseKind.STARTING, f"{name} has just become ready", (), command)
 
     def reported(self, name: str, cause: Cause) -> Diagnosis:
         """Return a diagnosis that only repeats the gate's cause for the target with a name."""
         sentence = self._sentence(name, cause)
         command = f"precheck causes {cause} --in pod"
         if cause is Cause.STARTING:
-            return Diagnosis(Trouble.STARTING, sentence, (), command)
-        return self.blame(Trouble.DEPENDENCY, sentence, command)
+            return Diagnosis(CauseKind.STARTING, sentence, (), command)
+        return self.blame(CauseKind.DEPENDENCY, sentence, command)
 
     def repeated(self, attempt: FailedAttempt) -> Diagnosis | None:
         """Return a diagnosis that only repeats the cause of an attempt, or None without one."""

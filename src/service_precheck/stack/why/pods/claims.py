@@ -6,8 +6,8 @@ from dataclasses import replace
 from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.pods import Claim
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 
 from .explainer import STUCK
@@ -44,7 +44,7 @@ def _cause_in(cluster: Cluster, event: Event, claim: Claim, user: Workload) -> D
     if found := _RESERVED.search(event.message):
         return _reserved(cluster, claim, found[1])
     cause = _without_volume(cluster, claim, user, may_be_slow="Failed" not in event.reason)
-    if cause.kind is Trouble.STORAGE and "no storage class" in event.message:
+    if cause.kind is CauseKind.STORAGE and "no storage class" in event.message:
         command = cluster.command("", "get pv")
         advice = f"if a volume {_RELEASED} create a matching volume or a default storage class"
         return replace(cause, command=command, advice=advice, missing_in=claim.namespace)
@@ -57,9 +57,9 @@ def _without_volume(
     command = cluster.command(claim.namespace, f"describe pvc {claim.name}")
     if may_be_slow and cluster.now - claim.created < STUCK:
         sentence = f"{cluster.called(user)} waits for a new volume"
-        return Diagnosis(Trouble.STARTING, sentence, (), command)
+        return Diagnosis(CauseKind.STARTING, sentence, (), command)
     sentence = f"the claim {cluster.called(claim)} has no volume"
-    return Diagnosis(Trouble.STORAGE, sentence, (claim.reference,), command)
+    return Diagnosis(CauseKind.STORAGE, sentence, (claim.reference,), command)
 
 
 def _no_class(cluster: Cluster, claim: Claim, name: str) -> Diagnosis:
@@ -67,7 +67,7 @@ def _no_class(cluster: Cluster, claim: Claim, name: str) -> Diagnosis:
     command = cluster.command("", "get storageclass")
     advice = _edit_claim(cluster, claim, "then create it, or correct storageClassName")
     return Diagnosis(
-        Trouble.STORAGE, sentence, (claim.reference,), command, advice, missing_in=claim.namespace
+        CauseKind.STORAGE, sentence, (claim.reference,), command, advice, missing_in=claim.namespace
     )
 
 
@@ -75,7 +75,7 @@ def _reserved(cluster: Cluster, claim: Claim, volume: str) -> Diagnosis:
     sentence = f"the volume {volume} is reserved for another claim, which may no longer exist"
     command = cluster.command("", f"get pv {volume}")
     advice = _edit_claim(cluster, claim, f"if it {_RELEASED} correct volumeName")
-    return Diagnosis(Trouble.STORAGE, sentence, (claim.reference,), command, advice)
+    return Diagnosis(CauseKind.STORAGE, sentence, (claim.reference,), command, advice)
 
 
 def _edit_claim(cluster: Cluster, claim: Claim, action: str) -> Edit:

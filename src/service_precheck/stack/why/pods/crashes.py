@@ -5,8 +5,8 @@ import re
 from service_precheck.core.text import duration
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.routing.ports import probed_port
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Step
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import listed, times
 from service_precheck.stack.why.logs.quotes import errors_in, last_words
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -61,7 +61,7 @@ class CrashedContainer(ContainerExplainer):
         if limit := self._container.spec.resources.limits.get("memory"):
             sentence += f" at its limit of {limit}"
             action = "then raise the memory limit"
-        cause = self._cause(Trouble.CRASH, sentence, self._edit(action))
+        cause = self._cause(CauseKind.CRASH, sentence, self._edit(action))
         last = self._last_words()[-1:]
         return self._step(f"was OOMKilled{self._which}", cause, *last, caption="its last words")
 
@@ -78,7 +78,7 @@ class CrashedContainer(ContainerExplainer):
 
     def _killed_by_hook(self, message: str) -> Step:
         sentence = f"the postStart hook of {self._name} fails, so the kubelet keeps killing it"
-        cause = self._cause(Trouble.CONTAINER, sentence, self._edit("then correct the hook"))
+        cause = self._cause(CauseKind.CONTAINER, sentence, self._edit("then correct the hook"))
         return self._step(f"was killed{self._which}", cause, *self._container.quoted([message]))
 
     def _fatal_failure_of(self, probe: ProbeKind) -> str:
@@ -103,7 +103,7 @@ class CrashedContainer(ContainerExplainer):
             allowed = duration(container.time_allowed(probe))
             action = f"if it needs more than {allowed} to start, set a startup probe with more time"
         words = f"was restarted {times(container.restarts)}{self._which}"
-        cause = self._cause(Trouble.PROBE, sentence, self._edit(action), self._logs)
+        cause = self._cause(CauseKind.PROBE, sentence, self._edit(action), self._logs)
         last = [f"its log: {line}" for line in self._last_words()[-1:]]
         return self._step(words, cause, message, *last)
 
@@ -117,7 +117,7 @@ class CrashedContainer(ContainerExplainer):
             evidence = (self._pod.namespace, self._container.image, status, *errors)
         advice = self._remedy(" ".join(quotes))
         cause = self._cause(
-            Trouble.CRASH, self._exit_sentence(status), advice, self._logs, evidence
+            CauseKind.CRASH, self._exit_sentence(status), advice, self._logs, evidence
         )
         words = f"exited with {status}{self._which}"
         return self._step(words, cause, *quotes, caption="its last words")

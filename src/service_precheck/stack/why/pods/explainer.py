@@ -3,8 +3,8 @@
 import re
 
 from service_precheck.stack.model.objects.pods import Pod
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind
 
@@ -34,13 +34,13 @@ class Explainer:
 
     def _cause(
         self,
-        kind: Trouble,
+        kind: CauseKind,
         sentence: str,
         advice: Advice = "",
         command: str = "",
         evidence: tuple[str, ...] = (),
     ) -> Diagnosis:
-        objects = () if kind == Trouble.STARTING else (self._workload.reference,)
+        objects = () if kind == CauseKind.STARTING else (self._workload.reference,)
         if not command:
             command = self._kubectl(f"describe pod {self._pod.name}")
         return Diagnosis(kind, sentence, objects, command, advice, evidence)
@@ -48,7 +48,7 @@ class Explainer:
     def _starting(self, state: str = "is starting", command: str = "") -> Diagnosis:
         # A workload that has a ready pod has started already.
         who = f"a pod of {self._name}" if self._cluster.count_ready(self._workload) else self._name
-        return self._cause(Trouble.STARTING, f"{who} {state}", command=command)
+        return self._cause(CauseKind.STARTING, f"{who} {state}", command=command)
 
     def _step(self, words: str, cause: Diagnosis, *quotes: str, caption: str = "") -> Step:
         return Step(self._subject, words, cause, tuple(filter(None, quotes)), caption=caption)
@@ -92,7 +92,7 @@ class ContainerExplainer(Explainer):
     def _cannot_run(self, words: str, what: str, message: str, command: str = "") -> Step:
         advice = self._edit("then correct the command or the image")
         evidence = (self._container.image, message)
-        cause = self._cause(Trouble.CONTAINER, f"{what} cannot run", advice, command, evidence)
+        cause = self._cause(CauseKind.CONTAINER, f"{what} cannot run", advice, command, evidence)
         return self._step(f"{words}{self._which}", cause, *self._container.quoted([message]))
 
 

@@ -6,8 +6,8 @@ from dataclasses import replace
 from service_precheck.kubernetes.kinds import built_in, split_kind
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 
 _WORDS = {"persistentvolumeclaim": "claim", "serviceaccount": "service account"}
@@ -36,7 +36,7 @@ def missing(cluster: Cluster, resource: Reference, user: Workload) -> Diagnosis:
     advice = Edit("then create it, or correct its name", user)
     sentence = f"there is no {_WORDS.get(kind, kind)} {cluster.called(resource)}"
     namespace = resource.namespace or user.namespace
-    cause = Diagnosis(Trouble.MISSING, sentence, (resource,), command, advice)
+    cause = Diagnosis(CauseKind.MISSING, sentence, (resource,), command, advice)
     return replace(cause, missing_in=namespace, products=(resource,))
 
 
@@ -56,5 +56,5 @@ def _missing_key(cluster: Cluster, resource: Reference, key: str, user: Workload
     sentence = f"the {resource.kind} {cluster.called(resource)} has no key {key}"
     command = cluster.command(namespace, f"describe {resource.kind}s {resource.name}")
     advice = Edit("then add the key, or correct it", user)
-    cause = Diagnosis(Trouble.MISSING, sentence, (resource,), command, advice)
+    cause = Diagnosis(CauseKind.MISSING, sentence, (resource,), command, advice)
     return replace(cause, missing_in=namespace, products=(resource,))

@@ -5,8 +5,8 @@ from dataclasses import replace
 
 from service_precheck.core.text import duration
 from service_precheck.stack.model.objects.events import Event
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, editable
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.containers import LiveContainer, containers_of
 
 from .explainer import MOMENT, STUCK, Explainer
@@ -42,7 +42,7 @@ class PendingPod(Explainer):
             advice = self._edit("then set runAsUser")
         quotes = container.quoted([message.partition(" (pod: ")[0]])
         cause = self._cause(
-            Trouble.CONTAINER, sentence, advice, evidence=(container.image, *quotes)
+            CauseKind.CONTAINER, sentence, advice, evidence=(container.image, *quotes)
         )
         return self._step(words, cause, *quotes)
 
@@ -54,7 +54,7 @@ class PendingPod(Explainer):
         if "dial tcp" in message:
             action = "then check the node's access to the registry, or correct the image"
         sentence = f"the image {container.image} cannot be pulled"
-        cause = self._cause(Trouble.IMAGE, sentence, self._edit(action))
+        cause = self._cause(CauseKind.IMAGE, sentence, self._edit(action))
         if _DENIED.search(message):
             cause = replace(cause, products=self._pod.pull_secrets)
         # Each layer of the container runtime repeats the image before it adds its own words.
@@ -70,7 +70,7 @@ class PendingPod(Explainer):
             return self._not_mounted(failures)
         if message := self._event("FailedCreatePodSandBox", "NetworkNotReady"):
             sentence = f"the kubelet cannot set up the pod of {self._name}"
-            return [self._step("cannot start", self._cause(Trouble.CONTAINER, sentence), message)]
+            return [self._step("cannot start", self._cause(CauseKind.CONTAINER, sentence), message)]
         return [self._slow()]
 
     def _slow(self) -> Step:
@@ -83,7 +83,9 @@ class PendingPod(Explainer):
                 doing = "waiting for its next container to start"
         cause = self._starting()
         if self._cluster.now - begun > 5 * STUCK:
-            cause = self._cause(Trouble.UNKNOWN, f"the kubelet has still not started {self._name}")
+            cause = self._cause(
+                CauseKind.UNKNOWN, f"the kubelet has still not started {self._name}"
+            )
         return self._step(f"has been {doing} for {self._cluster.since(begun)}", cause)
 
     def _mount_failures(self) -> list[str]:
@@ -99,7 +101,7 @@ class PendingPod(Explainer):
                 steps.setdefault(cause, self._step("cannot start", cause, message))
         if steps:
             return list(steps.values())
-        cause = self._cause(Trouble.STORAGE, f"a volume of {self._name} cannot be mounted")
+        cause = self._cause(CauseKind.STORAGE, f"a volume of {self._name} cannot be mounted")
         if self._cluster.now - self._pod.created < _FIRST_MOUNT:
             cause = self._starting()
         return [self._step("cannot start", cause, failures[0])]
@@ -115,7 +117,7 @@ class PendingPod(Explainer):
             condition = pod.condition(gate.condition_type)
             if not condition.is_true:
                 sentence = f"{self._name} waits for its readiness gate {gate.condition_type}"
-                cause = self._cause(Trouble.PROBE, sentence)
+                cause = self._cause(CauseKind.PROBE, sentence)
                 return self._step("is not ready", cause, condition.message)
         if self._cluster.now - pod.condition("Ready").last_transition_time < MOMENT:
             return self._step("is about to become ready", self._starting())
@@ -123,27 +125,27 @@ class PendingPod(Explainer):
 
     def _stopped(self) -> Step:
         reasons = filter(None, (self._pod.state.reason, self._pod.state.message))
-        cause = self._cause(Trouble.NODE, f"the kubelet has stopped a pod of {self._name}")
+        cause = self._cause(CauseKind.NODE, f"the kubelet has stopped a pod of {self._name}")
         return self._step("has failed", cause, ": ".join(reasons))
 
     def _lost_node(self) -> Step:
         node = reference_to("Node", "", self._pod.node)
         sentence = f"the node {node.name} does not report its pods"
         command = self._cluster.command("", f"describe node {node.name}")
-        cause = Diagnosis(Trouble.NODE, sentence, (node,), command)
+        cause = Diagnosis(CauseKind.NODE, sentence, (node,), command)
         return self._step("is not ready", cause, self._event("NodeNotReady"))
 
     def _deleted(self) -> Step:
         pod = self._pod
         left = pod.metadata.deletion_timestamp - self._cluster.now
-        kind = Trouble.STARTING
+        kind = CauseKind.STARTING
         reason = ""
         if left >= 1:
             state = f"may take {duration(left)} more to end"
         elif left >= -MOMENT:
             state = "is about to end"
         else:
-            kind = Trouble.NODE
+            kind = CauseKind.NODE
             state = f"should have ended {duration(-left)} ago"
             reason = f"the kubelet of {pod.node} has not confirmed its end"
         if pod.metadata.finalizers:

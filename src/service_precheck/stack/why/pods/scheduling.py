@@ -6,8 +6,8 @@ from service_precheck.stack.model.api.sources import Volume
 from service_precheck.stack.model.objects.pods import Claim, Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import as_selector
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.reading.cluster import Cluster
 
@@ -62,12 +62,12 @@ class UnscheduledPod(Explainer):
             sentence = (
                 f"the scheduling gate {spec.scheduling_gates[0].name} holds back {self._name}"
             )
-            return self._cause(Trouble.SCHEDULING, sentence)
+            return self._cause(CauseKind.SCHEDULING, sentence)
         if not self._message:
-            kind = Trouble.STARTING if self._age < MOMENT else Trouble.SCHEDULING
+            kind = CauseKind.STARTING if self._age < MOMENT else CauseKind.SCHEDULING
             return self._cause(kind, f"{self._name} waits for the scheduler {spec.scheduler_name}")
         if self._age < 5 * STUCK and self._cluster.events(self._pod, "reason=TriggeredScaleUp"):
-            return self._cause(Trouble.STARTING, f"{self._name} waits for a new node")
+            return self._cause(CauseKind.STARTING, f"{self._name} waits for a new node")
         return self._cause_in_message()
 
     def _cause_in_message(self) -> Diagnosis:
@@ -89,7 +89,9 @@ class UnscheduledPod(Explainer):
             sentence += f", which requests {listed(amounts)}"
         requests = "request" if len(resources) == 1 else "requests"
         advice = self._edit(f"then lower the {requests}", ", or add a node")
-        return self._cause(Trouble.SCHEDULING, sentence, advice, evidence=(self._message, *amounts))
+        return self._cause(
+            CauseKind.SCHEDULING, sentence, advice, evidence=(self._message, *amounts)
+        )
 
     def _requested(self, resources: list[str]) -> list[str]:
         """Return what the containers request of each resource, such as `1Gi + 64Mi memory`."""
@@ -114,7 +116,9 @@ class UnscheduledPod(Explainer):
         is_complete = self._cluster.count_ready(workload) >= workload.replicas
         if is_complete and workload.traits.has_replica_sets:
             advice = self._make_room()
-        return self._cause(Trouble.SCHEDULING, sentence, advice, self._kubectl("get pods -o wide"))
+        return self._cause(
+            CauseKind.SCHEDULING, sentence, advice, self._kubectl("get pods -o wide")
+        )
 
     def _old_pods_in_the_way(self) -> list[str]:
         """Return the names of the pods that keep this one out by a rule of their old template."""
@@ -132,7 +136,9 @@ class UnscheduledPod(Explainer):
             if len(old) > 1:
                 advice += " one at a time"
             advice += f", because the rollout waits for {self._pod.name}"
-        return self._cause(Trouble.SCHEDULING, sentence, advice, self._kubectl("get pods -o wide"))
+        return self._cause(
+            CauseKind.SCHEDULING, sentence, advice, self._kubectl("get pods -o wide")
+        )
 
     def _make_room(self) -> Edit:
         purpose = ", so that an old pod makes room"
@@ -143,7 +149,7 @@ class UnscheduledPod(Explainer):
         sentence = f"no node fits {self._name}"
         labels = as_selector(self._pod.pod.node_selector)
         if not labels or "affinity/selector" not in message or _NOT_LABELS.search(message):
-            return self._cause(Trouble.SCHEDULING, sentence)
+            return self._cause(CauseKind.SCHEDULING, sentence)
         sentence += f", which needs {labels}"
         action = "then correct nodeSelector"
         # The scheduler checks taints before labels, so a tainted node may have the right labels.
@@ -151,7 +157,7 @@ class UnscheduledPod(Explainer):
             action += " or tolerations"
         command = self._cluster.command("", "get nodes --show-labels")
         return self._cause(
-            Trouble.SCHEDULING, sentence, self._edit(action), command, (message, labels)
+            CauseKind.SCHEDULING, sentence, self._edit(action), command, (message, labels)
         )
 
 

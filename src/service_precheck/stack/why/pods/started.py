@@ -4,8 +4,8 @@ import re
 from collections.abc import Sequence
 
 from service_precheck.core.text import duration
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, runs_once
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few, listed
 from service_precheck.stack.why.logs.quotes import last_words
 from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind, main_containers
@@ -84,7 +84,7 @@ class StartedContainer(ContainerExplainer):
             sentence += ', and its log ends with "No space left on device"'
             disks = f"the volumes of {self._workload}, and the node's disk"
             advice = f"a disk may be full: check {disks}"
-        cause = self._cause(Trouble.PROBE, sentence, advice, self._logs)
+        cause = self._cause(CauseKind.PROBE, sentence, advice, self._logs)
         return self._step(words, cause, message, *(f"its log: {line}" for line in lines))
 
     def busy(self) -> Step:
@@ -97,14 +97,14 @@ class StartedContainer(ContainerExplainer):
         if self._container.must_end and self._seems_to_serve(quotes):
             sentence = f"{who} seems to be a server, so it may never end"
             advice = self._edit("if it is a sidecar, give it restartPolicy: Always")
-            cause = self._cause(Trouble.CONTAINER, sentence, advice, self._logs)
+            cause = self._cause(CauseKind.CONTAINER, sentence, advice, self._logs)
             return self._with_log(f"has run for {runs}", cause, quotes)
         finished = self._last_finished()
         if finished and self._cluster.now - finished.ended >= STUCK:
             cause = self._outlives(finished)
         else:
             sentence = f"{who} has been running for {runs}"
-            cause = self._cause(Trouble.STARTING, sentence, command=f"{self._logs} --follow")
+            cause = self._cause(CauseKind.STARTING, sentence, command=f"{self._logs} --follow")
         return self._with_log("is still at work", cause, quotes)
 
     def _seems_to_serve(self, quotes: tuple[str, ...]) -> bool:
@@ -135,7 +135,7 @@ class StartedContainer(ContainerExplainer):
         )
         # The pods of a job finish at different times.
         evidence = (self._pod.namespace, str(self._workload), name)
-        return self._cause(Trouble.JOB, sentence, advice, self._logs, evidence)
+        return self._cause(CauseKind.JOB, sentence, advice, self._logs, evidence)
 
     def unexplained(self, quotes: tuple[str, ...], targets: Sequence[Target]) -> Step:
         """Explain that an init container keeps waiting, although its `targets` seem to be ready."""
@@ -145,7 +145,7 @@ class StartedContainer(ContainerExplainer):
             seem = "seems" if len(hosts) == 1 else "seem"
             sentence = f"{listed(hosts)} {seem} ready, but {self._name} keeps waiting"
         command = self._logs if quotes else ""
-        cause = self._cause(Trouble.UNKNOWN, sentence, ASK_AGAIN, command)
+        cause = self._cause(CauseKind.UNKNOWN, sentence, ASK_AGAIN, command)
         if self._runs < MOMENT:
             cause = self._starting(command=command)
         return self._with_log(f"has waited {duration(self._runs)}", cause, quotes)
@@ -168,7 +168,7 @@ class StartedContainer(ContainerExplainer):
         ago = self._cluster.since(self._container.ended)
         return self._step(
             f"gave up {ago} ago{self._which}; the kubelet waits up to 5 min before it tries again",
-            self._cause(Trouble.BACK_OFF, f"{self._name} {state}", "; ".join(remedies), command),
+            self._cause(CauseKind.BACK_OFF, f"{self._name} {state}", "; ".join(remedies), command),
         )
 
     def _way_to_retry(self) -> str:
@@ -183,14 +183,14 @@ class StartedContainer(ContainerExplainer):
     def restarted(self, dependency: str) -> Step:
         """Explain that the container has restarted after its dependency became ready."""
         sentence = f"{self._name} has started again, and {dependency} is ready now"
-        cause = self._cause(Trouble.STARTING, sentence, command=f"{self._logs} --follow")
+        cause = self._cause(CauseKind.STARTING, sentence, command=f"{self._logs} --follow")
         return self._step(f"has run for {duration(self._runs)}{self._which}", cause)
 
     def opened(self, skipped: list[str]) -> Step:
         """Explain that a gate has opened, perhaps without some targets, but still seems to run."""
         command = self._kubectl("get pods --watch")
         cause = self._cause(
-            Trouble.STARTING, f"the gate of {self._name} is opening", command=command
+            CauseKind.STARTING, f"the gate of {self._name} is opening", command=command
         )
         if skipped:
             return self._step(f"starts without {first_few(skipped)}{self._which}", cause)
@@ -199,7 +199,7 @@ class StartedContainer(ContainerExplainer):
     def mistakes(self, lines: list[str]) -> Step:
         """Explain that a gate has found mistakes in its input. `lines` are its messages."""
         sentence = f"the gate of {self._name} rejects its arguments"
-        cause = self._cause(Trouble.TARGET, sentence, self._edit("then correct them"), self._logs)
+        cause = self._cause(CauseKind.TARGET, sentence, self._edit("then correct them"), self._logs)
         # The gate has masked its secrets already.
         return self._step("exited with 2", cause, *map(str.strip, lines))
 

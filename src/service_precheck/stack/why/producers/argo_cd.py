@@ -7,8 +7,8 @@ a manual sync, which is not a fault.
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
@@ -48,7 +48,7 @@ def blockage(cluster: Cluster, application: Application) -> list[Step]:
         advice += f", or retry with argocd app sync {application.name}"
     else:
         return []
-    return [report(cluster, application, Trouble.ARGO_CD, state, *messages, advice=advice)]
+    return [report(cluster, application, CauseKind.ARGO_CD, state, *messages, advice=advice)]
 
 
 def _has_failed_to_sync(application: Application) -> bool:
@@ -68,7 +68,7 @@ def health_steps(cluster: Cluster) -> list[Step]:
         if messages:
             found.append(
                 report(
-                    cluster, application, Trouble.ARGO_CD, "is degraded", *messages, advice=advice
+                    cluster, application, CauseKind.ARGO_CD, "is degraded", *messages, advice=advice
                 )
             )
     return found
@@ -110,12 +110,12 @@ def _not_created(cluster: Cluster, application: Application, names: str) -> Step
     operation = application.status.operation_state
     if operation.phase != "Running":
         advice = f"then run argocd app sync {application.name}"
-        return report(cluster, application, Trouble.ARGO_CD, state, advice=advice)
+        return report(cluster, application, CauseKind.ARGO_CD, state, advice=advice)
     state += f" after syncing for {cluster.since(operation.started_at)}"
     if cluster.now - operation.started_at < PATIENCE:
-        return report(cluster, application, Trouble.STARTING, state, operation.message)
+        return report(cluster, application, CauseKind.STARTING, state, operation.message)
     advice = "then check the hook or the earlier sync wave that it waits for"
-    return report(cluster, application, Trouble.ARGO_CD, state, operation.message, advice=advice)
+    return report(cluster, application, CauseKind.ARGO_CD, state, operation.message, advice=advice)
 
 
 def absent_steps(cluster: Cluster, absent: Reference) -> list[Step]:

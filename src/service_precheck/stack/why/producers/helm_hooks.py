@@ -10,8 +10,8 @@ import re
 from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 
 # Helm adds these annotations to all objects of a release, except the hooks.
@@ -59,7 +59,7 @@ def pending_hook(cluster: Cluster, pod: Pod, what: str) -> Diagnosis | None:
         "otherwise, run it yourself, or remove the wait"
     )
     command = cluster.helm_command(namespace, f"get hooks {name}")
-    return Diagnosis(Trouble.HOOK, sentence, (workload.reference,), command, advice)
+    return Diagnosis(CauseKind.HOOK, sentence, (workload.reference,), command, advice)
 
 
 def _is_part_of_rollout(pod: Pod, workload: Workload) -> bool:

@@ -11,8 +11,8 @@ from service_precheck.stack.model.objects.operators.secret_producers import (
     SecretProducer,
 )
 from service_precheck.stack.model.objects.operators.stores import StoreResource
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.pods.explainer import STUCK
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -39,7 +39,7 @@ def diagnose(cluster: Cluster, resource: Object, verdict: Verdict) -> Diagnosis:
         advice = "unless somebody has stopped it on purpose, set cnpg.io/hibernation to off"
         quote = f"it {state_of(resource, verdict)}"
         return Diagnosis(
-            Trouble.OFF, f"{name} is hibernated", objects, command, advice, quotes=(quote,)
+            CauseKind.OFF, f"{name} is hibernated", objects, command, advice, quotes=(quote,)
         )
     advice = "then read the log of its operator"
     if isinstance(resource, SecretProducer) and resource.provider:
@@ -48,10 +48,10 @@ def diagnose(cluster: Cluster, resource: Object, verdict: Verdict) -> Diagnosis:
         advice = "then check that its operator runs"
     sentence = f"{name} does not report that it is ready"
     quotes = tuple(map(quote_message, _messages(cluster, resource, verdict)))
-    cause = Diagnosis(Trouble.DEPENDENCY, sentence, objects, command, advice, quotes=quotes)
+    cause = Diagnosis(CauseKind.DEPENDENCY, sentence, objects, command, advice, quotes=quotes)
     if isinstance(resource, CustomResource) and _needs_time(cluster, resource):
         sentence = f"{name} is not ready yet"
-        return replace(cause, kind=Trouble.STARTING, sentence=sentence, objects=(), advice="")
+        return replace(cause, kind=CauseKind.STARTING, sentence=sentence, objects=(), advice="")
     return cause
 
 
@@ -65,7 +65,7 @@ def fencing(cluster: Cluster, owner: Object, pod: str) -> Diagnosis | None:
     sentence = f"the {owner.kind} {cluster.called(owner)} has fenced {instances}"
     command = describe_with_group(cluster, owner.reference)
     advice = f"unless somebody has stopped PostgreSQL on purpose, remove the annotation {_FENCING}"
-    return Diagnosis(Trouble.OFF, sentence, (owner.reference,), command, advice)
+    return Diagnosis(CauseKind.OFF, sentence, (owner.reference,), command, advice)
 
 
 def state_of(resource: Object, verdict: Verdict) -> str:

@@ -21,8 +21,8 @@ from service_precheck.stack.model.objects.parsing import class_for
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.kinds import PRODUCER_KINDS
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
 from service_precheck.stack.why.reading.producers import GitOpsObject
@@ -150,7 +150,7 @@ def ask_owners(cluster: Cluster, pod: Pod, step: Step) -> Step:
         if fenced := fencing(cluster, owner, pod.name):
             return Step(step.subject, "is fenced, so PostgreSQL does not run", fenced)
     probe = step.to
-    if not references or not isinstance(probe, Diagnosis) or probe.kind is not Trouble.PROBE:
+    if not references or not isinstance(probe, Diagnosis) or probe.kind is not CauseKind.PROBE:
         return step
     quotes = step.quotes
     for owner in owners:
@@ -196,7 +196,7 @@ def blockers(cluster: Cluster, resource: Object, spec: Spec | None = None) -> Bl
         return [Subject(resource)]
     down = cluster.down_among(owned_by(cluster, resource.reference))
     cause = diagnose(cluster, resource, verdict)
-    if cause.kind == Trouble.OFF:
+    if cause.kind == CauseKind.OFF:
         return [cause]
     if down:
         return down

@@ -5,8 +5,8 @@ from dataclasses import replace
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.producers.kinds import kinds_for
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from service_precheck.stack.why.reading.cluster import Cluster
 
@@ -47,13 +47,13 @@ def _to_operator(cluster: Cluster, step: Step, cause: Diagnosis, owner: Referenc
         if is_own:
             return [_continued(step, cause, operators.own_cause(cluster, producer))]
         return [_continued(step, cause, Subject(producer))]
-    if cause.kind == Trouble.IMAGE:
+    if cause.kind == CauseKind.IMAGE:
         # Nothing shows that the login to the registry is at fault.
         return []
     down = cluster.down_among(owned)
     if producer is None and down and not is_own:
         return [_continued(step, cause, subject) for subject in down]
-    if cause.kind == Trouble.SELECTOR and not owned:
+    if cause.kind == CauseKind.SELECTOR and not owned:
         # All of its Services share this cause.
         cause = replace(cause, sentence=f"the {owner.kind} {cluster.called(owner)} has no pods")
     return [replace(step, to=_blame(cluster, cause, owner))]
@@ -74,7 +74,7 @@ def _blame(cluster: Cluster, cause: Diagnosis, owner: Reference) -> Diagnosis:
 def _continued(step: Step, cause: Diagnosis, to: Subject | Diagnosis) -> Step:
     """Return a step that goes beyond its old cause, but still shows it."""
     quotes = step.quotes
-    if cause.kind == Trouble.SELECTOR:
+    if cause.kind == CauseKind.SELECTOR:
         quotes += ("(the service has no pods)",)
     elif not quotes:
         quotes += (f"({cause.sentence})",)

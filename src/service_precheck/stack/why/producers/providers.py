@@ -7,8 +7,8 @@ from dataclasses import replace
 
 from service_precheck.stack.model.objects.operators.custom import CustomResource
 from service_precheck.stack.model.objects.operators.secret_producers import SecretProducer
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Diagnosis, Edit, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 
 
@@ -26,7 +26,7 @@ def blocker_of(cluster: Cluster, producer: SecretProducer, own_cause: Diagnosis)
         return own_cause
     return replace(
         own_cause,
-        kind=Trouble.MISSING,
+        kind=CauseKind.MISSING,
         sentence=f"there is no {wanted.kind} {cluster.called(wanted)}",
         objects=(wanted,),
         command=cluster.command(wanted.namespace, f"get {wanted.full_kind}"),

@@ -4,8 +4,8 @@ from service_precheck.kubernetes.masking import masked_message
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.operators.applications import Application
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import MAX_QUOTE_LENGTH
 from service_precheck.stack.why.reading.cluster import Cluster
 
@@ -14,14 +14,19 @@ PATIENCE = 600
 
 
 def report(
-    cluster: Cluster, resource: Object, kind: Trouble, state: str, *messages: str, advice: str = ""
+    cluster: Cluster,
+    resource: Object,
+    kind: CauseKind,
+    state: str,
+    *messages: str,
+    advice: str = "",
 ) -> Step:
     """Return the step from an object to its own `state`, such as "cannot be built"."""
     sentence = f"the {resource.kind} {cluster.called(resource)} {state}"
     command = cluster.describe_command(resource)
     if isinstance(resource, Application):
         command = describe_with_group(cluster, resource.reference)
-    objects = () if kind == Trouble.STARTING else (resource.reference,)
+    objects = () if kind == CauseKind.STARTING else (resource.reference,)
     cause = Diagnosis(kind, sentence, objects, command, advice)
     distinct = dict.fromkeys(filter(None, messages))
     return Step(Subject(resource), state, cause, tuple(map(quote_message, distinct)))

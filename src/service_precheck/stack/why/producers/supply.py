@@ -7,8 +7,8 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.releases import Release
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Named, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.producers.flux.overview import Flux
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.producers import GitOpsObject
@@ -106,6 +106,6 @@ class Supply:
         cautious = self._cautious_advice(cause.products)
         if cautious:
             return cautious
-        if gitops_object and cause.kind == Trouble.MISSING:
+        if gitops_object and cause.kind == CauseKind.MISSING:
             return f"then add it, or correct the name, in the source of {gitops_object}"
         return cause.advice

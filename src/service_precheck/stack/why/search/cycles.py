@@ -10,8 +10,8 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selects
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few, listed
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import has_started
@@ -80,7 +80,7 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     if _ends_by_itself(steps):
         sentence = f"the waits of {names} form a cycle, which #on-timeout=start will end"
         command = cluster.command(members[0].namespace, "get pods --watch")
-        return Diagnosis(Trouble.STARTING, sentence, members, command)
+        return Diagnosis(CauseKind.STARTING, sentence, members, command)
     if len(members) == 1 and isinstance(first, Workload):
         return _within_workload(cluster, first, steps)
     if all(isinstance(step.subject.resource, Release) for step in steps):
@@ -142,4 +142,4 @@ def _cycle(
     cluster: Cluster, objects: tuple[Reference, ...], sentence: str, advice: Advice
 ) -> Diagnosis:
     command = cluster.command(objects[0].namespace, f"get {objects[0]} -o yaml")
-    return Diagnosis(Trouble.CYCLE, sentence, objects, command, advice)
+    return Diagnosis(CauseKind.CYCLE, sentence, objects, command, advice)

@@ -11,8 +11,8 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.answer.answer import Explanation
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Named, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.reading.cluster import Cluster
 
@@ -97,7 +97,7 @@ def _merged(cluster: Cluster, steps: list[Step]) -> list[Step]:
 
 def _key(step: Step, cause: Diagnosis) -> Hashable:
     """Return a value that is the same for causes that belong together."""
-    if cause.kind is Trouble.STARTING and not step.target:
+    if cause.kind is CauseKind.STARTING and not step.target:
         # The pods of a workload are often at different stages of their start.
         return step.subject.resource
     if cause.evidence:
@@ -112,7 +112,7 @@ def _shared(cluster: Cluster, group: dict[Step, Diagnosis]) -> Diagnosis:
     sentence = first.sentence
     # The pods of an operator are workloads of their own, but they share their sentence.
     others = {group[step]: step.subject.resource for step in steps if group[step] != first}
-    if others and first.kind is not Trouble.STARTING:
+    if others and first.kind is not CauseKind.STARTING:
         names = list(map(cluster.called, others.values()))
         sentence += f", and the same goes for {first_few(names)}"
     objects: dict[Reference, None] = {}

@@ -9,8 +9,8 @@ from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.routers import Router
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.producers import argo_cd, operators
 from service_precheck.stack.why.producers.flux.members import applied_workloads
 from service_precheck.stack.why.producers.supply import Supply
@@ -150,11 +150,11 @@ def is_symptom(end: Subject | Diagnosis) -> bool:
     """Return True for a failing probe or a crash that may only follow from another cause."""
     if not isinstance(end, Diagnosis):
         return False
-    if end.kind == Trouble.CRASH:
+    if end.kind == CauseKind.CRASH:
         return not end.advice
-    return end.kind == Trouble.PROBE
+    return end.kind == CauseKind.PROBE
 
 
 def only_broken(explanations: list[Explanation]) -> list[Explanation]:
     """Return the explanations without those that only need time."""
-    return [item for item in explanations if item.cause.kind != Trouble.STARTING]
+    return [item for item in explanations if item.cause.kind != CauseKind.STARTING]

@@ -7,8 +7,8 @@ from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
 from service_precheck.stack.model.api.meta import Condition, Reference
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.routers import Attachment, GatewayRoute
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN, STUCK
 from service_precheck.stack.why.producers.reports import quote_message
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -45,7 +45,7 @@ def unconfirmed(cluster: Cluster, route: GatewayRoute) -> list[Step]:
     if not route.attachments:
         advice = Edit("then set parentRefs", route)
         sentence = f"{route} names no gateway"
-        cause = Diagnosis(Trouble.ROUTE, sentence, (route.reference,), command, advice)
+        cause = Diagnosis(CauseKind.ROUTE, sentence, (route.reference,), command, advice)
         return [Step(Subject(route), "has no parentRefs", cause)]
     steps = []
     for attachment in route.attachments:
@@ -54,10 +54,10 @@ def unconfirmed(cluster: Cluster, route: GatewayRoute) -> list[Step]:
         parent = _name(cluster, attachment.parent)
         sentence = f"the {parent} has not accepted the current version of {route}"
         if cluster.now - route.created < STUCK:
-            cause = Diagnosis(Trouble.STARTING, f"{sentence} yet", (), command)
+            cause = Diagnosis(CauseKind.STARTING, f"{sentence} yet", (), command)
         else:
             remedy = f"{ASK_AGAIN}; otherwise check parentRefs and the gateway's controller"
-            cause = Diagnosis(Trouble.ROUTE, sentence, (route.reference,), command, remedy)
+            cause = Diagnosis(CauseKind.ROUTE, sentence, (route.reference,), command, remedy)
         steps.append(Step(Subject(route), f"needs the {parent}", cause))
     return steps
 
@@ -74,7 +74,7 @@ def _rejected(
 ) -> Diagnosis:
     what = str(route) if objection.type == "Accepted" else f"a part of {route}"
     return Diagnosis(
-        Trouble.ROUTE,
+        CauseKind.ROUTE,
         f"the {_name(cluster, parent)} rejects {what}",
         (route.reference,),
         cluster.command(route.namespace, f"describe {route}"),
@@ -100,7 +100,7 @@ def _gateway_fault(
         # A controller serves this parent, so its own report counts.
         return None
     return Diagnosis(
-        Trouble.MISSING,
+        CauseKind.MISSING,
         f"there is no {_name(cluster, parent)}",
         (route.reference,),
         cluster.command("", f"get {_GATEWAYS} -A"),
@@ -117,7 +117,7 @@ def _not_ready(cluster: Cluster, gateway: Object) -> Diagnosis | None:
         return None
     is_recent = cluster.now - condition.last_transition_time < STUCK
     return Diagnosis(
-        Trouble.STARTING if is_recent else Trouble.ROUTE,
+        CauseKind.STARTING if is_recent else CauseKind.ROUTE,
         f"the {_name(cluster, gateway.reference)} is not ready",
         (gateway.reference,),
         cluster.command(gateway.namespace, f"describe {_GATEWAYS} {gateway.name}"),

@@ -1,8 +1,8 @@
 """Explain a LoadBalancer without an address. Clients inside the cluster can still use it."""
 
 from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.producers.reports import quote_message
 from service_precheck.stack.why.reading.cluster import Cluster
 
@@ -16,11 +16,11 @@ def address_steps(cluster: Cluster, service: Service) -> list[Step]:
         return []
     sentence = f"the LoadBalancer {cluster.called(service)} has no external address"
     warnings = tuple(quote_message(event.message) for event in cluster.events(service))
-    kind = Trouble.ADDRESS
+    kind = CauseKind.ADDRESS
     if warnings:
         advice = "then fix what its controller reports"
     elif cluster.now - service.created < _PROVISIONING:
-        kind = Trouble.STARTING
+        kind = CauseKind.STARTING
         sentence += " yet"
         advice = "a cloud may need a few minutes"
     else:

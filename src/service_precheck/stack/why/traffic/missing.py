@@ -15,8 +15,8 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.routing.pod_names import host_of_pod
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, is_job
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.pods.settings import edit_name
 from service_precheck.stack.why.producers.helm_hooks import runs_after_upgrades
@@ -35,7 +35,7 @@ def no_object(cluster: Cluster, wanted: Reference, waiter: Object) -> Diagnosis:
         sentence += f", but there is {' or '.join(near)}"
         action = "then correct the name"
     cause = Diagnosis(
-        Trouble.MISSING,
+        CauseKind.MISSING,
         sentence,
         (waiter.reference,),
         cluster.command(wanted.namespace, f"get {wanted.kind}s"),
@@ -133,7 +133,7 @@ def broken_alias(cluster: Cluster, alias: Service, place: Place) -> Diagnosis:
     """Return the cause that a Service is another name for a place without a Service."""
     problem = f"is another name for {alias.external_name}, which does not exist"
     return Diagnosis(
-        Trouble.MISSING,
+        CauseKind.MISSING,
         f"the service {cluster.called(alias)} {problem}",
         (alias.reference,),
         cluster.command("", "get services -A"),

@@ -15,8 +15,8 @@ from service_precheck.stack.model.routing.ports import (
     target_port,
 )
 from service_precheck.stack.model.routing.selectors import pods_behind
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few, listed
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -29,7 +29,7 @@ def no_port(cluster: Cluster, service: Service, port: int | str, waiter: Object)
     sentence = f"the service {cluster.called(service)} has no port {port}, only {ports}"
     command = cluster.command(service.namespace, f"get service {service.name}")
     advice = Edit("then correct the port", waiter)
-    return Diagnosis(Trouble.PORT, sentence, (waiter.reference,), command, advice)
+    return Diagnosis(CauseKind.PORT, sentence, (waiter.reference,), command, advice)
 
 
 def wrong_port(
@@ -44,11 +44,11 @@ def wrong_port(
         problem = f"have no port {fault.port}, only {ports}"
         sentence = f"the pods of the headless service {name} {problem}"
         edit = Edit("then correct the port", waiter)
-        return Diagnosis(Trouble.PORT, sentence, (waiter.reference,), command, edit)
+        return Diagnosis(CauseKind.PORT, sentence, (waiter.reference,), command, edit)
     target = fault.name if isinstance(fault, UnknownPortName) else fault.target
     sentence = f"the service {name} has the targetPort {target}, but its pods have {ports}"
     advice = "then correct targetPort"
-    return Diagnosis(Trouble.PORT, sentence, (service.reference,), command, advice)
+    return Diagnosis(CauseKind.PORT, sentence, (service.reference,), command, advice)
 
 
 def dead_end_cause(cluster: Cluster, service: Service) -> Diagnosis | None:
@@ -120,7 +120,7 @@ def _too_wide(cluster: Cluster, service: Service, workload: Object, port: int | 
     )
     command = cluster.command(service.namespace, "get pods --show-labels")
     advice = f"then add a label to the selector; if these pods do listen on {port}, declare it"
-    return Diagnosis(Trouble.SELECTOR, sentence, (service.reference,), command, advice)
+    return Diagnosis(CauseKind.SELECTOR, sentence, (service.reference,), command, advice)
 
 
 def _listed_ports(ports: Mapping[int, str]) -> str:
@@ -143,7 +143,7 @@ def not_listening(cluster: Cluster, pod: Pod, port: int | None = None) -> Diagno
     else:
         advice.append("if it is only slow, give it a readiness probe")
     command = cluster.logs_command(container_at(pod, port))
-    return Diagnosis(Trouble.PORT, sentence, (workload.reference,), command, "; ".join(advice))
+    return Diagnosis(CauseKind.PORT, sentence, (workload.reference,), command, "; ".join(advice))
 
 
 def has_readiness_probe(pod: Pod) -> bool:

@@ -7,8 +7,8 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.names.hosts import Place
 from service_precheck.stack.model.objects.routers import Forwarding, GatewayRoute, Ingress, Router
 from service_precheck.stack.model.routing.faults import NoPort, NoService
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Named, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
@@ -92,7 +92,7 @@ def _missing_class(cluster: Cluster, ingress: Ingress) -> list[Step]:
     if names:
         sentence += f", only {listed(names)}"
     cause = Diagnosis(
-        Trouble.MISSING,
+        CauseKind.MISSING,
         sentence,
         (ingress.reference,),
         cluster.command("", "get ingressclass"),

@@ -29,8 +29,8 @@ from service_precheck.stack.model.routing.selectors import (
     labels_for,
     selects_a_revision,
 )
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import has_started
 from service_precheck.stack.why.reading.destinations import Unreadable, service_in
@@ -126,7 +126,7 @@ def _old_revision(cluster: Cluster, service: Service, server: Workload) -> Diagn
     command = cluster.command(service.namespace, "get pods --show-labels")
     label = server.traits.revision_label
     advice = f"then remove {label} from its selector, or name it in the strategy of {server}"
-    return Diagnosis(Trouble.SELECTOR, sentence, (service.reference,), command, advice)
+    return Diagnosis(CauseKind.SELECTOR, sentence, (service.reference,), command, advice)
 
 
 def _diagnose(cluster: Cluster, fault: Fault, client: Object) -> Diagnosis:
@@ -160,7 +160,7 @@ def _no_pods(cluster: Cluster, service: Service) -> Diagnosis:
     command = cluster.command(service.namespace, "get pods --show-labels")
     missing_in = "" if near else service.namespace
     return Diagnosis(
-        Trouble.SELECTOR,
+        CauseKind.SELECTOR,
         sentence,
         (service.reference,),
         command,
@@ -176,7 +176,7 @@ def _no_such_pod(cluster: Cluster, fault: NoSuchPod, waiter: Object) -> Diagnosi
         sentence = f"there is no pod {fault.pod}, because {has_only_replicas(cluster, fault.owner)}"
     command = cluster.command(fault.service.namespace, "get statefulsets,services")
     advice = Edit("then correct the name", waiter)
-    return Diagnosis(Trouble.MISSING, sentence, (waiter.reference,), command, advice)
+    return Diagnosis(CauseKind.MISSING, sentence, (waiter.reference,), command, advice)
 
 
 def has_only_replicas(cluster: Cluster, workload: Workload) -> str:
@@ -198,7 +198,7 @@ def _other_service_name(cluster: Cluster, fault: OtherServiceName, waiter: Objec
     if (service.namespace, name) in cluster.stack.services:
         advice = Edit(f"then write {fault.pod}.{name}", waiter)
     command = cluster.command(service.namespace, "get statefulsets,services")
-    return Diagnosis(Trouble.MISSING, sentence, (waiter.reference,), command, advice)
+    return Diagnosis(CauseKind.MISSING, sentence, (waiter.reference,), command, advice)
 
 
 def _old_subdomain(cluster: Cluster, fault: OldSubdomain) -> Diagnosis:
@@ -214,5 +214,5 @@ def outdated(cluster: Cluster, pod: Pod, state: str, what: str) -> Diagnosis:
     delete = cluster.command(pod.namespace, f"delete pod {pod.name}")
     advice = f"then run {delete} so that its replacement gets the new {what}"
     return Diagnosis(
-        Trouble.OUTDATED, f"{cluster.called(pod)} {state}", (pod.reference,), command, advice
+        CauseKind.OUTDATED, f"{cluster.called(pod)} {state}", (pod.reference,), command, advice
     )

@@ -12,8 +12,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.net.addresses import is_address
 from service_precheck.stack.model.names.hosts import service_at
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Blockers, Diagnosis, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import described
 from service_precheck.stack.why.clients.attempts import explain_attempt
 from service_precheck.stack.why.clients.causes import IN_OWN_CONTAINER, WRONG_ANSWERS
@@ -29,7 +29,7 @@ from .host_targets import host_blockers, unready_but_published
 from .kube_targets import OF_OBJECTS, KubeTarget
 
 # These kinds of causes explain why a connection to a ready Service fails.
-_OBSTACLES = (Trouble.LOOKUP, Trouble.POLICY, Trouble.PORT)
+_OBSTACLES = (CauseKind.LOOKUP, CauseKind.POLICY, CauseKind.PORT)
 
 
 class Dependencies:
@@ -222,7 +222,7 @@ def _is_worth_quoting(line: GateLine, blocker: Blocker) -> bool:
         return True
     if isinstance(blocker, Subject):
         return line.cause in WRONG_ANSWERS
-    return blocker.kind is not Trouble.STARTING
+    return blocker.kind is not CauseKind.STARTING
 
 
 def _waiting_words(cluster: Cluster, container: LiveContainer) -> str:

@@ -13,8 +13,8 @@ from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.model.containers.gates import gate
 from service_precheck.stack.model.needs.mentions import valid_targets
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject, is_job
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import described
 from service_precheck.stack.why.clients.waiter import LiveWaiter
 from service_precheck.stack.why.logs import gate_log
@@ -135,7 +135,7 @@ def ended(cluster: Cluster, container: LiveContainer) -> list[Step]:
     if not blocking:
         return []
     steps = follow(cluster, container, nodes_of(cluster, container), lines)
-    if any(step.kind is not Trouble.STARTING for step in steps):
+    if any(step.kind is not CauseKind.STARTING for step in steps):
         return steps
     advice = "" if container.exit_code == ExitStatus.FAILED else "then remove the gate's time limit"
     return [started.back_off(without_values(blocking[0]), advice)]
@@ -212,7 +212,7 @@ def _leads_to_job(step: Step) -> bool:
 def _lacks_data(step: Step) -> bool:
     """Return True if a server works, but lacks something in it."""
     is_missing = step.reported in (Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
-    return is_missing and step.kind in (Trouble.DEPENDENCY, Trouble.OUTSIDE)
+    return is_missing and step.kind in (CauseKind.DEPENDENCY, CauseKind.OUTSIDE)
 
 
 def nodes_of(cluster: Cluster, container: LiveContainer) -> Sequence[Node]:

@@ -11,8 +11,8 @@ from service_precheck.stack.model.routing.localhost import (
     means_own_pod,
 )
 from service_precheck.stack.model.routing.route import Route
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.clients.causes import TOO_FEW_PODS, has_resolved
 from service_precheck.stack.why.clients.waiter import FailedAttempt, LiveWaiter
 from service_precheck.stack.why.reading.destinations import leads_to, service_in
@@ -86,7 +86,7 @@ def _in_own_pod(waiter: LiveWaiter, port: int | None) -> Blockers:
     if late := late_listener(pod, waiter.container.name, port):
         sentence = f"in {cluster.called(waiter.workload)}, {late.problem}"
         command = cluster.command(pod.namespace, f"get {waiter.workload} -o yaml")
-        return [waiter.blame(Trouble.CYCLE, sentence, command, f"then {late.remedy}")]
+        return [waiter.blame(CauseKind.CYCLE, sentence, command, f"then {late.remedy}")]
     if waiter.container.must_end and not may_open_during_init(pod, port):
         return [cluster.subject(pod)]
     return []

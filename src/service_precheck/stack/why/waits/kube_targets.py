@@ -13,8 +13,8 @@ from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.pods import Claim
 from service_precheck.stack.model.objects.workload_kinds import workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, is_job
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import described, listed
 from service_precheck.stack.why.clients.waiter import LiveWaiter
 from service_precheck.stack.why.pods.claims import unbound
@@ -180,13 +180,13 @@ class KubeTarget:
         if cause not in OF_OBJECTS:
             sentence = f"{self._waiter.name} cannot read {self._name} from the API server"
             return self._waiter.blame(
-                Trouble.DEPENDENCY, sentence, f"precheck causes {cause} --in pod"
+                CauseKind.DEPENDENCY, sentence, f"precheck causes {cause} --in pod"
             )
         if self._is_ready():
             return self._waiter.just_ready(self._name)
         if cause is Cause.MISSING_OBJECT:
             return self._missing()
-        return Diagnosis(Trouble.DEPENDENCY, self._state(cause), (self._blamed,), self._describe)
+        return Diagnosis(CauseKind.DEPENDENCY, self._state(cause), (self._blamed,), self._describe)
 
     def _state(self, cause: Cause) -> str:
         if cause is Cause.TOO_FEW:
@@ -205,7 +205,7 @@ class KubeTarget:
             "correct a binding that names the wrong account, or else apply the output of "
             f"kubectl {rbac_command(pod, self._target, self._cluster.stack)} ({ASK_AGAIN})"
         )
-        cause = self._waiter.blame(Trouble.PERMISSION, sentence, command, advice)
+        cause = self._waiter.blame(CauseKind.PERMISSION, sentence, command, advice)
         return replace(cause, missing_in=self._namespace)
 
     def _missing(self) -> Diagnosis:
@@ -214,18 +214,18 @@ class KubeTarget:
             # The search does not look this object up. The gate's quoted line shows which it is.
             sentence = f"{self._name} is missing, or has no key {listed(spec.keys, 'or')}"
             objects = (self._blamed,)
-            cause = Diagnosis(Trouble.MISSING, sentence, objects, self._describe, "then add it")
+            cause = Diagnosis(CauseKind.MISSING, sentence, objects, self._describe, "then add it")
             cause = replace(cause, products=objects)
         elif cluster.requests.lacks_kind(spec.kind, self._namespace):
             sentence = f"the cluster does not have the kind {spec.kind}"
             command = cluster.command("", "get crd")
-            cause = Diagnosis(Trouble.MISSING, sentence, (), command, "then install its operator")
+            cause = Diagnosis(CauseKind.MISSING, sentence, (), command, "then install its operator")
         elif spec.name:
             return missing(cluster, self._blamed, waiter.workload)
         else:
             command = cluster.command(self._namespace, f"get {spec.kind} --show-labels")
             advice = Edit("then create it, or correct the selector", waiter.workload)
-            cause = waiter.blame(Trouble.SELECTOR, f"there is no {self._name}", command, advice)
+            cause = waiter.blame(CauseKind.SELECTOR, f"there is no {self._name}", command, advice)
         return replace(cause, missing_in=self._namespace)
 
     @property

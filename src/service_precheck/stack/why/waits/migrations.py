@@ -7,8 +7,8 @@ from service_precheck.stack.model.names.targets import named_by
 from service_precheck.stack.model.needs.edges import needs
 from service_precheck.stack.model.needs.migrations import is_migration
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Diagnosis, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.clients.waiter import LiveWaiter
 from service_precheck.stack.why.producers.helm_hooks import pending_hook, runs_after_upgrades
 
@@ -17,7 +17,7 @@ def to_migration(waiter: LiveWaiter, step: Step) -> Step:
     """Return the step, with a better end if it only repeats a cause about a migration."""
     if step.reported not in (Cause.MIGRATION_PENDING, Cause.MIGRATION_FAILED):
         return step
-    if step.kind not in (Trouble.DEPENDENCY, Trouble.OUTSIDE):
+    if step.kind not in (CauseKind.DEPENDENCY, CauseKind.OUTSIDE):
         return step
     return replace(step, to=_blocker(waiter, step))
 
@@ -32,7 +32,7 @@ def _blocker(waiter: LiveWaiter, step: Step) -> Blocker:
         sentence = f"a migration of {step.target} has failed"
         advice = "then repair it with your migration tool, and run it again"
         return waiter.blame(
-            Trouble.DEPENDENCY, sentence, "precheck causes migration-failed --in pod", advice
+            CauseKind.DEPENDENCY, sentence, "precheck causes migration-failed --in pod", advice
         )
     if job:
         return _despite_success(waiter, step, job)
@@ -74,7 +74,7 @@ def _despite_success(waiter: LiveWaiter, step: Step, job: Workload) -> Diagnosis
     sentence = f"{step.target} lacks a migration, although {name} succeeded {age} ago"
     command = cluster.command(job.namespace, f"logs {job}")
     advice = f"then run it with the version and the database of {waiter.name}"
-    return Diagnosis(Trouble.DEPENDENCY, sentence, (job.reference,), command, advice)
+    return Diagnosis(CauseKind.DEPENDENCY, sentence, (job.reference,), command, advice)
 
 
 def _without_job(waiter: LiveWaiter, step: Step) -> Diagnosis:
@@ -84,4 +84,4 @@ def _without_job(waiter: LiveWaiter, step: Step) -> Diagnosis:
     sentence = f"{step.target} lacks a migration, and no job in the namespace seems to run it"
     command = waiter.cluster.command(waiter.pod.namespace, "get jobs")
     advice = f"then run the migration; if {waiter.name} migrates on its own, remove this wait"
-    return waiter.blame(Trouble.DEPENDENCY, sentence, command, advice)
+    return waiter.blame(CauseKind.DEPENDENCY, sentence, command, advice)

@@ -7,8 +7,8 @@ from service_precheck.stack.model.api.sources import SourceKind
 from service_precheck.stack.model.containers.gates import read_arguments
 from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.clients.waiter import LiveWaiter
 from service_precheck.stack.why.logs import gate_log
 from service_precheck.stack.why.logs.gate_log import GateLine
@@ -139,7 +139,7 @@ def _application(
     # A sidecar starts before the application, whose image may take long to pull.
     youngest = max(monitor, server, key=lambda container: container.running_since)
     step = StartedContainer(cluster, youngest).not_ready()
-    if step.kind is Trouble.STARTING:
+    if step.kind is CauseKind.STARTING:
         return [step]
     # Without a readiness probe, a container is ready while its command still waits.
     if cause is Cause.REFUSED and (waits := programs.waiting(cluster, server)):
@@ -159,4 +159,4 @@ def _unusable(
     sentence = f"{monitor.name} runs, but refuses connections to {where}"
     advice = Edit("check the port and the address that it listens on,", monitor.workload)
     advice += f"{settings.or_sources(server, SourceKind.CONFIG_MAP)}; {ASK_AGAIN}"
-    return monitor.blame(Trouble.PORT, sentence, command, advice)
+    return monitor.blame(CauseKind.PORT, sentence, command, advice)

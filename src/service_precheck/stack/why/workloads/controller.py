@@ -2,8 +2,8 @@
 
 from service_precheck.stack.model.api.workloads import WorkloadStatus
 from service_precheck.stack.model.objects.workloads import Inactivity, Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject, is_job
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.pods.explainer import STUCK
 from service_precheck.stack.why.pods.pending import PendingPod
 from service_precheck.stack.why.producers.reports import quote_message
@@ -73,7 +73,7 @@ def _no_controller(cluster: Cluster, workload: Workload) -> Diagnosis:
     sentence = f"no controller has processed the {workload.kind} {cluster.called(workload)}"
     command = cluster.command("", "get deployments -A")
     advice = f"then check that the controller for {workload.traits.resource} runs"
-    return Diagnosis(Trouble.ROLLOUT, sentence, (workload.reference,), command, advice)
+    return Diagnosis(CauseKind.ROLLOUT, sentence, (workload.reference,), command, advice)
 
 
 def switched_off(cluster: Cluster, workload: Workload, state: Inactivity) -> Diagnosis:
@@ -85,7 +85,7 @@ def switched_off(cluster: Cluster, workload: Workload, state: Inactivity) -> Dia
     advice = f"unless somebody has stopped it on purpose, run {start}"
     command = cluster.describe_command(workload)
     objects = (workload.reference,)
-    return Diagnosis(Trouble.OFF, sentence, objects, command, advice, products=objects)
+    return Diagnosis(CauseKind.OFF, sentence, objects, command, advice, products=objects)
 
 
 def _way_to_start(workload: Workload, state: Inactivity) -> str:
@@ -104,13 +104,13 @@ def _fits_no_node(cluster: Cluster, workload: Workload) -> Diagnosis:
     sentence = f"no node fits {cluster.called(workload)}"
     command = cluster.command(workload.namespace, f"get {workload} -o yaml")
     advice = "then compare its nodeSelector, affinity and tolerations with the nodes"
-    return Diagnosis(Trouble.SCHEDULING, sentence, (workload.reference,), command, advice)
+    return Diagnosis(CauseKind.SCHEDULING, sentence, (workload.reference,), command, advice)
 
 
 def _stuck(cluster: Cluster, workload: Workload) -> Diagnosis:
     sentence = f"the rollout of {cluster.called(workload)} is stuck"
     command = cluster.describe_command(workload)
-    return Diagnosis(Trouble.UNKNOWN, sentence, (workload.reference,), command)
+    return Diagnosis(CauseKind.UNKNOWN, sentence, (workload.reference,), command)
 
 
 def _under_way(cluster: Cluster, workload: Workload) -> Diagnosis:
@@ -118,4 +118,4 @@ def _under_way(cluster: Cluster, workload: Workload) -> Diagnosis:
     sentence = f"{name} is starting"
     if cluster.count_ready(workload):
         sentence = f"the rollout of {name} has not ended yet"
-    return Diagnosis(Trouble.STARTING, sentence, (), cluster.describe_command(workload))
+    return Diagnosis(CauseKind.STARTING, sentence, (), cluster.describe_command(workload))

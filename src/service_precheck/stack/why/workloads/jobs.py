@@ -5,8 +5,8 @@ from dataclasses import replace
 from service_precheck.stack.model.api.meta import Condition
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Where, Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import times
 from service_precheck.stack.why.pods.crashes import CrashedContainer
 from service_precheck.stack.why.pods.pending import PendingPod
@@ -68,7 +68,7 @@ class JobAttempts:
         if self._end and self._end.reason == "DeadlineExceeded":
             return [self._status_step(cause)]
         steps = crash_steps(self._cluster, container)
-        deeper = [step for step in steps if step.kind not in (Trouble.BACK_OFF, Trouble.CRASH)]
+        deeper = [step for step in steps if step.kind not in (CauseKind.BACK_OFF, CauseKind.CRASH)]
         if not deeper:
             return [replace(CrashedContainer(self._cluster, container).step(), to=cause)]
         if self._end:
@@ -94,7 +94,7 @@ class JobAttempts:
         count = status.failed + sum(container.restarts for container in self._failed)
         cause = self._cause(f"has already failed {times(count)}, and is retrying")
         if status.succeeded > _SUCCESSES_PER_FAILURE * count:
-            cause = replace(cause, kind=Trouble.STARTING, objects=())
+            cause = replace(cause, kind=CauseKind.STARTING, objects=())
         if not self._failed:
             return Step(Subject(self._job), "has lost a pod", cause)
         crash = CrashedContainer(self._cluster, self._failed[0]).step()
@@ -105,7 +105,7 @@ class JobAttempts:
     def _cause(self, state: str, advice: str = "") -> Diagnosis:
         command = self._cluster.describe_command(self._job)
         sentence = f"{self._name} {state}"
-        return Diagnosis(Trouble.JOB, sentence, (self._job.reference,), command, advice)
+        return Diagnosis(CauseKind.JOB, sentence, (self._job.reference,), command, advice)
 
 
 def _final_failure(job: Workload) -> Condition | None:

@@ -5,8 +5,8 @@ from dataclasses import replace
 from service_precheck.stack.model.needs.waits import waits
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.traffic.services import outdated
 from service_precheck.targets.groups import leaves
@@ -45,7 +45,7 @@ def _new_pod_may_help(cluster: Cluster, workload: Workload, pod: Pod, step: Step
         # Another workload that is down remains the cause if a new pod would wait for it, too.
         return not _awaited(cluster, pod) <= _awaited(cluster, workload)
     # A slow pod needs only time, and deleting a pod does not help if its node is lost.
-    return step.kind not in (Trouble.STARTING, Trouble.NODE)
+    return step.kind not in (CauseKind.STARTING, CauseKind.NODE)
 
 
 def _awaited(cluster: Cluster, workload: Workload) -> set[Target]:

@@ -5,8 +5,8 @@ from dataclasses import dataclass, replace
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, Step, Subject, editable
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.pods.missing import missing_in_message, reference_to
 from service_precheck.stack.why.producers.reports import quote_message
@@ -86,7 +86,7 @@ def _diagnose(cluster: Cluster, workload: Workload, message: str) -> Diagnosis:
     sentence = f"Kubernetes refuses to create the pods of {cluster.called(workload)}"
     command = cluster.command(workload.namespace, f"get {workload.template_source} -o yaml")
     advice = Edit("then correct the template", workload)
-    return Diagnosis(Trouble.REJECTED, sentence, (workload.reference,), command, advice)
+    return Diagnosis(CauseKind.REJECTED, sentence, (workload.reference,), command, advice)
 
 
 def _against_quota(
@@ -96,9 +96,9 @@ def _against_quota(
     advice = f"then change the quota, or the resources of {editable(workload)}"
     if "exceeded quota" not in message:
         sentence = f"the quota {cluster.called(quota)} requires requests or limits"
-        return Diagnosis(Trouble.REJECTED, sentence, (workload.reference,), command, advice)
+        return Diagnosis(CauseKind.REJECTED, sentence, (workload.reference,), command, advice)
     sentence = f"the quota {cluster.called(quota)} is too small for more pods"
     limits = message.partition("limited: ")[2]
     if resources := re.findall(r"([\w./-]+)=", limits):
         sentence += f" ({listed(resources)})"
-    return Diagnosis(Trouble.REJECTED, sentence, (quota,), command, advice)
+    return Diagnosis(CauseKind.REJECTED, sentence, (quota,), command, advice)

@@ -8,8 +8,8 @@ from dataclasses import replace
 from service_precheck.stack.model.objects.workload_kinds import workload_kind
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import pods_behind, services_of
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.pods.missing import missing
 from service_precheck.stack.why.producers.reports import quote_message
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -64,7 +64,7 @@ def _failure(
 ) -> Step:
     sentence = f"{cluster.called(workload)} {state}"
     command = cluster.describe_command(workload)
-    cause = Diagnosis(Trouble.ROLLOUT, sentence, (workload.reference,), command, advice)
+    cause = Diagnosis(CauseKind.ROLLOUT, sentence, (workload.reference,), command, advice)
     words = state
     if _has_stable_pod(cluster, workload):
         words += ", and still runs its stable version"
@@ -84,7 +84,7 @@ def awaiting_promotion(cluster: Cluster, workload: Workload) -> Step:
         resume = cluster.command(workload.namespace, workload.traits.resume.format(workload.name))
         advice = f"if the pause has no duration and the new version works, run {resume}"
     sentence = f"the update of {cluster.called(workload)} is paused"
-    cause = Diagnosis(Trouble.STARTING, sentence, (), cluster.describe_command(workload), advice)
+    cause = Diagnosis(CauseKind.STARTING, sentence, (), cluster.describe_command(workload), advice)
     reasons = tuple(pause.reason for pause in workload.status.pause_conditions)
     return Step(Subject(workload), "waits for its promotion", cause, reasons)
 
@@ -98,6 +98,6 @@ def idle_preview(cluster: Cluster, workload: Workload) -> Step | None:
             )
             command = cluster.describe_command(workload)
             advice = "then use its active or stable Service"
-            cause = Diagnosis(Trouble.OFF, sentence, (service.reference,), command, advice)
+            cause = Diagnosis(CauseKind.OFF, sentence, (service.reference,), command, advice)
             return Step(Subject(workload), "is up, and has no update in progress", cause)
     return None

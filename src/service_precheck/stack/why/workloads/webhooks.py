@@ -14,8 +14,8 @@ from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.faults import NoPort, NoService
 from service_precheck.stack.model.routing.route import Outside, Route
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.logs.quotes import failure
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import container_at, reachable_since
@@ -87,23 +87,23 @@ class FailingWebhook:
 
     def _unknown_server(self) -> Diagnosis:
         advice = "then find its server in clientConfig, and read that server's log"
-        return Diagnosis(Trouble.WEBHOOK, f"{self._name} fails", (), self._configurations, advice)
+        return Diagnosis(CauseKind.WEBHOOK, f"{self._name} fails", (), self._configurations, advice)
 
     def _outside(self, host: str) -> Diagnosis:
         sentence = f"the API server cannot call {self._name} at {host}:{self._call.port}"
         advice = "then check that server, or correct the webhook's clientConfig"
-        return Diagnosis(Trouble.OUTSIDE, sentence, (), self._configurations, advice)
+        return Diagnosis(CauseKind.OUTSIDE, sentence, (), self._configurations, advice)
 
     def _unreadable(self, service: Reference) -> Diagnosis:
         sentence = f"{self._name} fails at the service {self._cluster.called(service)}"
         command = self._cluster.command(service.namespace, f"precheck why {service}")
         advice = "as somebody who may read that namespace"
-        return Diagnosis(Trouble.OUTSIDE, sentence, (service,), command, advice)
+        return Diagnosis(CauseKind.OUTSIDE, sentence, (service,), command, advice)
 
     def _no_service(self, service: Reference) -> Diagnosis:
         sentence = f"there is no service {self._cluster.called(service)} for {self._name}"
         advice = "then install its server; if that was removed on purpose, remove the webhook, too"
-        cause = Diagnosis(Trouble.MISSING, sentence, (service,), self._configurations, advice)
+        cause = Diagnosis(CauseKind.MISSING, sentence, (service,), self._configurations, advice)
         return replace(cause, missing_in=service.namespace)
 
     def _no_port(self, service: Service) -> Diagnosis:
@@ -123,7 +123,9 @@ class FailingWebhook:
         server = self._workload
         sentence = f"{self._name} blocks the pods of its own server, {self._cluster.called(server)}"
         advice = "then exempt these pods with the webhook's namespaceSelector or objectSelector"
-        return Diagnosis(Trouble.CYCLE, sentence, (server.reference,), self._configurations, advice)
+        return Diagnosis(
+            CauseKind.CYCLE, sentence, (server.reference,), self._configurations, advice
+        )
 
     def _despite_ready_pods(self, route: Route) -> Diagnosis:
         error = self._call.error
@@ -150,7 +152,7 @@ class FailingWebhook:
     def _blame_server(self, route: Route, pod: Pod, sentence: str, advice: str) -> Diagnosis:
         server = self._cluster.stack.owner(pod)
         logs = self._cluster.logs_command(container_at(pod, route.port_of(pod)))
-        return Diagnosis(Trouble.WEBHOOK, sentence, (server.reference,), logs, advice)
+        return Diagnosis(CauseKind.WEBHOOK, sentence, (server.reference,), logs, advice)
 
     def _recovered(self) -> Diagnosis:
         sentence = (
@@ -158,4 +160,4 @@ class FailingWebhook:
         )
         command = self._cluster.command(self._workload.namespace, "get pods --watch")
         advice = "it waits up to 16 min between attempts"
-        return Diagnosis(Trouble.BACK_OFF, sentence, (self._workload.reference,), command, advice)
+        return Diagnosis(CauseKind.BACK_OFF, sentence, (self._workload.reference,), command, advice)

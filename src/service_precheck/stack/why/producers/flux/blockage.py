@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.operators.releases import Release
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.producers.reports import report
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -94,7 +94,7 @@ def _idle(cluster: Cluster, release: Release) -> Step:
     if has_rule or not are_readable:
         return status.failure(cluster, release)
     state = "has yet to see that its dependencies are ready"
-    return report(cluster, release, Trouble.STARTING, state)
+    return report(cluster, release, CauseKind.STARTING, state)
 
 
 def _missing(cluster: Cluster, release: Release, absent: Reference) -> Step:
@@ -111,5 +111,5 @@ def _missing(cluster: Cluster, release: Release, absent: Reference) -> Step:
     elsewhere = cluster.releases.namespaces.get((absent.kind, absent.name))
     if elsewhere:
         advice = f"it is in {first_few(elsewhere)}; set that namespace in dependsOn of {release}"
-    cause = Diagnosis(Trouble.MISSING, sentence, (release.reference,), command, advice)
+    cause = Diagnosis(CauseKind.MISSING, sentence, (release.reference,), command, advice)
     return Step(Subject(release), words, cause)

@@ -7,8 +7,8 @@ from service_precheck.stack.model.objects.base import RELEASES
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.producers.absence import is_gone
 from service_precheck.stack.why.producers.reports import report
@@ -75,7 +75,7 @@ def deletion_steps(
         return []
     state = f"has not restored the deleted {first_few(gone)}"
     advice = f"then run {_restore_command(release)}"
-    return [report(cluster, release, Trouble.MISSING, state, advice=advice)]
+    return [report(cluster, release, CauseKind.MISSING, state, advice=advice)]
 
 
 def _restore_command(release: Release) -> str:

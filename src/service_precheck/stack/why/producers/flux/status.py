@@ -2,8 +2,8 @@
 
 from service_precheck.stack.model.api.meta import Condition
 from service_precheck.stack.model.objects.operators.releases import FluxObject, FluxSource, Release
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.pods.explainer import STUCK
 from service_precheck.stack.why.producers.reports import report
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -30,7 +30,7 @@ def failure(cluster: Cluster, release: Release) -> Step:
     if release.condition("Stalled").reason == "RetriesExceeded":
         advice += f", or run flux reconcile hr {release.name} -n {release.namespace} --reset"
     messages = first.message, release.condition("Ready").message
-    return report(cluster, release, Trouble.FLUX, state, *messages, advice=advice)
+    return report(cluster, release, CauseKind.FLUX, state, *messages, advice=advice)
 
 
 def _first_failure(release: Release) -> Condition:
@@ -48,20 +48,22 @@ def in_progress(cluster: Cluster, resource: FluxObject) -> Step:
     # During a retry, only the history and the events show the last failure.
     if resource.last_result.endswith("Failed"):
         messages = [event.message for event in cluster.events(resource)]
-        return report(cluster, resource, Trouble.FLUX, "has failed, and is retrying", *messages[:1])
+        return report(
+            cluster, resource, CauseKind.FLUX, "has failed, and is retrying", *messages[:1]
+        )
     message = _message(resource, "Reconciling")
-    return report(cluster, resource, Trouble.STARTING, "is being reconciled", message)
+    return report(cluster, resource, CauseKind.STARTING, "is being reconciled", message)
 
 
 def unreconciled(cluster: Cluster, resource: FluxObject) -> Step:
     """Return the step of an object whose latest change Flux has not taken up."""
     if resource.is_suspended:
         advice = "unless somebody has stopped it on purpose, remove spec.suspend"
-        return report(cluster, resource, Trouble.OFF, "is suspended", advice=advice)
-    kind = Trouble.FLUX
+        return report(cluster, resource, CauseKind.OFF, "is suspended", advice=advice)
+    kind = CauseKind.FLUX
     # After each push, releases queue for the controller.
     if cluster.now - _last_change(cluster, resource) < STUCK:
-        kind = Trouble.STARTING
+        kind = CauseKind.STARTING
     state = "has not been reconciled yet"
     if resource.condition("Ready").is_present:
         state = "has not been reconciled since the last change"
@@ -87,7 +89,7 @@ def source_problem(cluster: Cluster, source: FluxSource) -> Step | None:
     ready = source.condition("Ready")
     if ready.is_false or source.condition("FetchFailed").is_present:
         message = _message(source, "FetchFailed")
-        return report(cluster, source, Trouble.FLUX, "cannot be fetched", message)
+        return report(cluster, source, CauseKind.FLUX, "cannot be fetched", message)
     if source.status.artifact or source.is_ready:
         return None
     if ready.is_present:
