@@ -7,7 +7,7 @@ import time
 import pytest
 
 from service_precheck.kubernetes.masking import masked
-from service_precheck.stack.why.logs.quotes import last_words
+from service_precheck.stack.why.logs.quotes import log_excerpt
 
 
 @pytest.mark.parametrize(
@@ -143,7 +143,7 @@ def test_no_line_takes_long(piece: str) -> None:
     # Linear patterns need a fifth of the limit for these lines, and quadratic ones far more.
     start = time.process_time()
     for line in (piece * 20_000, piece * (1999 // len(piece))):
-        masked(last_words(line)[0])
+        masked(log_excerpt(line)[0])
     assert time.process_time() - start < 1
 
 
@@ -179,9 +179,9 @@ def test_no_line_takes_long(piece: str) -> None:
     ],
     ids=["no error", "colours", "repeated", "Python", "Java", "Go", "indented", "label", "empty"],
 )
-def test_last_words(log: str, words: list[str]) -> None:
+def test_log_excerpt(log: str, words: list[str]) -> None:
     """The last words are the last errors and the last line, without stack traces."""
-    assert last_words(log) == words
+    assert log_excerpt(log) == words
 
 
 def test_an_old_error_of_a_loop_is_not_quoted() -> None:
@@ -190,7 +190,7 @@ def test_an_old_error_of_a_loop_is_not_quoted() -> None:
     If the error has changed, the first one would mislead.
     """
     log = "nc: Connection refused\nwaiting for db\n" + "nc: timed out\nwaiting for db\n" * 20
-    assert last_words(log) == ["nc: timed out", "waiting for db"]
+    assert log_excerpt(log) == ["nc: timed out", "waiting for db"]
 
 
 @pytest.mark.parametrize("quote", ["", '"', '\\"'])

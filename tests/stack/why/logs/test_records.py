@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from service_precheck.stack.why.logs.quotes import last_words, readable
+from service_precheck.stack.why.logs.quotes import log_excerpt, readable
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.situations import crashing_with, with_log
 
@@ -80,7 +80,7 @@ def test_a_stack_trace() -> None:
 def test_other_fields_do_not_choose_the_lines() -> None:
     """Neither a time makes a line new, nor does the name of a field make it an error."""
     lines = [{"msg": "disk failed"}, *({"ts": n, "msg": "tick", "errors": 0} for n in range(5))]
-    assert last_words("\n".join(map(json.dumps, lines))) == ["disk failed", "tick"]
+    assert log_excerpt("\n".join(map(json.dumps, lines))) == ["disk failed", "tick"]
 
 
 def test_a_message_after_long_fields() -> None:

@@ -98,7 +98,7 @@ def test_a_container_that_runs_out_of_memory() -> None:
 
 
 @pytest.mark.parametrize(("has_links", "is_set"), [(True, False), (False, False), (True, True)])
-def test_a_service_link_in_last_words(has_links: bool, is_set: bool) -> None:
+def test_a_service_link_in_log_excerpt(has_links: bool, is_set: bool) -> None:
     """Kubernetes sets `NAME_PORT` to a URL, but many applications expect a number there."""
     snapshot = crashing_with("ValueError: invalid port 'tcp://ADDRESS:5672'", "my-queue")
     spec = snapshot.manifest("Pod", "worker")["spec"]

@@ -74,7 +74,7 @@ _SEVERE = re.compile(r"error|fatal|panic|exception", re.IGNORECASE)
 _MILD = re.compile(r"\b(?:warn(?:ing)?|info|debug|waiting)\b", re.IGNORECASE)
 
 
-def last_words(log: str) -> list[str]:
+def log_excerpt(log: str) -> list[str]:
     """Return at most three lines from the end of a log: its last errors, and its last line."""
     lines = _messages(_last_rounds("\n".join(map(readable, log.splitlines()))))
     errors = list(filter(_is_error, lines))

@@ -1,4 +1,4 @@
-"""Find out why a container has ended, from its status, its events and its last words."""
+"""Find out why a container has ended, from its status, its events and its log."""
 
 import re
 
@@ -8,7 +8,7 @@ from service_precheck.stack.model.routing.ports import probed_port
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Step
 from service_precheck.stack.why.answer.words import listed, times
-from service_precheck.stack.why.logs.quotes import errors_in, last_words
+from service_precheck.stack.why.logs.quotes import errors_in, log_excerpt
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind, containers_of
 from service_precheck.stack.why.reading.destinations import place_in
@@ -16,7 +16,7 @@ from service_precheck.stack.why.reading.destinations import place_in
 from .explainer import ContainerExplainer, refused_port
 
 # If a container has ended for one of these reasons, its log does not explain why.
-WITHOUT_WORDS = ("OOMKilled", "StartError", "ContainerCannotRun")
+REASONS_WITHOUT_LOG = ("OOMKilled", "StartError", "ContainerCannotRun")
 _SIGNALS = {137: "SIGKILL", 139: "SIGSEGV", 143: "SIGTERM"}
 # The runtime logs only `exec PATH: ERROR` if the kernel cannot run the command's file.
 _EXEC_ERRORS = {
@@ -43,7 +43,7 @@ class CrashedContainer(ContainerExplainer):
         reason = self._container.end.reason
         if reason == "OOMKilled":
             return self._out_of_memory()
-        if reason in WITHOUT_WORDS:
+        if reason in REASONS_WITHOUT_LOG:
             return self._not_started()
         if message := self._hook_failure():
             return self._killed_by_hook(message)
@@ -52,8 +52,8 @@ class CrashedContainer(ContainerExplainer):
                 return self._killed_by_probe(probe, message)
         return self._exited()
 
-    def _last_words(self) -> tuple[str, ...]:
-        return self._container.quoted(last_words(self.last_log()))
+    def _log_excerpt(self) -> tuple[str, ...]:
+        return self._container.quoted(log_excerpt(self.last_log()))
 
     def _out_of_memory(self) -> Step:
         sentence = f"{self._name} runs out of memory"
@@ -62,7 +62,7 @@ class CrashedContainer(ContainerExplainer):
             sentence += f" at its limit of {limit}"
             action = "then raise the memory limit"
         cause = self._cause(CauseKind.CRASH, sentence, self._edit(action))
-        last = self._last_words()[-1:]
+        last = self._log_excerpt()[-1:]
         return self._step(f"was OOMKilled{self._which}", cause, *last, caption="its last words")
 
     def _not_started(self) -> Step:
@@ -104,12 +104,12 @@ class CrashedContainer(ContainerExplainer):
             action = f"if it needs more than {allowed} to start, set a startup probe with more time"
         words = f"was restarted {times(container.restarts)}{self._which}"
         cause = self._cause(CauseKind.PROBE, sentence, self._edit(action), self._logs)
-        last = [f"its log: {line}" for line in self._last_words()[-1:]]
+        last = [f"its log: {line}" for line in self._log_excerpt()[-1:]]
         return self._step(words, cause, message, *last)
 
     def _exited(self) -> Step:
         status = _exit_status(self._container.exit_code)
-        quotes = self._last_words()
+        quotes = self._log_excerpt()
         # Different programs, and programs that report no error, may end with the same words by
         # chance.
         evidence: tuple[str, ...] = ()
@@ -134,7 +134,7 @@ class CrashedContainer(ContainerExplainer):
         return f"{self._name} keeps crashing with exit status {status}"
 
     def _remedy(self, words: str) -> Advice:
-        """Return advice if the last words of a crash show a common mistake, or ""."""
+        """Return advice if the log of a crash shows a common mistake, or ""."""
         if found := re.fullmatch(r"exec \S+: (.+)", self.last_log().strip()):
             return _EXEC_ERRORS.get(found[1], "")
         if name := self._service_link(words):

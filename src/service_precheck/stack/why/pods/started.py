@@ -7,7 +7,7 @@ from service_precheck.core.text import duration
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, runs_once
 from service_precheck.stack.why.answer.words import first_few, listed
-from service_precheck.stack.why.logs.quotes import last_words
+from service_precheck.stack.why.logs.quotes import log_excerpt
 from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind, main_containers
 from service_precheck.stack.why.reading.destinations import place_in
 from service_precheck.targets.target import Target
@@ -79,7 +79,7 @@ class StartedContainer(ContainerExplainer):
             # The application may be in a pause between two attempts to reach a dependency.
             advice += f"; {ASK_AGAIN}"
         words = f"has run for {duration(self._runs)}, but is not ready{self._which}"
-        lines = container.quoted(last_words(self._cluster.requests.log(container)))
+        lines = container.quoted(log_excerpt(self._cluster.requests.log(container)))
         if lines and "no space left on device" in lines[-1].lower():
             sentence += ', and its log ends with "No space left on device"'
             disks = f"the volumes of {self._workload}, and the node's disk"
@@ -205,7 +205,7 @@ class StartedContainer(ContainerExplainer):
 
     def _last_line(self) -> tuple[str, ...]:
         log = self._cluster.requests.log(self._container, spare="quotes")
-        return self._container.quoted(last_words(log)[-1:])
+        return self._container.quoted(log_excerpt(log)[-1:])
 
     def _with_log(self, words: str, cause: Diagnosis, quotes: tuple[str, ...]) -> Step:
         return self._step(f"{words}{self._which}", cause, *quotes, caption="its log ends with")

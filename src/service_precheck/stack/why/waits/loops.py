@@ -11,7 +11,7 @@ from service_precheck.stack.model.needs.waits import ContainerWait
 from service_precheck.stack.model.objects.workloads import PROBES
 from service_precheck.stack.model.routing.route import Route
 from service_precheck.stack.why.answer.steps import Step
-from service_precheck.stack.why.logs.quotes import complaints, failure, last_words
+from service_precheck.stack.why.logs.quotes import complaints, failure, log_excerpt
 from service_precheck.stack.why.pods.started import StartedContainer
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer, reachable_since
@@ -37,7 +37,7 @@ def stuck_loop(cluster: Cluster, container: LiveContainer, log: str) -> list[Ste
     steps = []
     for target in targets:
         steps += _likely_reasons(cluster, container, target)
-    quotes = container.quoted(last_words(log))
+    quotes = container.quoted(log_excerpt(log))
     if not steps:
         return [started.unexplained(quotes, targets)]
     return [replace(step, quotes=quotes) for step in steps]

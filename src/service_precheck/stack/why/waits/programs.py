@@ -13,7 +13,7 @@ from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.stack.why.answer.steps import Step
 from service_precheck.stack.why.clients.waiter import EXIT_SECONDS
 from service_precheck.stack.why.logs import gate_log
-from service_precheck.stack.why.logs.quotes import complaints, last_words, readable
+from service_precheck.stack.why.logs.quotes import complaints, log_excerpt, readable
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import (
     LiveContainer,
@@ -144,7 +144,7 @@ def _quotes(
     cluster: Cluster, container: LiveContainer, complaint: Complaint, log: str
 ) -> tuple[str, ...]:
     # The last error may be another one, so the reader must see it, too.
-    lines = dict.fromkeys((readable(complaint.line), *last_words(log)[-1:]))
+    lines = dict.fromkeys((readable(complaint.line), *log_excerpt(log)[-1:]))
     quotes = container.quoted(lines)
     host = complaint.target.host
     if not _gate_checks_only_name(cluster, container.pod, host):

@@ -5,7 +5,7 @@ from dataclasses import replace
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.answer.steps import Step, is_job
 from service_precheck.stack.why.logs.quotes import complaints, fails_to_connect
-from service_precheck.stack.why.pods.crashes import WITHOUT_WORDS, CrashedContainer
+from service_precheck.stack.why.pods.crashes import REASONS_WITHOUT_LOG, CrashedContainer
 from service_precheck.stack.why.pods.pending import PendingPod
 from service_precheck.stack.why.pods.scheduling import UnscheduledPod
 from service_precheck.stack.why.pods.started import StartedContainer
@@ -115,9 +115,9 @@ def _awaited_while_unready(cluster: Cluster, container: LiveContainer, log: str)
 
 
 def crash_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
-    """Return why a container has ended. If its last words blame a Service, go on there."""
+    """Return why a container has ended. If its log blames a Service, go on there."""
     crashed = CrashedContainer(cluster, container)
-    if container.end.reason in WITHOUT_WORDS:
+    if container.end.reason in REASONS_WITHOUT_LOG:
         return [crashed.step()]
     log = crashed.last_log()
     if steps := _awaited_before_crash(cluster, container, log):
