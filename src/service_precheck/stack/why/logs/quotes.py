@@ -24,7 +24,7 @@ _ERROR = re.compile(
     re.IGNORECASE,
 )
 # A connection has failed, or the program waits for one.
-_COMPLAINT = re.compile(
+_CONNECTION_ERROR = re.compile(
     r"refused|unreachable|unavailable|timed out|i/o timeout|no such host|unknown.{0,15}host"
     r"|bad address|\bENOTFOUND|NXDOMAIN|no route|no response|waiting|ETIMEDOUT|E(?:HOST|NET)UNREACH"
     r"|not (?:yet )?(?:ready|reachable|up)\b|connect(?:ion)?(?: to \S+)? (?:error|fail)"
@@ -34,7 +34,7 @@ _COMPLAINT = re.compile(
     re.IGNORECASE,
 )
 # Something has failed, or the program tries again. A setting such as `timeout=5s` does not count.
-_SETBACK = re.compile(
+_ERROR_OR_RETRY = re.compile(
     rf"{_ERROR.pattern}|retrying|reconnecting|\btry(?:ing)? again|backing off|\b(?:err|down|lost)\b"
     r"|\b(?:retry|attempt|back-?off|timeout)(?![\w=:\"'-])",
     re.IGNORECASE,
@@ -120,14 +120,14 @@ def _last_rounds(log: str) -> str:
     return "\n".join(lines[repeats[-_LAST] :])
 
 
-def complaints(log: str) -> list[str]:
+def connection_errors(log: str) -> list[str]:
     """Return the lines from the end of a log about failed connections, the last one first."""
-    return _still_open(log, _COMPLAINT)
+    return _still_open(log, _CONNECTION_ERROR)
 
 
-def setbacks(log: str) -> list[str]:
+def errors_and_retries(log: str) -> list[str]:
     """Return the lines from the end of a log about any failure or retry, the last one first."""
-    return _still_open(log, _SETBACK)
+    return _still_open(log, _ERROR_OR_RETRY)
 
 
 def _still_open(log: str, wanted: re.Pattern[str]) -> list[str]:
@@ -136,7 +136,7 @@ def _still_open(log: str, wanted: re.Pattern[str]) -> list[str]:
     has_later_error = False
     for line in reversed(_messages(log)):
         start = line[:MAX_LINE_LENGTH]
-        if _UNRELATED.search(start) and not _COMPLAINT.search(start):
+        if _UNRELATED.search(start) and not _CONNECTION_ERROR.search(start):
             break
         if wanted.search(start) and not _went_on(start, has_later_error=has_later_error):
             found.append(line)
@@ -157,7 +157,7 @@ def _went_on(line: str, *, has_later_error: bool) -> bool:
 
 def _is_other_error(line: str, wanted: re.Pattern[str]) -> bool:
     """Return True for an error that is not about connecting, retrying or giving up."""
-    if _COMPLAINT.search(line) or _GIVES_UP.search(line):
+    if _CONNECTION_ERROR.search(line) or _GIVES_UP.search(line):
         return False
     if wanted.search(line) and _MILD.search(line):
         return False
@@ -165,7 +165,7 @@ def _is_other_error(line: str, wanted: re.Pattern[str]) -> bool:
 
 
 def failure(line: str, log: str) -> Cause | None:
-    """Return the cause for a complaint in a log, or None if no connection has failed."""
+    """Return the cause for an error in a log, or None if no connection has failed."""
     # Java and .NET print the reason in the next line.
     reason = re.match(r"\s*(?:--->|Caused by:).*", log.rpartition(line)[2][:MAX_LINE_LENGTH])
     words = f"{line[:MAX_LINE_LENGTH]} {reason[0] if reason else ''}"
@@ -174,7 +174,7 @@ def failure(line: str, log: str) -> Cause | None:
 
 def fails_to_connect(log: str) -> bool:
     """Return True if the end of a log shows a failed connection, and not only as a warning."""
-    for line in complaints(log):
+    for line in connection_errors(log):
         if failure(line, log) and not _MILD.search(line[:MAX_LINE_LENGTH]):
             return True
     return False

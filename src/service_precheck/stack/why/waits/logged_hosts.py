@@ -13,7 +13,7 @@ from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.routing.lookups import hidden_by_alias
 from service_precheck.stack.model.routing.selectors import selects
 from service_precheck.stack.why.clients.causes import has_resolved
-from service_precheck.stack.why.logs.quotes import complaints, failure, setbacks
+from service_precheck.stack.why.logs.quotes import connection_errors, errors_and_retries, failure
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.stack.why.reading.destinations import place_in, ready_pods_in, service_in
@@ -55,7 +55,7 @@ _AWAITED = re.compile(rf"^[Ww]aiting for ({_LABEL}){_END}")
 
 
 @dataclass(frozen=True)
-class Complaint:
+class LoggedFailure:
     """The last line about a target. `cause` is None unless a connection has failed."""
 
     target: Target
@@ -93,11 +93,11 @@ class _Server:
     is_down: bool
 
 
-def complaints_in(cluster: Cluster, container: LiveContainer, log: str) -> Iterator[Complaint]:
-    """Yield a complaint for each other Service or peer that a container's log complains about."""
+def failures_in(cluster: Cluster, container: LiveContainer, log: str) -> Iterator[LoggedFailure]:
+    """Yield the last failure in a container's log for each other Service or peer."""
     seen = set()
-    clear_lines = complaints(log)
-    for line in dict.fromkeys((*clear_lines, *setbacks(log))):
+    clear_lines = connection_errors(log)
+    for line in dict.fromkeys((*clear_lines, *errors_and_retries(log))):
         for word in _words(container, line):
             server = _server(cluster, container.pod, word)
             if server is None or server.place in seen:
@@ -110,7 +110,7 @@ def complaints_in(cluster: Cluster, container: LiveContainer, log: str) -> Itera
             seen.add(server.place)
             cause = failure(line, log)
             for target in targets_in(valid_targets([_address(container.pod, word, server, cause)])):
-                yield Complaint(target, line, cause)
+                yield LoggedFailure(target, line, cause)
 
 
 def _words(container: LiveContainer, line: str) -> Iterator[_Word]:

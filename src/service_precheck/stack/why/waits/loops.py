@@ -11,7 +11,7 @@ from service_precheck.stack.model.needs.waits import ContainerWait
 from service_precheck.stack.model.objects.workloads import PROBES
 from service_precheck.stack.model.routing.route import Route
 from service_precheck.stack.why.answer.steps import Step
-from service_precheck.stack.why.logs.quotes import complaints, failure, log_excerpt
+from service_precheck.stack.why.logs.quotes import connection_errors, failure, log_excerpt
 from service_precheck.stack.why.pods.started import StartedContainer
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer, reachable_since
@@ -107,7 +107,7 @@ def _current_failure(cluster: Cluster, container: LiveContainer, target: Target)
 
 def _last_failure(log: str, hosts: set[str], port: int | None) -> Cause | None:
     """Return the cause of the last failed connection, if it was to one of these hosts."""
-    for line in complaints(log):
+    for line in connection_errors(log):
         cause = failure(line, log)
         if cause is None:
             continue

@@ -13,7 +13,7 @@ from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.stack.why.answer.steps import Step
 from service_precheck.stack.why.clients.waiter import EXIT_SECONDS
 from service_precheck.stack.why.logs import gate_log
-from service_precheck.stack.why.logs.quotes import complaints, log_excerpt, readable
+from service_precheck.stack.why.logs.quotes import connection_errors, log_excerpt, readable
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import (
     LiveContainer,
@@ -26,7 +26,7 @@ from service_precheck.targets.target import Target
 
 from . import gates
 from .dependencies import Dependencies
-from .logged_hosts import Complaint, complaints_in
+from .logged_hosts import LoggedFailure, failures_in
 from .loops import command_targets, command_waits, stuck_loop
 
 
@@ -46,7 +46,7 @@ def waiting(cluster: Cluster, container: LiveContainer) -> list[Step]:
         return steps
     if not container.must_end:
         return []
-    if container.is_looping or complaints(log):
+    if container.is_looping or connection_errors(log):
         return stuck_loop(cluster, container, log)
     return []
 
@@ -65,7 +65,7 @@ def in_command(cluster: Cluster, container: LiveContainer) -> list[Step]:
 
 def _is_busy(log: str) -> bool:
     """Return True if a log shows that its program does other things than wait."""
-    return bool(log.strip()) and not complaints(log)
+    return bool(log.strip()) and not connection_errors(log)
 
 
 def in_probe(cluster: Cluster, container: LiveContainer) -> list[Step]:
@@ -96,11 +96,11 @@ def in_probe_output(cluster: Cluster, container: LiveContainer) -> list[Step]:
     words = f"is not ready, because its {container.probe} probe cannot reach {{}}"
     dependencies = Dependencies(cluster, container, words)
     steps = []
-    for complaint in complaints_in(cluster, container, event.message):
-        target = complaint.target
+    for failure in failures_in(cluster, container, event.message):
+        target = failure.target
         if target.port in ports and event.time > _reachable_since(cluster, container, target):
-            found = dependencies.failed(target, complaint.cause)
-            steps += _with_quotes(found, container.quoted([complaint.line]))
+            found = dependencies.failed(target, failure.cause)
+            steps += _with_quotes(found, container.quoted([failure.line]))
     return steps
 
 
@@ -124,15 +124,15 @@ def in_log(
         words = f"{state}, because it cannot reach {{}}"
     dependencies = Dependencies(cluster, container, words)
     steps = []
-    for complaint in complaints_in(cluster, container, log):
-        target = complaint.target
+    for failure in failures_in(cluster, container, log):
+        target = failure.target
         found = dependencies.follow(target)
         # The command of a loop shows more about its targets than its log does.
         if state and not found:
-            found = dependencies.failed(target, complaint.cause)
+            found = dependencies.failed(target, failure.cause)
             if found and not _is_current(cluster, container, target):
                 continue
-        steps += _with_quotes(found, _quotes(cluster, container, complaint, log))
+        steps += _with_quotes(found, _quotes(cluster, container, failure, log))
     return steps
 
 
@@ -141,12 +141,12 @@ def _with_quotes(steps: list[Step], quotes: tuple[str, ...]) -> list[Step]:
 
 
 def _quotes(
-    cluster: Cluster, container: LiveContainer, complaint: Complaint, log: str
+    cluster: Cluster, container: LiveContainer, failure: LoggedFailure, log: str
 ) -> tuple[str, ...]:
     # The last error may be another one, so the reader must see it, too.
-    lines = dict.fromkeys((readable(complaint.line), *log_excerpt(log)[-1:]))
+    lines = dict.fromkeys((readable(failure.line), *log_excerpt(log)[-1:]))
     quotes = container.quoted(lines)
-    host = complaint.target.host
+    host = failure.target.host
     if not _gate_checks_only_name(cluster, container.pod, host):
         return quotes
     remark = f"(its gate checks only the name {host}, which resolves even if no pod is ready)"
@@ -164,7 +164,7 @@ def _gate_checks_only_name(cluster: Cluster, pod: Pod, host: str) -> bool:
 
 
 def _is_current(cluster: Cluster, container: LiveContainer, target: Target) -> bool:
-    """Return True unless all complaints about a target came before its pods were ready."""
+    """Return True unless all failures to reach a target came before its pods were ready."""
     since = _reachable_since(cluster, container, target)
     if container.is_crashing(cluster.now):
         if since < container.end.started_at:
@@ -176,8 +176,8 @@ def _is_current(cluster: Cluster, container: LiveContainer, target: Target) -> b
         if since < container.running_since:
             return True
         log = cluster.requests.log(container, since=since)
-    recent = complaints_in(cluster, container, log)
-    return any(complaint.target.host == target.host for complaint in recent)
+    recent = failures_in(cluster, container, log)
+    return any(failure.target.host == target.host for failure in recent)
 
 
 def _reachable_since(cluster: Cluster, container: LiveContainer, target: Target) -> float:
@@ -186,15 +186,15 @@ def _reachable_since(cluster: Cluster, container: LiveContainer, target: Target)
 
 def recovered(cluster: Cluster, container: LiveContainer, log: str) -> str | None:
     """Return a host from the log of a crash that has recovered since, or None."""
-    for complaint in complaints_in(cluster, container, log):
-        pods = cluster.ready_at(container.pod, complaint.target.host)
+    for failure in failures_in(cluster, container, log):
+        pods = cluster.ready_at(container.pod, failure.target.host)
         if not pods:
             continue
         since = min(pod.ready_since for pod in pods)
-        if complaint.cause:
+        if failure.cause:
             since = reachable_since(pods)
         if since > container.ended - EXIT_SECONDS:
-            return complaint.target.host
+            return failure.target.host
     return None
 
 
@@ -204,7 +204,7 @@ def just_ready(cluster: Cluster, container: LiveContainer, log: str) -> list[Ste
     period = probe.period_seconds + probe.timeout_seconds
     last_probe = cluster.now - period * probe.success_threshold
     targets = gates.targets_in(_probed(cluster, container))
-    targets += [complaint.target for complaint in complaints_in(cluster, container, log)]
+    targets += [failure.target for failure in failures_in(cluster, container, log)]
     for target in targets:
         if _reachable_since(cluster, container, target) > last_probe:
             words = "has not passed its probe since {} became ready"

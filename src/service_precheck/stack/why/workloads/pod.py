@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.answer.steps import Step, is_job
-from service_precheck.stack.why.logs.quotes import complaints, fails_to_connect
+from service_precheck.stack.why.logs.quotes import connection_errors, fails_to_connect
 from service_precheck.stack.why.pods.crashes import REASONS_WITHOUT_LOG, CrashedContainer
 from service_precheck.stack.why.pods.pending import PendingPod
 from service_precheck.stack.why.pods.scheduling import UnscheduledPod
@@ -145,7 +145,7 @@ def _awaited_before_crash(cluster: Cluster, container: LiveContainer, log: str) 
 def _ended_while_waiting(container: LiveContainer, log: str) -> bool:
     if container.must_end:
         # A loop may give up. Other init containers try only once.
-        return container.is_looping or bool(complaints(log))
+        return container.is_looping or bool(connection_errors(log))
     # A liveness probe may end a loop.
     return container.is_looping and container.exit_code in _KILLED
 
