@@ -30,7 +30,7 @@ def applications_for(cluster: Cluster, namespace: str) -> list[Application]:
     return list(dict.fromkeys(found))
 
 
-def blockage(cluster: Cluster, application: Application) -> list[Step]:
+def blocked_steps(cluster: Cluster, application: Application) -> list[Step]:
     """Return what keeps Argo CD from applying the latest revision, if anything does."""
     operation = application.status.operation_state
     messages = [operation.message]
@@ -90,7 +90,7 @@ def _degradations(application: Application, namespace: str) -> list[str]:
 
 def steps(cluster: Cluster, application: Application, namespace: str) -> list[Step]:
     """Return why an Application is blocked, or which of its objects a namespace lacks."""
-    blocked = blockage(cluster, application)
+    blocked = blocked_steps(cluster, application)
     if blocked:
         return blocked
     absent = []

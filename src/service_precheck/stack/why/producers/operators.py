@@ -192,7 +192,7 @@ def blockers(cluster: Cluster, resource: Object, spec: Spec | None = None) -> Bl
         return cluster.down_among([workload])
     if isinstance(resource, Release) and not resource.is_ready:
         return [Subject(resource)]
-    if isinstance(resource, Application) and argo_cd.blockage(cluster, resource):
+    if isinstance(resource, Application) and argo_cd.blocked_steps(cluster, resource):
         return [Subject(resource)]
     down = cluster.down_among(owned_by(cluster, resource.reference))
     cause = diagnose(cluster, resource, verdict)

@@ -6,7 +6,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.steps import is_job
 from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.traffic import entrances, routers
+from service_precheck.stack.why.traffic import inbound, routers
 
 from .question import Topic
 from .walk import Walk, find_causes
@@ -25,7 +25,7 @@ def problems_of_clients(cluster: Cluster, topic: Topic) -> list[Explanation]:
     servers = list(filter(cluster.is_up, servers))
     if not servers:
         return []
-    one_works = any(entrances.seems_to_work(cluster, service) for service in services)
+    one_works = any(inbound.seems_to_work(cluster, service) for service in services)
     names = {server.name for server in servers}
     found = []
     for explanation in find_causes(cluster, Walk.from_namespace):

@@ -13,7 +13,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.steps import is_job
 from service_precheck.stack.why.producers import operators
 from service_precheck.stack.why.producers.argo_cd import applications_for
-from service_precheck.stack.why.producers.supply import Supply
+from service_precheck.stack.why.producers.explainer import ProducerExplainer
 from service_precheck.stack.why.reading import releases
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
@@ -82,7 +82,7 @@ def asked(cluster: Cluster, text: str) -> Topic:
     question = _Question(word, name)
     if question.kind in RELEASE_KINDS:
         return _release_of_kind(cluster, RELEASE_KINDS[question.kind], name)
-    finders = (_custom, _workloads, _borrowers, _owned_pods, _owned_workloads, _entrance)
+    finders = (_custom, _workloads, _borrowers, _owned_pods, _owned_workloads, _service_or_router)
     for find in (*finders, _release, _application):
         topic = find(cluster, question)
         if topic:
@@ -153,7 +153,7 @@ def _owned_workloads(cluster: Cluster, question: _Question) -> list[Workload]:
     return owned
 
 
-def _entrance(cluster: Cluster, question: _Question) -> Object | None:
+def _service_or_router(cluster: Cluster, question: _Question) -> Object | None:
     service = cluster.stack.services.get((cluster.home, question.name))
     if service and question.means(service.reference):
         if service.is_external:
@@ -230,7 +230,7 @@ def _not_found(cluster: Cluster, question: _Question) -> Reference:
 def _absent(cluster: Cluster, kind: str, name: str, problem: str, remedy: str) -> Reference:
     """Return an object that a GitOps object may have failed to create, or raise UsageError."""
     absent = Reference(RELEASES.get(kind, ""), kind.lower(), cluster.home, name)
-    if cluster.settled(lambda: Supply(cluster).steps(absent)):
+    if cluster.settled(lambda: ProducerExplainer(cluster).steps(absent)):
         return absent
     for note in cluster.requests.notes_about(GITOPS_KINDS):
         remedy += f". {note.removesuffix('.')}"

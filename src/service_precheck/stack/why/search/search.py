@@ -9,7 +9,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Answer, Explanation
 from service_precheck.stack.why.answer.steps import Named, is_job
 from service_precheck.stack.why.producers import argo_cd
-from service_precheck.stack.why.producers.supply import Supply
+from service_precheck.stack.why.producers.explainer import ProducerExplainer
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
 
@@ -39,7 +39,7 @@ def _about_namespace(cluster: Cluster) -> Answer:
     down, explanations = _result(cluster, workloads, explanations)
     lacks = list(cluster.requests.notes())
     examined: list[Object] = [*workloads, *cluster.home_services, *cluster.routers]
-    examined += Supply(cluster).of_namespace()
+    examined += ProducerExplainer(cluster).of_namespace()
     others = notes.unplaced_causes(cluster, explanations)
     others += notes.unclear_statuses(cluster, explanations)
     if not explanations:

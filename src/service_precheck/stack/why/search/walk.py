@@ -12,10 +12,10 @@ from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
 from service_precheck.stack.why.producers import argo_cd, operators
+from service_precheck.stack.why.producers.explainer import ProducerExplainer
 from service_precheck.stack.why.producers.flux.members import applied_workloads
-from service_precheck.stack.why.producers.supply import Supply
 from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.traffic import entrances, routers
+from service_precheck.stack.why.traffic import inbound, routers
 from service_precheck.stack.why.waits import calls
 from service_precheck.stack.why.workloads.workload import workload_steps
 
@@ -28,7 +28,7 @@ class Walk:
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
-        self._supply = Supply(cluster)
+        self._explainer = ProducerExplainer(cluster)
 
     def follow(self, first: list[Step]) -> list[Step]:
         """Return some steps, and those of all subjects that they lead to."""
@@ -36,7 +36,7 @@ class Walk:
         queue = list(first)
         seen = {step.subject for step in first if step.waits}
         for queued in queue:
-            for step in self._supply.redirected(queued):
+            for step in self._explainer.redirected(queued):
                 found.append(step)
                 if isinstance(step.to, Subject) and step.to not in seen:
                     seen.add(step.to)
@@ -46,9 +46,9 @@ class Walk:
     def from_namespace(self) -> list[Step]:
         """Return the first steps of all workloads and producers, and of routes with mistakes."""
         steps = self.from_topic(active(self._cluster))
-        steps += self._supply.namespace_steps()
+        steps += self._explainer.namespace_steps()
         causes = {step.to for step in steps}
-        for step in entrances.faults(self._cluster):
+        for step in inbound.faults(self._cluster):
             # A Service needs no step of its own if one of its clients leads to the same cause.
             if isinstance(step.subject.resource, Service) and step.to in causes:
                 continue
@@ -59,8 +59,8 @@ class Walk:
     def from_unplaced_releases(self) -> list[Step]:
         """Return the first steps of the blocked releases whose namespace is unknown."""
         steps = []
-        for release in self._supply.flux.blocked_anywhere:
-            steps += self._supply.steps(release)
+        for release in self._explainer.flux.blocked_anywhere:
+            steps += self._explainer.steps(release)
         return steps
 
     def from_topic(self, topic: Topic, name: str = "") -> list[Step]:
@@ -74,7 +74,7 @@ class Walk:
         steps = []
         for workload in topic:
             if self._cluster.is_up(workload, name):
-                steps += self._supply.update_steps(Subject(workload))
+                steps += self._explainer.update_steps(Subject(workload))
                 steps += self._call_steps(workload, is_asked=bool(name))
                 continue
             for subject in self._subjects(workload):
@@ -92,17 +92,17 @@ class Walk:
         """Return what is wrong with a release, or with anything below it."""
         steps = []
         for release in self._cluster.releases.tree(root):
-            steps += self._supply.flux.deep_steps(release)
+            steps += self._explainer.flux.deep_steps(release)
             for workload in filter(self._cluster.is_up, applied_workloads(self._cluster, release)):
                 steps += self._call_steps(workload, is_asked=False)
         if root.kind == "HelmRelease":
-            steps += self._supply.update_steps(Subject(root))
+            steps += self._explainer.update_steps(Subject(root))
         return steps
 
     def _from_application(self, application: Application) -> list[Step]:
         """Return what is wrong with an Application, or with its workloads in any namespace."""
         cluster = self._cluster
-        steps = argo_cd.blockage(cluster, application)
+        steps = argo_cd.blocked_steps(cluster, application)
         for down in cluster.down_among(argo_cd.listed_workloads(cluster, application)):
             steps.append(Step(Subject(application), f"waits for {down}", down, waits=False))
         for namespace in sorted(application.namespaces):
@@ -122,18 +122,18 @@ class Walk:
             case Workload():
                 return self._workload_steps(resource, subject)
             case Service():
-                return entrances.service_steps(self._cluster, resource)
+                return inbound.service_steps(self._cluster, resource)
             case Router():
                 return routers.steps(self._cluster, resource)
             case _:
-                return self._supply.steps(resource)
+                return self._explainer.steps(resource)
 
     def _workload_steps(self, workload: Workload, subject: Subject) -> list[Step]:
         steps = workload_steps(self._cluster, workload, subject.pod)
         if all(is_symptom(step.to) for step in steps):
             steps = calls.steps(self._cluster, workload, is_asked=False) + steps
         steps = [replace(step, subject=subject) for step in steps]
-        return steps + self._supply.update_steps(subject)
+        return steps + self._explainer.update_steps(subject)
 
 
 def find_causes(cluster: Cluster, start: Callable[[Walk], list[Step]]) -> list[Explanation]:

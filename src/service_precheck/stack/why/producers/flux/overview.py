@@ -13,7 +13,7 @@ from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
 
 from . import status
-from .blockage import blockage
+from .blocked import blocked_steps
 from .members import deletion_steps, member_steps
 
 
@@ -23,7 +23,7 @@ class Flux:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._releases = cluster.releases
-        self.blockage = cache(partial(blockage, cluster))
+        self.blocked_steps = cache(partial(blocked_steps, cluster))
         self._blocked_in = cache(self._find_blocked_in)
 
     def of_namespace(self, namespace: str) -> list[Release]:
@@ -33,13 +33,13 @@ class Flux:
         return list(dict.fromkeys(found))
 
     def _find_blocked_in(self, namespace: str) -> list[Release]:
-        return list(filter(self.blockage, self.of_namespace(namespace)))
+        return list(filter(self.blocked_steps, self.of_namespace(namespace)))
 
     @cached_property
     def blocked_anywhere(self) -> list[Release]:
         """The blocked releases whose objects may go to any namespace."""
         unplaced = filter(releases.is_unplaced, self._releases.all)
-        return list(filter(self.blockage, unplaced))
+        return list(filter(self.blocked_steps, unplaced))
 
     def namespace_steps(self) -> list[Step]:
         """Return the steps of the question's namespace. Others' health checks do not count."""
@@ -57,7 +57,7 @@ class Flux:
     def steps(self, release: Release) -> list[Step]:
         """Return why a release is not ready and up to date. The list is empty if it is."""
         if not self._is_checking(release):
-            return list(self.blockage(release))
+            return list(self.blocked_steps(release))
         waiting = member_steps(self._cluster, release, releases.health_checks(release))
         if not release.condition("Ready").is_false:
             if waiting:
@@ -72,7 +72,7 @@ class Flux:
 
     def _is_checking(self, release: Release) -> bool:
         """Return True if a release lacks only the success of its health checks."""
-        return not self.blockage(release) and not self._releases.is_current(release)
+        return not self.blocked_steps(release) and not self._releases.is_current(release)
 
     def deep_steps(self, release: Release) -> list[Step]:
         """Return what is wrong with a release, or with the objects that it has applied.

@@ -14,7 +14,7 @@ from . import status
 from .members import member_steps
 
 
-def blockage(cluster: Cluster, release: Release) -> list[Step]:
+def blocked_steps(cluster: Cluster, release: Release) -> list[Step]:
     """Return why a release is blocked. The list is empty if it is not."""
     if not release.is_suspended:
         step = _source_step(cluster, release)

@@ -17,7 +17,7 @@ from . import argo_cd, operators
 from .products import cautious_advice, to_producer, with_advice
 
 
-class Supply:
+class ProducerExplainer:
     """Explains the producers that are known in one round of the search."""
 
     def __init__(self, cluster: Cluster) -> None:
@@ -65,13 +65,13 @@ class Supply:
                 Subject(gitops_object),
                 waits=False,
             )
-            for gitops_object in filter(self._blockage, gitops_objects)
+            for gitops_object in filter(self._blocked_steps, gitops_objects)
         ]
 
-    def _blockage(self, gitops_object: GitOpsObject) -> list[Step]:
+    def _blocked_steps(self, gitops_object: GitOpsObject) -> list[Step]:
         if isinstance(gitops_object, Application):
-            return argo_cd.blockage(self._cluster, gitops_object)
-        return self.flux.blockage(gitops_object)
+            return argo_cd.blocked_steps(self._cluster, gitops_object)
+        return self.flux.blocked_steps(gitops_object)
 
     def redirected(self, step: Step) -> list[Step]:
         """Return the step, or better ones if it ends at an object that a controller should make."""
