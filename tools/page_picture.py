@@ -16,6 +16,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.engine.state import State
 from service_precheck.monitor.calls import Totals
+from service_precheck.monitor.failure_rules import FailureSummary
 from service_precheck.monitor.health import (
     CallCounts,
     Change,
@@ -27,7 +28,6 @@ from service_precheck.monitor.health import (
     Timeline,
 )
 from service_precheck.monitor.status_page import STYLE, render
-from service_precheck.monitor.trouble import Trouble
 
 PICTURE = Path(__file__).resolve().parent.parent / "docs/pictures/monitor.svg"
 # Some fonts need less space than this.
@@ -102,7 +102,7 @@ def outage() -> Health:
         timeline(payments, 0.08, 0.35),
         *(timeline(other, 0.003) for other in others),
     )
-    requests = Requests(total=50, failed=31, trouble=Trouble("", 0))
+    requests = Requests(total=50, failed=31, failure_summary=FailureSummary("", 0))
     dependencies = (database, payments, *others)
     return Health(dependencies, was_ready=True, timelines=timelines, requests=requests)
 

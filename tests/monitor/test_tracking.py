@@ -292,7 +292,7 @@ def test_listeners(enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
     """One listener hangs, and one fails. The third gets all events in order."""
     errors: list[object] = []
     monkeypatch.setattr(sys, "excepthook", lambda kind, *_: errors.append(kind))
-    monkeypatch.setattr("service_precheck.monitor.trouble.RECOVERY_SECONDS", 0)
+    monkeypatch.setattr("service_precheck.monitor.failure_rules.RECOVERY_SECONDS", 0)
     target = f"{TARGET}#description=Stores orders, carts#runbook=https://wiki/a?page=1%23db"
     health = enter(closing(Monitor(target)))
     events: list[Event] = []

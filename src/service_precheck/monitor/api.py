@@ -168,7 +168,7 @@ class Monitor:
         if name not in recorders:
             _require_name(name, self._tracked_names())
             limits = self._settings.limits_of(name)
-            recorders.setdefault(name, Recorder(name, limits, self._requests.pulse))
+            recorders.setdefault(name, Recorder(name, limits, self._requests.watchdog))
         return recorders[name]
 
     def request_recorder(self) -> RequestRecorder:

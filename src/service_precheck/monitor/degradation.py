@@ -19,8 +19,8 @@ from dataclasses import dataclass, replace
 from service_precheck.core.causes import Cause
 
 from .calls import Call, CallLimits, Tally, failures
+from .failure_rules import summarize_failures
 from .health import CallCounts, Condition, Dependency, Evidence
-from .trouble import find_trouble
 
 # Calls trigger at most one probe in this time.
 TRIGGER_PAUSE_SECONDS = 1.0
@@ -74,7 +74,10 @@ def weighed(
         # These calls may have just returned.
         tally = replace(tally, hanging=())
     calls = tally.window(rules.limits, now)
-    evidence = replace(evidence, trouble=find_trouble(evidence.trouble, tally, rules.limits, now))
+    evidence = replace(
+        evidence,
+        failure_summary=summarize_failures(evidence.failure_summary, tally, rules.limits, now),
+    )
     disputed = _disputed_since(evidence, probed, calls, tally, rules, now)
     if disputed is not None and probed == before.probed:
         disputed = evidence.disputed_since or disputed
@@ -112,7 +115,7 @@ def _disputed_since(
     now: float,
 ) -> float | None:
     """Return None if the calls agree with the probes, or else the time from which probes count."""
-    if probed == Condition.UP and evidence.trouble:
+    if probed == Condition.UP and evidence.failure_summary:
         first_failure = min((call.ended for call in failures(calls)), default=0.0)
         return max(first_failure, now - TRIGGER_PAUSE_SECONDS)
     if probed == Condition.DOWN and rules.is_shared:
@@ -126,11 +129,11 @@ def _degradation(before: Dependency, evidence: Evidence, rules: Rules, now: floa
     """Return why a dependency is degraded, or "" if it is not."""
     if evidence.probed == Condition.UP and before.write_problem:
         return before.write_problem
-    trouble = evidence.trouble.text if evidence.trouble else ""
+    failure_summary = evidence.failure_summary.text if evidence.failure_summary else ""
     was_degraded = before.condition == Condition.DEGRADED
-    if evidence.probed == Condition.DOUBTFUL and was_degraded and trouble:
+    if evidence.probed == Condition.DOUBTFUL and was_degraded and failure_summary:
         # More bad news must not make the condition look better.
-        return f"{trouble}, and the last probe failed"
+        return f"{failure_summary}, and the last probe failed"
     if evidence.disputed_since is None:
         return ""
     is_confirmed = evidence.probe_began >= evidence.disputed_since
@@ -141,14 +144,14 @@ def _degradation(before: Dependency, evidence: Evidence, rules: Rules, now: floa
             is_confirmed = is_confirmed and has_lasted
         if before.condition == Condition.DOWN and not is_confirmed:
             return ""
-        if trouble:
-            return f"{trouble}, and the probes fail"
+        if failure_summary:
+            return f"{failure_summary}, and the probes fail"
         if rules.connects and before.cause in REFUSALS:
             return "open connections work, but new ones are refused"
         return "calls still succeed, but the probes fail"
     if is_confirmed:
         proof = "a new connection works" if rules.connects else "the probes succeed"
-        return f"{trouble}, but {proof}"
+        return f"{failure_summary}, but {proof}"
     if was_degraded or now >= evidence.disputed_since + CONFIRMATION_SECONDS:
-        return f"{trouble}, and no probe has finished since"
+        return f"{failure_summary}, and no probe has finished since"
     return ""

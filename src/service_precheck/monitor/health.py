@@ -16,7 +16,7 @@ from service_precheck.core.verdict import NO_ANSWER
 from service_precheck.engine.state import State
 
 from .calls import NO_CALLS, Totals
-from .trouble import Trouble
+from .failure_rules import FailureSummary
 
 
 class Condition(StrEnum):
@@ -125,13 +125,13 @@ class Requests:
     failed: int = 0
     stalled: int = 0
     totals: Totals = NO_CALLS
-    trouble: Trouble | None = None
+    failure_summary: FailureSummary | None = None
     outage_ended: float = 0.0
 
     @property
     def are_failing(self) -> bool:
         """True from when many requests fail or stall, until they have recovered."""
-        return self.trouble is not None
+        return self.failure_summary is not None
 
 
 @dataclass(frozen=True)
@@ -141,7 +141,7 @@ class Evidence:
     probed: the condition according to the probes alone.
     probe_began: when the last finished probe began.
     outage_ended: when a probe last succeeded after the dependency was down.
-    trouble: describes the failed calls, from when many fail until they have recovered.
+    failure_summary: describes the failed calls, from when many fail until they have recovered.
     disputed_since: while the calls contradict the probes, only later probes confirm this.
     """
 
@@ -149,7 +149,7 @@ class Evidence:
     probe_began: float = 0.0
     probes_failing_since: float | None = None
     outage_ended: float = 0.0
-    trouble: Trouble | None = None
+    failure_summary: FailureSummary | None = None
     disputed_since: float | None = None
 
 

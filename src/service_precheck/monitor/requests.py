@@ -15,10 +15,10 @@ from typing import Any
 from service_precheck.system import clock
 
 from .calls import REQUESTS, CallLimits, Result, Tally, failures
+from .failure_rules import summarize_failures
 from .health import Requests
-from .pulse import Pulse
+from .loop_watchdog import LoopWatchdog
 from .tracking import OK, OpenCalls, Recorder
-from .trouble import find_trouble
 
 # This key in a WSGI environment or an ASGI scope shows that an outer middleware counts the request.
 COUNTED = "service_precheck.counted"
@@ -49,13 +49,13 @@ class RequestRecorder(Recorder):
     """The requests and tasks of this process. It records no path and no error."""
 
     def __init__(self, limits: CallLimits) -> None:
-        super().__init__(REQUESTS, limits, Pulse())
+        super().__init__(REQUESTS, limits, LoopWatchdog())
         self._has_one_thread = False
 
     def reset(self) -> None:
         """Forget the requests and the loop of an earlier start, or of the parent process."""
         super().reset()
-        self.pulse.watch(None)
+        self.watchdog.watch(None)
 
     def accepts(self, environ: Mapping[str, Any]) -> bool:
         """Return True if a WSGI request should count. Note whether it occupies the process."""
@@ -110,15 +110,15 @@ class RequestRecorder(Recorder):
 
     def tally(self) -> Tally | None:
         """Return the requests so far, or None if none has ended or stalled."""
-        self.pulse.send()
+        self.watchdog.send()
         tally = super().tally()
         if tally is None or not tally.hanging:
             return tally
-        is_blocked = self._has_one_thread or self.pulse.blocked_since() is not None
+        is_blocked = self._has_one_thread or self.watchdog.blocked_since() is not None
         return replace(tally, is_blocked=is_blocked)
 
     def _open_calls(self) -> OpenCalls:
-        requests, blocked_since = self._open.copy(), self.pulse.blocked_since()
+        requests, blocked_since = self._open.copy(), self.watchdog.blocked_since()
         if requests or blocked_since is None:
             return requests
         # No request can reach us. Count one for those that wait.
@@ -187,5 +187,5 @@ def weigh_requests(before: Requests, tally: Tally, limits: CallLimits, now: floa
         failed=len(failures(ended)),
         stalled=len(stalled),
         totals=tally.totals,
-        trouble=find_trouble(before.trouble, tally, limits, now),
+        failure_summary=summarize_failures(before.failure_summary, tally, limits, now),
     )

@@ -35,7 +35,7 @@ from .calls import (
 )
 from .checks import is_async
 from .faults import is_rejected_write
-from .pulse import BLOCKED_SECONDS, Pulse
+from .loop_watchdog import BLOCKED_SECONDS, LoopWatchdog
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 # The exceptions that are not the dependency's fault: their classes, or a test for them.
@@ -60,10 +60,10 @@ class Recorder:
         seen. The monitor calls them four times a second. They must not block or raise.
     """
 
-    def __init__(self, name: str, limits: CallLimits, pulse: Pulse | None = None) -> None:
+    def __init__(self, name: str, limits: CallLimits, watchdog: LoopWatchdog | None = None) -> None:
         self.name = name
         self.limits = limits
-        self.pulse = pulse or Pulse()
+        self.watchdog = watchdog or LoopWatchdog()
         self.sources: list[Callable[[], Iterable[tuple[int, float]]]] = []
         self.reset()
 
@@ -132,13 +132,13 @@ class Recorder:
         )
 
     def _open_calls(self) -> OpenCalls:
-        if self.pulse.blocked_since() is not None:
+        if self.watchdog.blocked_since() is not None:
             # The replies may have arrived long ago.
             return {}
         calls = self._open.copy()
         for source in self.sources:
             calls |= {key: (began, self.limits.slow_seconds) for key, began in source()}
-        resumed = self.pulse.resumed
+        resumed = self.watchdog.resumed
         return {key: (max(began, resumed), slow) for key, (began, slow) in calls.items()}
 
     def _counts_as_failure(self, result: Result, began: float, ended: float, slow: float) -> bool:
@@ -153,7 +153,7 @@ class Recorder:
 
     def _is_ignored(self, began: float, ended: float) -> bool:
         """Return True if a blocked loop may have used up the time of a failed call."""
-        return began < self.pulse.resumed and ended < self.pulse.resumed + BLOCKED_SECONDS
+        return began < self.watchdog.resumed and ended < self.watchdog.resumed + BLOCKED_SECONDS
 
 
 class Tracker:

@@ -311,7 +311,9 @@ class Watcher:
         has_recovered = after.is_up and last in (Condition.DOWN, Condition.DEGRADED)
         if has_recovered and self._requests.are_failing and self.health().is_up:
             # Otherwise, the failures that remain in the window would seem to have no explanation.
-            self._requests = replace(self._requests, trouble=None, outage_ended=clock.monotonic())
+            self._requests = replace(
+                self._requests, failure_summary=None, outage_ended=clock.monotonic()
+            )
             self._weigh_requests(clock.monotonic())
         is_news = condition != before.condition or after.state.cause != before.state.cause
         self._next_post = min(

@@ -20,10 +20,10 @@ from service_precheck.system import clock, threads
 from service_precheck.targets.groups import Group
 
 from . import folder, headline, timeline
+from .aggregator import CallAggregator
 from .calls import REQUESTS
 from .changes import Listener, warn
 from .health import Dependency, Health, Timeline
-from .ledger import Ledger
 from .roles import Election, Role
 from .server import PageServer
 from .settings import Settings, Site
@@ -66,7 +66,7 @@ class Worker:
         self._listeners = listeners
         self._recorders = recorders
         self._store = Store(settings)
-        self._ledger = Ledger(settings, self._store, recorders)
+        self._aggregator = CallAggregator(settings, self._store, recorders)
         self._election = Election(self._store)
         self._role = Role.FOLLOWER
         self._log = Listener(warn, urgent=True)
@@ -149,7 +149,7 @@ class Worker:
             watcher.close()
         if self._server is not None:
             self._server.close()
-        self._ledger.share()
+        self._aggregator.share()
         self._store.close()
 
     def abandon(self) -> None:
@@ -166,7 +166,7 @@ class Worker:
             self._store.join()
         except OSError as error:
             warn(f"the monitor cannot share its results, so each process probes: {error}")
-        self._ledger = Ledger(self._settings, self._store, self._recorders)
+        self._aggregator = CallAggregator(self._settings, self._store, self._recorders)
         self._store.write_report(self._report)
 
     def _stand_by(self) -> None:
@@ -186,11 +186,11 @@ class Worker:
                 self.take_free_roles()
 
     def _exchange_calls(self) -> None:
-        self._ledger.share()
+        self._aggregator.share()
         if self._role is Role.LEADER:
-            tallies = self._ledger.add_up()
+            tallies = self._aggregator.add_up()
         elif self._role is Role.STANDALONE:
-            tallies = self._ledger.add_own()
+            tallies = self._aggregator.add_own()
         elif any(name in self._recorders for name in self._settings.check_names()):
             tallies = self._store.read_calls()
         else:
@@ -235,7 +235,7 @@ class Worker:
             self._log.notify(LEADER_BACK.format(pid=self.pid))
         self._role = role
         # Continue the shared sums of calls, not those from an earlier role.
-        self._ledger = Ledger(self._settings, self._store, self._recorders)
+        self._aggregator = CallAggregator(self._settings, self._store, self._recorders)
         if self._probes is not None:
             self._post_probes(self._probes.health())
 

@@ -10,8 +10,8 @@ from typing import Any, Protocol, runtime_checkable
 from .calls import Result
 from .checks import is_async
 from .health import Health
+from .loop_watchdog import running_loop
 from .pages import PROBE_PATHS, Reply, page
-from .pulse import running_loop
 from .requests import COUNTED, OpenRequest, RequestRecorder, Upload, is_probe
 
 App = Callable[..., Any]
@@ -88,7 +88,7 @@ class AsgiMiddleware:
         elif COUNTED in scope or is_probe(path, _user_agent(scope)):
             await self.app(scope, receive, send)
         else:
-            self.recorder.pulse.watch(loop)
+            self.recorder.watchdog.watch(loop)
             await self._count(scope, receive, send)
 
     async def _count(self, scope: Scope, receive: Receive, send: Send) -> None:

@@ -9,7 +9,7 @@ from asgiref.sync import iscoroutinefunction, markcoroutinefunction
 from django.core.signals import request_started
 from django.http import HttpRequest
 
-from service_precheck.monitor.pulse import running_loop
+from service_precheck.monitor.loop_watchdog import running_loop
 from service_precheck.monitor.requests import COUNTED, RequestRecorder, Upload
 
 
@@ -46,7 +46,7 @@ class RequestMiddleware:
         return response
 
     async def _count_async(self, request: HttpRequest, recorder: RequestRecorder) -> object:
-        recorder.pulse.watch(running_loop())
+        recorder.watchdog.watch(running_loop())
         opened = recorder.open()
         try:
             response = await self._get_response(request)

@@ -13,7 +13,7 @@ from .store import Store
 from .tracking import Recorder
 
 
-class Ledger:
+class CallAggregator:
     """One worker's part in this exchange. Only one thread may use it at a time."""
 
     def __init__(self, settings: Settings, store: Store, recorders: Mapping[str, Recorder]) -> None:

@@ -18,17 +18,17 @@ RECOVERY_SECONDS = 5.0
 REJECTION_SECONDS = 20.0
 
 
-class Trouble(NamedTuple):
+class FailureSummary(NamedTuple):
     """A description of the failed calls, which is valid at least until a `monotonic()` time."""
 
     text: str
     until: float
 
 
-def find_trouble(
-    before: Trouble | None, tally: Tally, limits: CallLimits, now: float
-) -> Trouble | None:
-    """Return the trouble from when many calls fail or hang, until they have recovered."""
+def summarize_failures(
+    before: FailureSummary | None, tally: Tally, limits: CallLimits, now: float
+) -> FailureSummary | None:
+    """Return a summary from when many calls fail or hang, until they have recovered."""
     calls = tally.window(limits, now)
     latest = [call for call in calls if call.ended > now - LATEST_SECONDS]
     if _is_stalled(tally, limits):
@@ -44,9 +44,9 @@ def find_trouble(
     else:
         return before if now < before.until else None
     if failures(tally.recent):
-        return Trouble(text, now + RECOVERY_SECONDS)
+        return FailureSummary(text, now + RECOVERY_SECONDS)
     # Calls that were only slow need no time to recover.
-    return Trouble(text, now)
+    return FailureSummary(text, now)
 
 
 def _allowance(calls: Sequence[Call], limits: CallLimits) -> float:

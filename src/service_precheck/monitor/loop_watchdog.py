@@ -11,7 +11,7 @@ from service_precheck.system import clock
 BLOCKED_SECONDS = 1.0
 
 
-class Pulse:
+class LoopWatchdog:
     """Watches the loop that handles the requests of this process.
 
     resumed: the `monotonic()` time at which the last block ended.
