@@ -63,4 +63,4 @@ elif WATCHED_BY == "service-precheck":
     from service_precheck import Monitor
 
     health = Monitor(f"postgresql://{USER}:{PASSWORD}@{HOST}:{PORT}/{DATABASE}", CACHE)
-    health.serve(int(os.environ["PAGES"]))
+    health.serve(int(os.environ["MONITOR_PORT"]))

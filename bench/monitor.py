@@ -3,7 +3,7 @@ loss.
 
 `precheck monitor` and blackbox_exporter watch ports. A Django application watches its own
 PostgreSQL and Redis with our monitor, with django-health-check, or not at all. All programs run at
-the same time, in one network. Every 10 s, a client requests their pages, like Prometheus or the
+the same time, in one network. Every 10 s, a client requests their endpoints, like Prometheus or the
 kubelet.
 """
 
@@ -31,11 +31,11 @@ from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
 
 ROOT = Path(__file__).resolve().parents[1]
-# The time between two requests for a page, and between two probes of our monitor.
+# The time between two requests for an endpoint, and between two probes of our monitor.
 INTERVAL_SECONDS = 10.0
 # Measure the CPU time and the load on PostgreSQL for this many intervals, which is a minute.
 TURNS = 6
-# The time limit of each request, which Prometheus also tells blackbox_exporter. This is
+# The timeout of each request, which Prometheus also tells blackbox_exporter. This is
 # Prometheus's default.
 TIMEOUT_SECONDS = 10.0
 NOBODY = "no checks"
@@ -50,29 +50,29 @@ def cpu_of(pids: list[int]) -> float:
 
 
 class Program:
-    """A running program, and the pages that a client requests from it every 10 s."""
+    """A running program, and the paths that a client requests from it every 10 s."""
 
-    def __init__(self, run: Run, port: int, *pages: str) -> None:
+    def __init__(self, run: Run, port: int, *paths: str) -> None:
         self.port = port
-        self.pages = pages
+        self.paths = paths
         self.run = run
 
-    def get(self, page: str) -> bytes:
-        """Return the content of a page. Raises OSError or HTTPException."""
+    def get(self, path: str) -> bytes:
+        """Return the body of a response. Raises OSError or HTTPException."""
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT_SECONDS)
         with contextlib.closing(connection):
             limit = {"X-Prometheus-Scrape-Timeout-Seconds": str(TIMEOUT_SECONDS)}
-            connection.request("GET", page, headers=limit)
+            connection.request("GET", path, headers=limit)
             return connection.getresponse().read()
 
-    def took(self, page: str) -> float:
+    def took(self, path: str) -> float:
         """Return how long the reply to a request takes, in milliseconds.
 
         The client gives up after TIMEOUT_SECONDS.
         """
         began = time.monotonic()
         with contextlib.suppress(OSError, http.client.HTTPException):
-            self.get(page)
+            self.get(path)
         return (time.monotonic() - began) * MILLI
 
     def _processes(self) -> list[int]:
@@ -140,7 +140,7 @@ class Scene:
 
     def _application(self, name: str, *packages: object) -> Program:
         """Start the application with four workers."""
-        port, pages, database = free_port(), free_port(), name.replace(" ", "-")
+        port, monitor_port, database = free_port(), free_port(), name.replace(" ", "-")
         self.postgres.sql(f'CREATE DATABASE "{database}"')
         env = {
             "PYTHONPATH": ":".join(map(str, (ROOT, *packages))),
@@ -149,14 +149,14 @@ class Scene:
             "DATABASE": database,
             "PASSWORD": PASSWORD,
             "CACHE": f"redis://{self.redis.place}",
-            "PAGES": str(pages),
+            "MONITOR_PORT": str(monitor_port),
         }
         words = [sys.executable, "-m", "gunicorn", "bench.application", "--workers=4"]
         words.append("--no-control-socket")
         words.append(f"--bind=127.0.0.1:{port}")
         run = self._launcher.started(self._launcher.start(words, env=env))
         if name == GATE:
-            return Program(run, pages, "/readyz")
+            return Program(run, monitor_port, "/readyz")
         return Program(run, port, *(["/health/?format=json"] if name == HEALTH_CHECK else []))
 
     def programs(self) -> list[Program]:
@@ -164,7 +164,7 @@ class Scene:
         return [*self.few.values(), *self.many.values(), *self.apps.values()]
 
     def wait(self) -> None:
-        """Wait until all programs serve pages."""
+        """Wait until all programs answer requests."""
         end = time.monotonic() + 120
         for program in self.programs():
             while True:
@@ -174,7 +174,7 @@ class Scene:
                 except OSError as error:
                     if time.monotonic() > end or program.run.status is not None:
                         words = " ".join(program.run.argv)[:200]
-                        raise Failed(f"{words} serves no pages: {error}") from error
+                        raise Failed(f"{words} does not answer: {error}") from error
                     time.sleep(0.1)
 
     def logged(self) -> dict[str, tuple[int, int]]:
@@ -259,8 +259,8 @@ def spent(programs: list[Program]) -> dict[Program, list[float]]:
         end = time.monotonic() + INTERVAL_SECONDS
         before = {program: program.cpu() for program in programs}
         for program in programs:
-            for page in program.pages:
-                program.get(page)
+            for path in program.paths:
+                program.get(path)
         time.sleep(max(0.0, end - time.monotonic()))
         for program in programs:
             found[program].append((program.cpu() - before[program]) / INTERVAL_SECONDS)
@@ -270,7 +270,7 @@ def spent(programs: list[Program]) -> dict[Program, list[float]]:
 def notice(scene: Scene) -> dict[str, list[float]]:
     """Close ports at random moments. Return the seconds until each program reports them.
 
-    Our monitor probes on its own. blackbox_exporter probes a port when Prometheus requests the page
+    Our monitor probes on its own. blackbox_exporter probes a port when Prometheus requests its path
     for it, which happens every 10 s, at a different moment for each port.
     """
     began = time.monotonic()
@@ -293,10 +293,10 @@ def notice(scene: Scene) -> dict[str, list[float]]:
                     found[GATE].setdefault(name, time.monotonic() - at)
         if BLACKBOX in found:
             program = scene.few[BLACKBOX]
-            for page, name in zip(program.pages, names, strict=False):
+            for path, name in zip(program.paths, names, strict=False):
                 if requests[name] < now:
                     requests[name] += INTERVAL_SECONDS
-                    if b"probe_success 0" in program.get(page) and name in closed:
+                    if b"probe_success 0" in program.get(path) and name in closed:
                         found[BLACKBOX].setdefault(name, time.monotonic() - closed[name])
         time.sleep(0.05)
     return {program: list(times.values()) for program, times in found.items()}
@@ -305,21 +305,21 @@ def notice(scene: Scene) -> dict[str, list[float]]:
 def in_silence(scene: Scene) -> dict[str, list[float]]:
     """Let one port and PostgreSQL become silent.
 
-    Return how long each program needs for its pages, in milliseconds.
+    Return how long each program needs for its endpoints, in milliseconds.
     """
 
     def ask(program: Program) -> list[float]:
         end = time.monotonic() + 15
         times = []
         while time.monotonic() < end:
-            # The last page of blackbox_exporter is about the silent port.
-            times.append(program.took(program.pages[-1]))
+            # The last path of blackbox_exporter is about the silent port.
+            times.append(program.took(program.paths[-1]))
             time.sleep(0.2)
         return times
 
     scene.netns.drop(SILENT)
     scene.postgres.pause()
-    watching = [*scene.few.items(), *((name, app) for name, app in scene.apps.items() if app.pages)]
+    watching = [*scene.few.items(), *((name, app) for name, app in scene.apps.items() if app.paths)]
     found: dict[str, list[float]] = {}
     with ThreadPoolExecutor(len(watching)) as pool:
         asked = [(name, pool.submit(ask, program)) for name, program in watching]

@@ -103,7 +103,7 @@ def limit_broker(deployment: Deployment) -> Iterator[None]:
 
 @contextmanager
 def answer_with(answer: Answer, deployment: Deployment) -> Iterator[None]:
-    """Change the API's answer to calls. Its page for probes still works."""
+    """Change the API's answer to calls. Its health endpoint still works."""
     deployment.api.on("/pay", answer)
     yield
 

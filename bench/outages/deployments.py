@@ -71,7 +71,7 @@ class Reply:
 
 
 def get(port: int, path: str, timeout: float, headers: Mapping[str, str] | None = None) -> Reply:
-    """Request a page on a new connection."""
+    """Request a path on a new connection."""
     sent = time.monotonic()
     with closing(HTTPConnection("127.0.0.1", port, timeout=timeout)) as connection:
         try:
@@ -157,7 +157,7 @@ class Website:
             raise Failed(f"{application.name} does not work: {self.pod.log[-4000:]}")
 
     def get(self, path: str) -> Reply:
-        """Request a page. Give up after a minute, as many proxies do."""
+        """Request a path. Give up after a minute, as many proxies do."""
         return get(self.port, path, 60, self._headers)
 
 

@@ -31,13 +31,13 @@ class Report:
         """Parse a reply."""
         if reply.status != 200:
             return cls(reply.ended, None, headline="no answer")
-        page = json.loads(reply.body)
+        document = json.loads(reply.body)
         blamed = (
             name
-            for name, (check,) in page["checks"].items()
+            for name, (check,) in document["checks"].items()
             if check["condition"] in ("degraded", "down")
         )
-        return cls(reply.ended, page["severity"], tuple(blamed), page.get("output", ""))
+        return cls(reply.ended, document["severity"], tuple(blamed), document.get("output", ""))
 
     @property
     def is_alarm(self) -> bool:

@@ -56,7 +56,7 @@ class Trial:
                 get, self._site.port, "/health/?format=json", 10, {"User-Agent": "kube-probe/1.33"}
             )
             self._competitor = Series(stack, ask, INTERVAL_SECONDS, THREADS)
-        self._pages = {
+        self._pollers = {
             name: Series(stack, partial(get, port, "/healthz", 10), POLL_SECONDS, THREADS)
             for name, port in ports.items()
         }
@@ -85,8 +85,8 @@ class Trial:
         """Wait for the requests of this period, and return all that happened in it."""
         requests = [reply for reply in self._requests.between(began, ended) if reply]
         record = Record(self._case, began, ended, requests)
-        for pod, pages in self._pages.items():
-            replies = pages.between(began, ended)
+        for pod, poller in self._pollers.items():
+            replies = poller.between(began, ended)
             record.reports[pod] = [Report.of(reply) for reply in replies if reply.ended < ended]
         if self._competitor:
             record.competitor = [

@@ -31,8 +31,8 @@ HOSTS = f"""127.0.0.1 localhost
 {DATABASE} db.shop.svc
 {QUEUE} queue.shop.svc
 """
-# The port of the pages, and that of the application.
-PAGES, APP = 8081, 8000
+# The port of the monitor, and that of the application.
+MONITOR, APP = 8081, 8000
 
 
 class Shop:
@@ -87,8 +87,8 @@ class Shop:
             connection.sendall(f"RPUSH {name} '{item}'\r\n".encode())
             assert connection.recv(100).startswith(b":")
 
-    def get(self, path: str, port: int = PAGES, host: str = "10.0.0.7") -> tuple[int, str]:
-        """Return the status and the text of a page. `host` is the value of the header `Host`."""
+    def get(self, path: str, port: int = MONITOR, host: str = "10.0.0.7") -> tuple[int, str]:
+        """Return the status and the body of a response. `host` is for the header `Host`."""
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port)) as connection:
             connection.sock = self.netns.connect("127.0.0.1", port, 10)
             connection.request("GET", path, headers={"Host": host})

@@ -92,7 +92,7 @@ class Replica(Daemon):
         self.pod.__exit__(kind, error, traceback)
 
     def ask(self, path: str, port: int | None = None) -> tuple[int, str]:
-        """Return the status and the content of a page.
+        """Return the status and the body of a response.
 
         Raises OSError if nothing listens on the port.
         """
@@ -107,7 +107,7 @@ class Replica(Daemon):
     def wait_for(
         self, path: str, text: str, timeout: float = 30.0, port: int | None = None
     ) -> None:
-        """Wait until a page contains this text. Fail after `timeout` seconds."""
+        """Wait until a response contains this text. Fail after `timeout` seconds."""
 
         def found() -> bool:
             try:

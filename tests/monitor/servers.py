@@ -54,7 +54,7 @@ def app(environ, start_response):
     start_response("200 OK", [])
     return [b"ok"]
 
-app = health.wrap(app, pages=False)
+app = health.wrap(app, endpoints=False)
 """
 ASGI = """
 async def app(scope, receive, send):
@@ -63,7 +63,7 @@ async def app(scope, receive, send):
         await send({"type": "http.response.start", "status": 200, "headers": []})
         await send({"type": "http.response.body", "body": b"ok"})
 
-app = health.wrap(app, pages=False)
+app = health.wrap(app, endpoints=False)
 """
 # Only the worker's own process can reach this broker, so the worker sends its tasks itself.
 TASKS = """
@@ -139,7 +139,7 @@ class Server(Replica):
         return self.noted("answer").difference(old)
 
     def wait_for_monitor(self, workers: set[int], timeout: float = START_SECONDS) -> None:
-        """Wait until all workers run the check, and the pages show a result and the requests."""
+        """Wait until all workers run the check, and the monitor shows a result and the requests."""
         self.wait_until(lambda: workers <= self.noted("check"), timeout)
         self.wait_for("/readyz", "warn", timeout)
         self.wait_for("/healthz", '"requests"', timeout)

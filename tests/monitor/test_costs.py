@@ -26,8 +26,8 @@ def test_a_hundred_dependencies() -> None:
     port = free_port()
 
     def probes() -> int:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as page:
-            text = page.read().decode()
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as response:
+            text = response.read().decode()
         return sum(map(int, re.findall(r"probe_seconds_count\S* (\d+)", text)))
 
     with ExitStack() as stack:
@@ -45,7 +45,7 @@ def test_a_hundred_dependencies() -> None:
         time.sleep(2.0)
         wakes = sum(sleeps(monitor).values()) - wakes
         made = probes() - made
-        # Some threads serve pages, decide, and wait for signals.
+        # Some threads serve endpoints, decide, and wait for signals.
         assert len(monitor.threads()) <= 16 + 5
         assert int(monitor.status_line("VmHWM").split()[0]) <= 48 * KIB_PER_MIB
     assert wakes < 10 * made

@@ -39,7 +39,7 @@ until(lambda: health["db"] and health.status() == "pass")
 
 
 def run_in_child(code: str, *, every: float) -> None:
-    """Fail unless the code runs to its end in the child of a process that serves the pages."""
+    """Fail unless the code runs to its end in the child of a process that serves the endpoints."""
     program = f"{PARENT.format(every=every)}{code}\nprint('ok', flush=True); os._exit(0)"
     command = [sys.executable, "-c", program, str(free_port())]
     done = run(command=command, env={"PYTHONPATH": str(SOURCE)})

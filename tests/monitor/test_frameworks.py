@@ -34,7 +34,7 @@ def health() -> Iterator[Monitor]:
 
 
 def test_fastapi(health: Monitor) -> None:
-    """You can add routes after `wrap`. Earlier middleware does not see the two pages."""
+    """You can add routes after `wrap`. Earlier middleware does not see the two endpoints."""
     app = FastAPI()
     app.add_middleware(TrustedHostMiddleware, allowed_hosts=["shop.example"])
     assert assert_type(health.wrap(app), FastAPI) is app
@@ -82,7 +82,7 @@ def test_flask(health: Monitor) -> None:
 
 @pytest.mark.parametrize("kind", ["wsgi", "asgi"])
 def test_django(kind: str) -> None:
-    """The pages need no entry in ALLOWED_HOSTS, and Django's own pages still do."""
+    """The endpoints need no entry in ALLOWED_HOSTS, and Django's own endpoints still do."""
     script = f"""
 import os
 os.environ["DJANGO_SETTINGS_MODULE"] = "shop.settings"

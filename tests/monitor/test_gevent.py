@@ -50,7 +50,7 @@ gevent.sleep(60)
 
 
 def test_greenlets() -> None:
-    """Probes, checks and pages work while a dependency is silent. A forked child stops them."""
+    """Probes, checks and endpoints work while a dependency is silent. A forked child stops them."""
     port, command = free_port(), [sys.executable, "-c", PROGRAM]
     with Server() as server:
         targets = (

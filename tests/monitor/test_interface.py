@@ -111,13 +111,13 @@ def test_log(caplog: pytest.LogCaptureFixture, tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_missing_secret(caplog: pytest.LogCaptureFixture, tmp_path: Path, enter: Enter) -> None:
-    """If the monitor cannot probe, the log and the pages show why. The replica stays in service."""
+    """If the monitor cannot probe, the log and the endpoints show why. The replica stays ready."""
     server = enter(Occupant(answer(b"\r\n\r\n", b"HTTP/1.1 204 No Content\r\n\r\n")))
     token, port = tmp_path / "token", free_port()
     token.write_text("a-secret")
     target = f"http://127.0.0.1:{server.port}/#token-file={token}#name=db#on-lost=leave"
 
-    def page(path: str) -> str:
+    def fetch(path: str) -> str:
         with urlopen(f"http://127.0.0.1:{port}{path}") as reply:
             return str(reply.read().decode())
 
@@ -125,10 +125,10 @@ def test_missing_secret(caplog: pytest.LogCaptureFixture, tmp_path: Path, enter:
         health.serve(port, host="127.0.0.1")
         until(lambda: health.status() == "pass")
         token.rename(tmp_path / "away")
-        until(lambda: "because the monitor cannot probe it" in page("/"))
-        assert (health["db"], page("/readyz")) == (None, "warn\n")
-        assert '"cause":"local","condition":"unknown"' in page("/healthz")
-        assert 'precheck_dependency_up{dependency="db"} 0' in page("/metrics")
+        until(lambda: "because the monitor cannot probe it" in fetch("/"))
+        assert (health["db"], fetch("/readyz")) == (None, "warn\n")
+        assert '"cause":"local","condition":"unknown"' in fetch("/healthz")
+        assert 'precheck_dependency_up{dependency="db"} 0' in fetch("/metrics")
         (tmp_path / "away").rename(token)
         wait_for_text(caplog, "up: db: ")
     assert [line.partition(":")[0] for line in caplog.messages] == ["unknown", "up"]
@@ -174,7 +174,7 @@ def test_two_dependencies_with_one_name() -> None:
         assert health["db"] is False
 
 
-def page(port: int) -> bytes:
+def fetch(port: int) -> bytes:
     try:
         with urlopen(f"http://127.0.0.1:{port}/healthz", timeout=10) as reply:
             found: bytes = reply.read()
@@ -280,8 +280,10 @@ def test_addresses_of_the_application(
     port = free_port()
 
     def checks() -> dict[str, str]:
-        with urlopen(f"http://127.0.0.1:{port}/healthz", timeout=10) as page:
-            return {name: check["status"] for name, (check,) in json.load(page)["checks"].items()}
+        with urlopen(f"http://127.0.0.1:{port}/healthz", timeout=10) as response:
+            return {
+                name: check["status"] for name, (check,) in json.load(response)["checks"].items()
+            }
 
     with (
         socket.create_server(("127.0.0.1", 0)) as tcp,
@@ -344,7 +346,7 @@ def test_new_worker_before_the_leader_posts(
 
 @pytest.mark.slow
 def test_every_worker_knows_the_port_of_the_application(caplog: pytest.LogCaptureFixture) -> None:
-    """Reads and metrics agree with the pages.
+    """Reads and metrics agree with the endpoints.
 
     The log reports a loss once, and is silent about the start.
     """
@@ -370,7 +372,7 @@ def test_every_worker_knows_the_port_of_the_application(caplog: pytest.LogCaptur
         app.shut()
         until(lambda: all_see("fail", up=False) and "down: app: " in caplog.text)
         workers.pop(0).close()
-        until(lambda: b'"refused"' in page(port))
+        until(lambda: b'"refused"' in fetch(port))
         app.open()
         until(lambda: all_see("pass", up=True) and "up: app: " in caplog.text)
     assert (caplog.text.count("down: "), caplog.text.count("up: ")) == (1, 1)
@@ -409,10 +411,10 @@ def test_restart_before_the_port_opens(caplog: pytest.LogCaptureFixture) -> None
             old.serve(port, app=app.address)
             until(lambda: old.status() == "pass" and old["app"] is True)
         app.shut()
-        until(lambda: not page(port))
+        until(lambda: not fetch(port))
         with closing(Monitor(TARGET)) as new:
             new.serve(port, app=app.address)
-            until(lambda: bool(page(port)))
+            until(lambda: bool(fetch(port)))
             assert (new.status(), other.status()) == ("fail", "pass")
             until(lambda: new["app"] is False)
             app.open()
@@ -452,7 +454,7 @@ def test_an_older_worker_still_serves_the_port(caplog: pytest.LogCaptureFixture)
         new.serve(port)
         assert caplog.text.count(f"another program uses port {port}") == 1
         old.close()
-        until(lambda: b"/etc/group" in page(port))
+        until(lambda: b"/etc/group" in fetch(port))
 
 
 def test_notes_about_targets_in_the_environment(

@@ -121,7 +121,7 @@ def test_one_process_probes(enter: Enter) -> None:
 
 
 def test_another_worker_takes_over() -> None:
-    """When the worker that probes and serves the pages is killed, another one does both, and knows
+    """When the worker that probes and has the port is killed, another one does both, and knows
     the history."""
 
     def failures() -> int:

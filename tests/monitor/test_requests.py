@@ -21,14 +21,14 @@ from fastapi import FastAPI, Request, Response
 from fastapi.responses import StreamingResponse
 
 from service_precheck import CallLimits, Monitor
+from service_precheck.monitor.endpoints import reply_for
 from service_precheck.monitor.headline import headline
-from service_precheck.monitor.pages import page
 from service_precheck.monitor.requests import is_probe
 from tests.helpers.fixtures import Enter
 from tests.helpers.ports import free_port
 from tests.monitor.replicas import Replica
 from tests.monitor.running import until
-from tests.monitor.test_pages import VALIDATOR
+from tests.monitor.test_endpoints import VALIDATOR
 from tests.monitor.test_wrap import call
 
 pytestmark = pytest.mark.slow
@@ -88,15 +88,15 @@ def test_probe_paths() -> None:
     assert not any(is_probe(path, "") for path in ("/projects/3/metrics", "/healthy-food", "/html"))
 
 
-def test_own_pages(health: Monitor) -> None:
+def test_own_endpoints(health: Monitor) -> None:
     """With the guides' line, the application keeps its own `/readyz`."""
     app = flask.Flask(__name__)
     app.add_url_rule("/readyz", "readyz", lambda: ("draining", 503))
-    assert health.wrap(app, pages=False).test_client().get("/readyz").text == "draining"
+    assert health.wrap(app, endpoints=False).test_client().get("/readyz").text == "draining"
 
 
 def test_limits_for_calls_leave_requests_alone() -> None:
-    """A limit that suits a database would make every page a stall."""
+    """A limit that suits a database would make every request a stall."""
     health = Monitor(TARGET, limits=CallLimits(slow_seconds=0.2))
     assert health.request_recorder().limits == CallLimits()
 
@@ -230,18 +230,18 @@ def test_reports(tmp_path: Path, enter: Enter, caplog: pytest.LogCaptureFixture)
     health = enter(closing(Monitor(f"file://{tmp_path}/db#name=db", every=86_400)))
     health.wait(30)
     client = shop(health).test_client()
-    assert b"requests" not in page("/healthz", health.health).body
+    assert b"requests" not in reply_for("/healthz", health.health).body
     (tmp_path / "db").unlink()
     for status in 5 * (200, 500):
         client.get(f"/{status}")
     text = "5 of 10 requests failed; db is down"
     until(lambda: text in caplog.text)
-    document = json.loads(page("/healthz", health.health).body)
+    document = json.loads(reply_for("/healthz", health.health).body)
     VALIDATOR.validate(document)
     assert (document["status"], document["output"]) == ("warn", text)
     assert document["requests"] == {"status": "fail", "total": 10, "failed": 5, "stalled": 0}
-    assert f"<title>{text}" in page("/", health.health).body.decode()
-    metrics = page("/metrics", health.health).body.decode().splitlines()
+    assert f"<title>{text}" in reply_for("/", health.health).body.decode()
+    metrics = reply_for("/metrics", health.health).body.decode().splitlines()
     assert 'precheck_requests_total{result="failed"} 5.0' in metrics
     assert "precheck_requests_failing 1.0" in metrics
 

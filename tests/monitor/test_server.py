@@ -18,22 +18,22 @@ import pytest
 
 from service_precheck.monitor import server
 from service_precheck.monitor.health import Condition, Dependency, Health
-from service_precheck.monitor.server import MAX_CLIENTS, SPARE_DESCRIPTORS, PageServer
+from service_precheck.monitor.server import MAX_CLIENTS, SPARE_DESCRIPTORS, EndpointServer
 from tests.helpers.ports import free_port
 from tests.helpers.process import SOURCE, Gate
 from tests.helpers.sockets import Server as Occupant
 from tests.report import states
 
 GOOD = Health((Dependency(states.leaf("db"), Condition.UP),), was_ready=True)
-# What a page may take at most, in seconds.
+# What a request may take at most, in seconds.
 MAX_REPLY_SECONDS = 0.05
 
 
 @contextlib.contextmanager
 def serving(health: Callable[[], Health] = lambda: GOOD, host: str = "127.0.0.1") -> Iterator[int]:
-    """Serve pages, and return the port."""
+    """Serve endpoints, and return the port."""
     port = free_port()
-    serving = PageServer(health, port, host)
+    serving = EndpointServer(health, port, host)
     thread = threading.Thread(target=serving.run)
     thread.start()
     try:
@@ -167,7 +167,7 @@ def test_half_open_requests_hold_up_nobody() -> None:
 
 @pytest.mark.slow
 def test_client_that_never_reads(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A client requests a large page and never reads it.
+    """A client requests a large response and never reads it.
 
     Others do not notice, and the server gives up.
     """
@@ -190,7 +190,7 @@ def test_client_that_never_reads(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.slow
 def test_many_clients_that_never_read() -> None:
-    """A hundred clients request a large page and never read it.
+    """A hundred clients request a large response and never read it.
 
     They share a few copies, and delay no probe.
     """
@@ -225,7 +225,7 @@ def test_client_that_resets_the_connection() -> None:
         assert is_quick(port)
 
 
-def test_defect_in_a_page(capfd: pytest.CaptureFixture[str]) -> None:
+def test_defect_in_an_endpoint(capfd: pytest.CaptureFixture[str]) -> None:
     """An unexpected error ends one request with status 500, and is logged.
 
     Liveness does not fail.
@@ -245,8 +245,8 @@ def test_defect_in_a_page(capfd: pytest.CaptureFixture[str]) -> None:
 FULL = """
 import sys
 from service_precheck.monitor.health import Change, Condition, Dependency, Health, Status
-from service_precheck.monitor.server import PageServer
-server = PageServer(Health, int(sys.argv[1]))
+from service_precheck.monitor.server import EndpointServer
+server = EndpointServer(Health, int(sys.argv[1]))
 print("open", flush=True)
 server.run()
 """
@@ -321,14 +321,14 @@ def test_machine_without_ipv6(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_port_in_use() -> None:
     """If another program uses the port, the error names the port."""
     with Occupant() as other, pytest.raises(OSError, match=f"port {other.port}: Address already"):
-        PageServer(Health, other.port)
+        EndpointServer(Health, other.port)
 
 
 def test_close_frees_the_port() -> None:
     """After `close`, another server can use the port at once, even if a client is still
     connected."""
     port = free_port()
-    first = PageServer(Health, port)
+    first = EndpointServer(Health, port)
     thread = threading.Thread(target=first.run)
     thread.start()
     with connect(port) as client:

@@ -60,7 +60,7 @@ def test_on_this_machine(
 
 
 def test_behind_a_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without a descriptor for the connection to the proxy, the page is unknown."""
+    """Without a descriptor for the connection to the proxy, the URL's state is unknown."""
     with ScriptedHTTP() as proxy:
         proxy.on("http://web.invalid/", lambda _: b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
         with Running(f"http://web.invalid/#proxy=http://{proxy.host}:{proxy.port}") as running:

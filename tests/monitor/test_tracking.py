@@ -19,16 +19,16 @@ import pytest
 
 from service_precheck import CallLimits, Event, Monitor, UsageError
 from service_precheck.monitor.calls import Result
+from service_precheck.monitor.endpoints import LARGE_PATHS, reply_for
 from service_precheck.monitor.faults import is_callers_fault
 from service_precheck.monitor.health import Dependency
-from service_precheck.monitor.pages import LARGE_PATHS, page
 from service_precheck.monitor.tracking import classify
 from service_precheck.monitor.worker import LOCK
 from tests.helpers.fixtures import Enter
 from tests.helpers.ports import free_port
 from tests.helpers.process import SOURCE, Gate
 from tests.monitor.running import until
-from tests.monitor.test_pages import VALIDATOR, fetch
+from tests.monitor.test_endpoints import VALIDATOR, fetch
 
 TARGET = "file:///etc#name=db"
 
@@ -109,7 +109,7 @@ def test_a_slow_success(health: Monitor) -> None:
     """It counts as failed only until it returns."""
 
     def calls() -> object:
-        return json.loads(page("/healthz", health.health).body)["checks"]["db"][0].get("calls")
+        return json.loads(reply_for("/healthz", health.health).body)["checks"]["db"][0].get("calls")
 
     health.wait(30)
     with health.track("db", slow_seconds=0.01):
@@ -220,8 +220,8 @@ def test_workers_count_together(enter: Enter, caplog: pytest.LogCaptureFixture) 
     until(lambda: "degraded: db: " in caplog.text and third.severity() == "major")
     until(lambda: third.health().dependencies[0].calls.totals[:2] == (6, 6))
     assert third["db"] is True
-    VALIDATOR.validate(json.loads(page("/healthz", third.health).body))
-    shown = b"".join(page(path, third.health).body for path in LARGE_PATHS).decode()
+    VALIDATOR.validate(json.loads(reply_for("/healthz", third.health).body))
+    shown = b"".join(reply_for(path, third.health).body for path in LARGE_PATHS).decode()
     assert "6 of 6 calls failed with TimeoutError" in shown
     assert "hunter2" not in shown + caplog.text
 
@@ -230,7 +230,7 @@ def test_workers_count_together(enter: Enter, caplog: pytest.LogCaptureFixture) 
 def test_the_timeline_survives_its_worker(
     enter: Enter, monkeypatch: pytest.MonkeyPatch, shm: Path
 ) -> None:
-    """The next worker that serves the pages still shows an earlier peak of the latency."""
+    """The next worker that serves the endpoints still shows an earlier peak of the latency."""
     monkeypatch.setattr("service_precheck.monitor.timeline.SAMPLE_SECONDS", 0.5)
     first, second = (enter(closing(Monitor(TARGET))) for _ in range(2))
     port = free_port()

@@ -1,4 +1,4 @@
-"""`Monitor.wrap`: the pages `/livez` and `/readyz` on the application's own port."""
+"""`Monitor.wrap`: the endpoints `/livez` and `/readyz` on the application's own port."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class AsgiApplication:
         self.scopes.append(scope)
         if scope["type"] == "http":
             await send({"type": "http.response.start", "status": 200, "headers": []})
-            await send({"type": "http.response.body", "body": b"own page"})
+            await send({"type": "http.response.body", "body": b"own body"})
 
 
 class WsgiApplication:
@@ -72,11 +72,11 @@ def call(app: Callable[..., Any], path: str, method: str = "GET", prefix: str = 
 
 @pytest.mark.slow
 def test_asgi(health: Monitor) -> None:
-    """The wrapped application answers the two pages itself, and passes on everything else."""
+    """The wrapped application answers the two endpoints itself, and passes on everything else."""
     app = AsgiApplication()
     with Asgi(health.wrap(app)) as server:
         assert urlopen(f"{server.url}/livez").read() == b"pass\n"
-        assert urlopen(f"{server.url}/other").read() == b"own page"
+        assert urlopen(f"{server.url}/other").read() == b"own body"
     assert [scope["path"] for scope in app.scopes] == ["/other"]
 
 
@@ -119,7 +119,7 @@ def test_wsgi(health: Monitor) -> None:
 
 
 def test_an_unknown_application_stays_unchanged(health: Monitor) -> None:
-    """Only the result of `wrap` has the pages."""
+    """Only the result of `wrap` has the endpoints."""
     app = WsgiApplication()
     health.wrap(app)
     assert type(app) is WsgiApplication

@@ -31,5 +31,5 @@ if "WITHOUT_MONITOR" not in os.environ:
         f"{os.environ['API_URL']}/health#name=api",
     )
     provider.add_span_processor(MonitorSpanProcessor(health))
-    app = health.wrap(app, pages=False)
+    app = health.wrap(app, endpoints=False)
     health.serve(int(os.environ["PORT"]), app=os.environ["ADDRESS"])

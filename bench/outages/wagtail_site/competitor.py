@@ -1,4 +1,4 @@
-"""The page of django-health-check, for the same four dependencies as our monitor."""
+"""The endpoint of django-health-check, for the same four dependencies as our monitor."""
 
 import os
 from dataclasses import dataclass
@@ -15,7 +15,7 @@ class Api(HealthCheck):  # type: ignore[misc]
     """The check of the HTTP service."""
 
     def run(self) -> None:
-        """Request the same page as our probes do."""
+        """Request the same endpoint as our probes do."""
         with urlopen(f"{os.environ['API_URL']}/health", timeout=5) as reply:
             reply.read()
 

@@ -25,7 +25,7 @@ async def lifespan(_: FastAPI) -> AsyncIterator[None]:
 
 
 app = FastAPI(lifespan=lifespan)
-app = health.wrap(app, pages=False)
+app = health.wrap(app, endpoints=False)
 
 
 @app.get("/")

@@ -21,5 +21,5 @@ def home() -> dict[str, int | None]:
     return {"visits": cache.incr("visits") if health["cache"] else None}
 
 
-app = health.wrap(app, pages=False)
+app = health.wrap(app, endpoints=False)
 health.serve(8081, app="127.0.0.1:8000")

@@ -42,20 +42,20 @@ OPTIONS = (
     Option(
         "port",
         ValueKind("[ADDRESS:]PORT", _address_and_port),
-        "the port of the pages; with an IP address, listen only on this address",
+        "the port of the HTTP endpoints; with an IP address, listen only on this address",
         8081,
     ),
     Option("every", DURATION, "the time between two probes of a target", 10.0),
 )
 DESCRIPTION = """\
-Watch each TARGET until SIGTERM, and serve pages about them:
+Watch each TARGET until SIGTERM, and serve these HTTP endpoints:
 
   /livez    always 200, even if the application hangs
   /readyz   for the readiness probe: 503 until all targets except optional ones
             have been ready, and while a target with #on-lost=leave is down
   /healthz  all states as JSON
   /metrics  for Prometheus
-  /         for people
+  /         a status page for people
 """
 SYNTAX = Syntax("precheck monitor", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 

@@ -266,7 +266,7 @@ class Monitor:
             self._runner.start()
 
     def serve(self, port: int, *, host: str = "", app: str = "") -> None:
-        """Do what `start` does, and serve the monitor's pages on this port.
+        """Do what `start` does, and serve the monitor's endpoints on this port.
 
         In Kubernetes, point only a startup probe at it, because an outage can block the port.
 
@@ -291,36 +291,37 @@ class Monitor:
             self._settings.site = site
             return
         if not self._runner.serve(site):
-            warn(f"another program uses {site}; the monitor serves its pages once the port is free")
+            warn(f"another program uses {site}; the monitor will listen there once it is free")
         self._served = self._runner.worker, port, host, app
 
     @overload
-    def wrap(self, app: FrameworkApp, *, pages: bool = True) -> FrameworkApp: ...
+    def wrap(self, app: FrameworkApp, *, endpoints: bool = True) -> FrameworkApp: ...
 
     @overload
-    def wrap(self, app: App, *, pages: bool = True) -> App: ...
+    def wrap(self, app: App, *, endpoints: bool = True) -> App: ...
 
-    def wrap(self, app: App | StarletteApp | FlaskApp, *, pages: bool = True) -> object:
+    def wrap(self, app: App | StarletteApp | FlaskApp, *, endpoints: bool = True) -> object:
         """Start, and count the requests of an ASGI or WSGI application.
 
         For FastAPI, Starlette and Flask, this adds a middleware and returns the same application.
         For others, it returns a new one. Call it after adding other middleware, so that it sees
         their responses, too.
 
-        With `pages`, it also answers `/livez` and `/readyz`, for platforms with a single port.
-        These hide the application's own pages of the same names.
+        With `endpoints`, it also answers `/livez` and `/readyz`, for platforms with a single port.
+        These hide the application's own endpoints at these paths.
         """
-        if pages:
+        if endpoints:
             self._has_wrapped = True
-        return wrapped(app, self.start, self.health if pages else None, self._requests)
+        return wrapped(app, self.start, self.health if endpoints else None, self._requests)
 
     def wait(self, timeout: float | None = None) -> Outcome:
         """Start to watch, and block until all targets are ready, like `service_precheck.wait`.
 
         This ignores the application's checks and its port, which may depend on the next steps.
 
-        After `wrap` with `pages`, or `serve` with `app`, the first call in a process does not block
-        if the replica has already been ready. The outcome is then false unless the targets are up.
+        After `wrap` with `endpoints`, or `serve` with `app`, the first call in a process does not
+        block if the replica has already been ready. The outcome is then false unless the targets
+        are up.
         """
         if timeout is not None:
             require_positive(timeout=timeout)

@@ -1,4 +1,4 @@
-"""The headline of the page, `/healthz` and the log: whether requests fail, and why."""
+"""The headline of the status page, `/healthz` and the log: whether requests fail, and why."""
 
 from __future__ import annotations
 

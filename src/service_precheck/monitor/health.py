@@ -293,7 +293,7 @@ class Health:
 
     was_ready: True once all required dependencies have been ready at the same time.
     expires: the `monotonic()` time at which the results are too old, or None for never.
-    timelines: only the worker that serves the pages has these.
+    timelines: only the worker that serves the endpoints has these.
     """
 
     dependencies: tuple[Dependency, ...] = ()

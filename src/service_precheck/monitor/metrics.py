@@ -110,7 +110,7 @@ def _samples(dependency: Dependency) -> Iterator[tuple[str, str, dict[str, str],
 
 
 def exposition(health: Health, *, openmetrics: bool) -> tuple[bytes, str]:
-    """Return the page and its content type: OpenMetrics, or Prometheus's older text format."""
+    """Return the body and its content type: OpenMetrics, or Prometheus's older text format."""
     registry = CollectorRegistry()
     registry.register(HealthCollector(health))
     accept = "application/openmetrics-text; version=1.0.0" if openmetrics else "text/plain"

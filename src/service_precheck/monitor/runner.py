@@ -22,7 +22,7 @@ from .store import Store
 from .tracking import Recorder
 from .worker import CACHE_SECONDS, LOCK, Worker, wait_until
 
-# If the port is in use, another worker has this long to report that it serves the pages.
+# If the port is in use, another worker has this long to report that it serves the endpoints.
 PORT_CLAIM_SECONDS = 2.0
 
 # The runners that have started in this process.
@@ -97,7 +97,7 @@ class Runner:
             return worker
 
     def serve(self, site: Site) -> bool:
-        """Start, and serve the pages as soon as the port is free.
+        """Start, and serve the endpoints as soon as the port is free.
 
         Returns False if the port belongs to a process with other settings, or to another program.
         Raises OSError for other problems with the port, and RuntimeError if no thread can start.

@@ -1,4 +1,4 @@
-"""Serves the pages with h11, in one loop for all connections, so a slow client delays nobody.
+"""Serves the endpoints with h11, in one loop for all connections, so a slow client delays nobody.
 
 The server ignores the content of requests, and closes each connection after its reply.
 """
@@ -25,22 +25,22 @@ from service_precheck.net.http1 import LONG_WHITE_SPACE
 from service_precheck.report.output import write_traceback
 from service_precheck.system import clock
 
+from .endpoints import LARGE_PATHS, Reply, reply_for
 from .health import Health
-from .pages import LARGE_PATHS, Reply, page
 
 # A client has this long to send its request and to read the reply.
 CLIENT_TIMEOUT_SECONDS = 5.0
 MAX_CLIENTS = 200
 # The application needs the rest of the process's file descriptors.
 MAX_DESCRIPTOR_SHARE = 1 / 8
-# In an outage, the application may use up all descriptors. The pages must still report it.
+# In an outage, the application may use up all descriptors. The endpoints must still report it.
 SPARE_DESCRIPTORS = 4
 MAX_HEADER_BYTES = 24_576
 CHUNK_BYTES = 4096
 ACCEPT_RETRY_SECONDS = 0.02
 # On macOS, `close` cannot wake the thread that waits for connections.
 IDLE_TIMEOUT_SECONDS = 0.1 if sys.platform == "darwin" else None
-# While clients are connected, reuse a large page for this many times as long as it took to make.
+# While clients are connected, reuse a large reply for this many times as long as it took to make.
 REUSE_FACTOR = 10
 MAX_REUSE_SECONDS = 1.0
 
@@ -54,7 +54,7 @@ class Client:
     deadline: float
 
 
-class PageServer:
+class EndpointServer:
     """Listens on a port, by default on all addresses, or raises OSError. Call `run` in a thread."""
 
     def __init__(self, health: Callable[[], Health], port: int, host: str = "") -> None:
@@ -69,13 +69,13 @@ class PageServer:
         # The oldest client comes first.
         self._clients: list[Client] = []
         self._spares: list[socket.socket] = []
-        # The newest reply for each large page, and the time at which it is too old.
+        # The newest reply for each of LARGE_PATHS, and the time at which it is too old.
         self._replies: dict[tuple[str, bool], tuple[Reply, float]] = {}
         self._closed = False
         self._reserve_descriptors()
 
     def run(self) -> None:
-        """Serve pages until somebody calls `close`."""
+        """Serve requests until somebody calls `close`."""
         while not self._closed:
             timeout = IDLE_TIMEOUT_SECONDS
             if self._clients:
@@ -185,18 +185,20 @@ class PageServer:
             return Reply(HTTPStatus.BAD_REQUEST, b"the request is not valid\n")
         accept = b",".join(value for name, value in request.headers if name == b"accept")
         try:
-            return self._page(path, b"application/openmetrics-text" in accept.lower())
+            return self._reply_for(path, b"application/openmetrics-text" in accept.lower())
         except Exception as error:
-            # A defect in one page must not end the thread that serves all of them.
+            # A defect in one endpoint must not end the thread that serves all of them.
             write_traceback(error, in_attempt=False)
-            return Reply(HTTPStatus.INTERNAL_SERVER_ERROR, b"the page failed; see the log\n")
+            return Reply(
+                HTTPStatus.INTERNAL_SERVER_ERROR, b"internal error; see the monitor's log\n"
+            )
 
-    def _page(self, path: str, openmetrics: bool) -> Reply:
-        """Return a page. Clients share a large one, so hundreds of them cannot delay a probe."""
+    def _reply_for(self, path: str, openmetrics: bool) -> Reply:
+        """Return a reply. Clients share a large one, so hundreds of them cannot delay a probe."""
         begun = clock.monotonic()
         reply, expires = self._replies.get((path, openmetrics), (None, begun))
         if reply is None or expires <= begun:
-            reply = page(path, self._health, openmetrics=openmetrics)
+            reply = reply_for(path, self._health, openmetrics=openmetrics)
             if path in LARGE_PATHS:
                 now = clock.monotonic()
                 expires = now + min(MAX_REUSE_SECONDS, REUSE_FACTOR * (now - begun))
@@ -208,7 +210,7 @@ def _path(target: str) -> str:
     """Return the path in a request's target (RFC 9112, 3.2). Raises ValueError."""
     if target.lower().startswith(("http://", "https://")):
         return urlsplit(target).path or "/"
-    # `urlsplit` would read `//readyz` as a host and the page `/`, which always returns 200.
+    # `urlsplit` would read `//readyz` as a host and the path `/`, which always returns 200.
     return target.partition("?")[0]
 
 

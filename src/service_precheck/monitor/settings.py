@@ -19,7 +19,7 @@ REQUESTS_KEY = "requests"
 
 @dataclass(frozen=True)
 class Site:
-    """The address of the pages. `app` contains the target for the application's own port."""
+    """The address of the endpoints. `app` contains the target for the application's own port."""
 
     port: int
     host: str = ""
@@ -31,7 +31,7 @@ class Site:
 
 @dataclass
 class Settings:
-    """The targets, the seconds between two probes, the application's checks, and the pages.
+    """The targets, the seconds between two probes, the application's checks, and the endpoints.
 
     `limits` applies to all dependencies, or contains the limits of some, by name.
     """

@@ -4,11 +4,11 @@
 |------------------|-------------------------------------------------|---------------------------|
 | `leader.lock`    | nothing; its lock chooses the leader            |                           |
 | `probes.json`    | the results for the targets                     | the leader                |
-| `app-SITE.json`  | the result for the application's own port       | the worker with the pages |
+| `app-SITE.json`  | the result for the application's own port       | the worker with the port  |
 | `worker-ID.json` | a report, while `worker-ID.lock` is locked      | that worker               |
 | `calls-ID.json`  | the calls of a worker                           | that worker               |
 | `calls.json`     | the calls of all workers                        | the leader                |
-| `past-SITE.json` | the timelines                                   | the worker with the pages |
+| `past-SITE.json` | the timelines                                   | the worker with the port  |
 | `left.json`      | the checks that keep the replica out of service | any worker                |
 | `ready`          | nothing; exists once everything has been ready  | any worker                |
 """
@@ -160,7 +160,7 @@ class Store:
         self._write("calls.json", records.encode(tallies))
 
     def write_timelines(self, timelines: tuple[Timeline, ...]) -> None:
-        """Keep the timelines for the next worker that serves the pages."""
+        """Keep the timelines for the next worker that serves the endpoints."""
         self._write(self._site_file("past"), records.encode(timelines))
 
     def mark_ready(self) -> None:
@@ -192,7 +192,7 @@ class Store:
         return records.decode(Tallies, self._read("calls.json")) or ()
 
     def read_timelines(self) -> tuple[Timeline, ...]:
-        """Return the timelines of the last worker that served the pages."""
+        """Return the timelines of the last worker that served the endpoints."""
         return records.decode(tuple[Timeline, ...], self._read(self._site_file("past"))) or ()
 
     def collect_calls(self, own: Tallies) -> dict[str, Tallies]:

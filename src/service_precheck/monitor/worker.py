@@ -1,9 +1,9 @@
 """The work of one process that has started the monitor.
 
 Every worker runs the application's checks, and shares its calls. The worker with the lock, the
-leader, also probes the targets. The first worker that opens the port serves the pages; normally,
-that is the leader, too. The others keep trying both, so they take over when it ends. While
-the leader shares no results, they probe for themselves.
+leader, also probes the targets. The first worker that opens the port serves the endpoints;
+normally, that is the leader, too. The others keep trying both, so they take over when it ends.
+While the leader shares no results, they probe for themselves.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from .calls import REQUESTS
 from .changes import Listener, warn
 from .health import Dependency, Health, Timeline
 from .roles import Election, Role
-from .server import PageServer
+from .server import EndpointServer
 from .settings import Settings, Site
 from .store import Snapshot, Store, WorkerReport
 from .tracking import Recorder
@@ -72,7 +72,7 @@ class Worker:
         self._log = Listener(warn, urgent=True)
         self._timelines: tuple[Timeline, ...] = ()
         self._report = WorkerReport()
-        self._server: PageServer | None = None
+        self._server: EndpointServer | None = None
         self._watchers: list[Watcher] = []
         self._probes: Watcher | None = None
         self._app: Watcher | None = None
@@ -102,7 +102,7 @@ class Worker:
             self._run(watcher, "checks")
 
     def take_free_roles(self) -> None:
-        """Serve the pages and probe the targets, if no other process does.
+        """Serve the endpoints and probe the targets, if no other process does.
 
         Raises RuntimeError if a thread cannot start, and OSError if the port cannot be opened for
         another reason than that it is in use.
@@ -200,12 +200,12 @@ class Worker:
             watcher.note_calls(tallies if watcher is self._probes else calls)
 
     def _sample(self) -> None:
-        """Extend the timelines if it is time, and if this worker serves the pages."""
+        """Extend the timelines if it is time, and if this worker serves the endpoints."""
         if self._server is not None and timeline.is_due(self._timelines, time.time()):
-            self._timelines = timeline.extended(self._health_for_pages(), time.time())
+            self._timelines = timeline.extended(self._health_with_timelines(), time.time())
             self._store.write_timelines(self._timelines)
 
-    def _health_for_pages(self) -> Health:
+    def _health_with_timelines(self) -> Health:
         return replace(self.health(), timelines=self._timelines)
 
     def _notify(self, dependency: Dependency) -> None:
@@ -283,7 +283,7 @@ class Worker:
 
     def _start_server(self, site: Site) -> None:
         try:
-            server = PageServer(self._health_for_pages, site.port, site.host)
+            server = EndpointServer(self._health_with_timelines, site.port, site.host)
         except OSError as error:
             if error.errno == errno.EADDRINUSE:
                 return
@@ -293,7 +293,7 @@ class Worker:
         try:
             if app is not None:
                 self._run(app, "app")
-            threads.spawn(lambda: self._serve(server, site, app), "pages")
+            threads.spawn(lambda: self._serve(server, site, app), "endpoints")
         except RuntimeError:
             server.abandon()
             if app is not None:
@@ -301,7 +301,7 @@ class Worker:
             raise
         self._server = server
 
-    def _serve(self, server: PageServer, site: Site, app: Watcher | None) -> None:
+    def _serve(self, server: EndpointServer, site: Site, app: Watcher | None) -> None:
         if app is not None:
             # Without a first result, a takeover would make the replica unready for a moment.
             wait_until(lambda: _has_verdict(app.health()), APP_FIRST_PROBE_SECONDS)

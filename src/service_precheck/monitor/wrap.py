@@ -9,9 +9,9 @@ from typing import Any, Protocol, runtime_checkable
 
 from .calls import Result
 from .checks import is_async
+from .endpoints import PROBE_PATHS, Reply, reply_for
 from .health import Health
 from .loop_watchdog import running_loop
-from .pages import PROBE_PATHS, Reply, page
 from .requests import COUNTED, OpenRequest, RequestRecorder, Upload, is_probe
 
 App = Callable[..., Any]
@@ -46,7 +46,7 @@ def wrapped(
     health: Callable[[], Health] | None,
     recorder: RequestRecorder,
 ) -> object:
-    """Return an application with the middleware. Without `health`, it has no pages.
+    """Return an application with the middleware. Without `health`, it has no endpoints.
 
     `fastapi run` and `flask run` find an application by its class, so those stay the same objects.
     """
@@ -65,7 +65,7 @@ def wrapped(
 
 @dataclass(eq=False)
 class AsgiMiddleware:
-    """Starts the monitor, answers the two pages, and passes everything else on to `app`."""
+    """Starts the monitor, answers the two endpoints, and passes everything else on to `app`."""
 
     app: App
     start: Callable[[], None]
@@ -84,7 +84,7 @@ class AsgiMiddleware:
         if scope["type"] != "http":
             await self.app(scope, receive, send)
         elif self.health and path in PROBE_PATHS:
-            await self._send_page(page(path, self.health), send)
+            await self._send_reply(reply_for(path, self.health), send)
         elif COUNTED in scope or is_probe(path, _user_agent(scope)):
             await self.app(scope, receive, send)
         else:
@@ -124,7 +124,7 @@ class AsgiMiddleware:
         # Django returns without a response if the client has left.
         self.recorder.close(request, Result.CANCELLED)
 
-    async def _send_page(self, reply: Reply, send: Send) -> None:
+    async def _send_reply(self, reply: Reply, send: Send) -> None:
         headers = [(name.lower().encode(), value.encode()) for name, value in reply.headers]
         await send({"type": "http.response.start", "status": int(reply.status), "headers": headers})
         await send({"type": "http.response.body", "body": reply.body})
@@ -132,7 +132,7 @@ class AsgiMiddleware:
 
 @dataclass(eq=False)
 class WsgiMiddleware:
-    """Answers the two pages, and passes everything else on to `app`."""
+    """Answers the two endpoints, and passes everything else on to `app`."""
 
     app: Callable[..., Iterable[bytes]]
     health: Callable[[], Health] | None
@@ -147,7 +147,7 @@ class WsgiMiddleware:
             if self.recorder.accepts(environ):
                 return self._count(environ, start_response)
             return self.app(environ, start_response)
-        reply = page(path, self.health)
+        reply = reply_for(path, self.health)
         start_response(f"{reply.status.value} {reply.status.phrase}", reply.headers)
         return [] if environ["REQUEST_METHOD"] == "HEAD" else [reply.body]
 

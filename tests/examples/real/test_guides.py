@@ -29,7 +29,7 @@ def append(path: Path, text: str) -> None:
 
 
 def test_django(shop: Shop, tmp_path: Path) -> None:
-    """A new project waits for its database and its migrations, and then serves the pages."""
+    """A new project waits for its database and its migrations, and then serves the endpoints."""
     page = guide("django")
     in_settings, in_wsgi = blocks(page, "python")
     _, wait, migrate, wait_for_migrations, serve = map(shlex.join, commands(page))

@@ -17,7 +17,7 @@ class Monitor:
     def __init__(self, *targets): ...
     def __getitem__(self, name): return True
     def check(self, **options): return lambda function: function
-    def wrap(self, app, pages): return app
+    def wrap(self, app, endpoints): return app
     def serve(self, port, app): ...
 """
 

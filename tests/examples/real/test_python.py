@@ -48,7 +48,7 @@ def test_the_cache_is_lost(shop: Shop) -> None:
 
 
 def test_script(shop: Shop) -> None:
-    """The script waits for its queue before it takes jobs. Meanwhile, its pages already exist."""
+    """The script waits for its queue before it takes jobs. Meanwhile, its endpoints answer."""
     shop.queue.kill()
     with shop.run("script", "python -u worker.py") as server:
         shop.wait_for(server, lambda: shop.get("/readyz") == (503, "fail\n"))

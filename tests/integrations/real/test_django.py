@@ -48,7 +48,7 @@ def mysql() -> Iterator[Config]:
 
 
 def get(port: int, path: str) -> tuple[int, str]:
-    """Return the status and the text of a page, or status 0 if the port is closed."""
+    """Return the status and the body of a response, or status 0 if the port is closed."""
     with suppress(ConnectionError), closing(HTTPConnection("127.0.0.1", port, 30)) as connection:
         connection.request("GET", path)
         reply = connection.getresponse()
@@ -135,16 +135,16 @@ def test_requests(
     project.append("settings.py", f"PRECHECK = {{'limits': {limits}}}")
     # On a busy machine, the first connection may take longer than the pool's timeout.
     project.append("urls.py", f"connections[{alias!r}].pool.open(wait=True)")
-    port, pages = free_port(), free_port()
-    project.serve_on(pages)
+    port, monitor = free_port(), free_port()
+    project.serve_on(monitor)
     enter(project.python("-m", *command.format(port).split()))
-    until(lambda: get(pages, "/readyz") == (200, "pass\n") and get(port, "/none")[0] == 404)
+    until(lambda: get(monitor, "/readyz") == (200, "pass\n") and get(port, "/none")[0] == 404)
     queries = ("SELECT pg_cancel_backend(pg_backend_pid()), pg_sleep(9)", "leak", "", "")
     statuses = [get(port, f"/?{urlencode({'alias': alias, 'sql': sql})}")[0] for sql in queries]
     assert statuses == [500, 200, 500, 500]
-    until(lambda: "3 of 3 calls failed, mostly with PoolTimeout" in get(pages, "/healthz")[1])
-    assert get(pages, "/readyz") == (200, "warn\n")
-    until(lambda: "3 of 5 requests failed; db" in get(pages, "/healthz")[1])
+    until(lambda: "3 of 3 calls failed, mostly with PoolTimeout" in get(monitor, "/healthz")[1])
+    assert get(monitor, "/readyz") == (200, "warn\n")
+    until(lambda: "3 of 5 requests failed; db" in get(monitor, "/healthz")[1])
 
 
 def test_rejected_writes(tmp_path: Path, enter: Enter) -> None:
@@ -166,14 +166,14 @@ def test_rejected_writes(tmp_path: Path, enter: Enter) -> None:
         PRECHECK={"every": 0.2},
     )
     assert project.manage("precheck").status == 0
-    pages = free_port()
-    project.serve_on(pages)
+    monitor = free_port()
+    project.serve_on(monitor)
     enter(project.python("-m", "gunicorn", "shop.wsgi", f"--bind=127.0.0.1:{free_port()}"))
-    until(lambda: "3 of 4 dependencies are read-only" in get(pages, "/healthz")[1])
-    until(lambda: get(pages, "/readyz") == (200, "warn\n"))
+    until(lambda: "3 of 4 dependencies are read-only" in get(monitor, "/healthz")[1])
+    until(lambda: get(monitor, "/readyz") == (200, "warn\n"))
     database.sql("ALTER DATABASE shop RESET default_transaction_read_only")
     broker.tell("CONFIG", "SET", "maxmemory", "0")
-    until(lambda: "cache is read-only" in get(pages, "/healthz")[1])
+    until(lambda: "cache is read-only" in get(monitor, "/healthz")[1])
     # Without the permission for INFO, the plain probe decides.
     cache.tell("ACL", "SETUSER", "default", "-info")
-    until(lambda: get(pages, "/readyz") == (200, "pass\n"))
+    until(lambda: get(monitor, "/readyz") == (200, "pass\n"))

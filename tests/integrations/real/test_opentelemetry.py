@@ -222,7 +222,7 @@ def test_httpx(instrument: Instrument, api: str) -> None:
 def test_degraded(
     instrument: Instrument, api: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    """A running monitor reports failed requests, although the health page is fine."""
+    """A running monitor reports failed requests, although the health endpoint is fine."""
     monkeypatch.setattr(folder, "PARENT", tmp_path)
     traced = instrument(Traced(f"{api}/200#name=api"))
     with closing(traced.health) as health, httpx.Client(trust_env=False) as client:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from service_precheck.monitor.health import Health
-from service_precheck.monitor.server import PageServer
+from service_precheck.monitor.server import EndpointServer
 from tests.helpers.browser import chromium, console
 from tests.helpers.ports import free_port
 
@@ -72,7 +72,7 @@ def page(browser: Chrome, monkeypatch: pytest.MonkeyPatch) -> Iterator[Page]:
     monkeypatch.setattr("service_precheck.monitor.server.MAX_REUSE_SECONDS", 0)
     port = free_port()
     page = Page(browser, port)
-    server = PageServer(lambda: page.health, port, "127.0.0.1")
+    server = EndpointServer(lambda: page.health, port, "127.0.0.1")
     thread = threading.Thread(target=server.run)
     thread.start()
     yield page

@@ -37,7 +37,7 @@ def database() -> Iterator[PostgreSQL]:
 
 
 def get(port: int, path: str) -> tuple[int, str]:
-    """Return the status and the content of a page."""
+    """Return the status and the body of a response."""
     with closing(HTTPConnection("127.0.0.1", port, timeout=10)) as connection:
         connection.request("GET", path)
         reply = connection.getresponse()
@@ -100,7 +100,7 @@ def test_dies(database: PostgreSQL, tmp_path: Path) -> None:
 
 
 def test_silent(database: PostgreSQL, tmp_path: Path) -> None:
-    """While the database is frozen, the pages answer at once, and the other dependencies are probed
+    """While the database is frozen, the endpoints answer at once, and other targets are probed
     on time."""
     frozen = target(database, tmp_path / "password")
     with Server() as other, Replica(frozen, f"{other.address}#name=other") as replica:
@@ -141,14 +141,14 @@ def test_rotated(database: PostgreSQL, tmp_path: Path) -> None:
             assert time.monotonic() - begun < 5
         finally:
             database.sql(f"ALTER ROLE app PASSWORD '{OLD}'")
-        pages = [replica.ask(path)[1] for path in ("/", "/healthz", "/metrics")]
+        bodies = [replica.ask(path)[1] for path in ("/", "/healthz", "/metrics")]
         files = [
             path.read_bytes().decode("latin-1")
             for path in replica.pod.shared.rglob("*")
             if path.is_file()
         ]
         assert files
-        for text in (*pages, *files, replica.log):
+        for text in (*bodies, *files, replica.log):
             assert OLD not in text
             assert NEW not in text
 

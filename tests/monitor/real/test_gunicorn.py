@@ -114,7 +114,7 @@ class Gunicorn(Replica):
 @pytest.mark.smoke
 @pytest.mark.parametrize("options", [(), ("--preload",)])
 def test_recycled(tmp_path: Path, options: tuple[str, ...]) -> None:
-    """If all workers are replaced during an outage, every page request still gets status 200."""
+    """If all workers are replaced during an outage, every request still gets status 200."""
     with (
         Redis() as redis,
         Gunicorn(tmp_path, f"redis://{redis.place}#name=cache", *options) as server,

@@ -1,6 +1,6 @@
 """The settings of this project.
 
-The monitor finds the database and the cache here. Its pages need no entry in `ALLOWED_HOSTS`.
+The monitor finds the database and the cache here. Its endpoints need no entry in `ALLOWED_HOSTS`.
 """
 
 import os

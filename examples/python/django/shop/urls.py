@@ -1,4 +1,4 @@
-"""The pages of this project."""
+"""The URLs of this project."""
 
 from django.core.cache import cache
 from django.http import HttpRequest, JsonResponse

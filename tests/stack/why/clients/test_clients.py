@@ -188,7 +188,7 @@ def test_other_causes_after_an_unexplained_crash() -> None:
     ],
 )
 def test_a_404_with_a_failed_connection(log: str, fault: Fault) -> None:
-    """An application may serve its page only after it has connected.
+    """An application may serve its endpoint only after it has connected.
 
     The answer shows the 404 in both cases.
     """

@@ -80,7 +80,7 @@ def test_a_closed_port_during_a_rollout() -> None:
 def test_a_wrong_answer_from_a_pod_that_stays_old(
     strategy: Json, is_old: bool, setting: str
 ) -> None:
-    """The template may have the page, although the update strategy keeps it from the pod."""
+    """The template may have the endpoint, although the update strategy keeps it from the pod."""
     snapshot = waiting_for_api("http://api/v2: GET /v2 returned 404 Not Found [missing-object]")
     owner, pod = snapshot.manifest("Deployment", "api"), snapshot.manifest("Pod", "api")["metadata"]
     owner["kind"], owner["spec"]["updateStrategy"] = "StatefulSet", strategy

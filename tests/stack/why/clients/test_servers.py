@@ -10,7 +10,7 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from tests.stack.why.asking import Fault, Words, ask, expect
 from tests.stack.why.situations import REFUSED, waiting_for_api
 
-WRONG_PAGE = "http://api:80/health: status is DOWN, expected UP [unexpected-body]"
+WRONG_BODY = "http://api:80/health: status is DOWN, expected UP [unexpected-body]"
 
 
 def objects_in(advice: Words) -> list[str]:
@@ -47,7 +47,7 @@ def test_a_refusal_of_a_gate_that_a_probe_contradicts() -> None:
     )
 
 
-@pytest.mark.parametrize("line", [WRONG_PAGE, REFUSED])
+@pytest.mark.parametrize("line", [WRONG_BODY, REFUSED])
 @pytest.mark.parametrize(("port", "other", "name"), [(80, 81, "server"), (81, 80, "proxy")])
 def test_the_log_of_a_server(line: str, port: int, other: int, name: str) -> None:
     """The command names the container that declares the port."""

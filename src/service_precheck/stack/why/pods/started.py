@@ -17,8 +17,8 @@ from .explainer import ASK_AGAIN, MOMENT, STUCK, ContainerExplainer, refused_por
 # A startup probe that allows more time only prevents restarts, like those in the monitor's guides.
 _MAX_START_SECONDS = 7 * 86_400
 # The kubelet's words for a probe that gets a status from 400 to 499.
-_MISSING_PAGE = "statuscode: 4"
-_WRONG_PROBE = re.compile(rf"{_MISSING_PAGE}|executable file not found|: not found")
+_CLIENT_ERROR = "statuscode: 4"
+_WRONG_PROBE = re.compile(rf"{_CLIENT_ERROR}|executable file not found|: not found")
 # "The database is ready" is not enough, because a migration may log it before it starts.
 _SERVES = re.compile(
     r"(?i)\b(?:listening|listens|serving \w+) (?:on|at)\b"
@@ -31,13 +31,13 @@ class StartedContainer(ContainerExplainer):
     """Explains a container that has started. Its methods return the last step to a cause."""
 
     def wrong_probe(self) -> str:
-        """Return the readiness probe's message if its page or command does not exist, or ""."""
+        """Return the readiness probe's message if its path or command does not exist, or ""."""
         message = self._failure_of(ProbeKind.READINESS)
         return message if _WRONG_PROBE.search(message) else ""
 
-    def lacks_probed_page(self) -> bool:
+    def lacks_probed_path(self) -> bool:
         """Return True if the container answers its readiness probe, but rejects the request."""
-        return _MISSING_PAGE in self._failure_of(ProbeKind.READINESS)
+        return _CLIENT_ERROR in self._failure_of(ProbeKind.READINESS)
 
     def not_ready(self) -> Step:
         """Explain why the container runs, but is not ready."""

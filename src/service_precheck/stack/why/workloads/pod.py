@@ -91,8 +91,8 @@ def _unready_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
     started = StartedContainer(cluster, container)
     log = cluster.requests.log(container)
     wrong_probe = started.wrong_probe()
-    # An application may serve the probe's page only after it has connected.
-    may_serve_later = started.lacks_probed_page() and fails_to_connect(log)
+    # An application may serve the probe's path only after it has connected.
+    may_serve_later = started.lacks_probed_path() and fails_to_connect(log)
     if wrong_probe and not may_serve_later:
         return [started.not_ready()]
     steps = _awaited_while_unready(cluster, container, log)

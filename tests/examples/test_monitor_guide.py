@@ -1,4 +1,4 @@
-"""The code on the monitor's page comes from `examples/python`."""
+"""The code in the monitor's guide comes from `examples/python`."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""The pages of the monitor. They show known results, and never probe a dependency.
+"""The endpoints of the monitor. They show known results, and never probe a dependency.
 
-| page       | for        | content                                                         |
+| path       | for        | content                                                         |
 |------------|------------|-----------------------------------------------------------------|
 | `/livez`   | programs   | always 200: it shows only that the monitor answers              |
 | `/readyz`  | Kubernetes | `pass` or `warn` with 200, `fail` with 503                      |
@@ -51,8 +51,8 @@ class Reply:
         ]
 
 
-def page(path: str, health: Callable[[], Health], *, openmetrics: bool = False) -> Reply:
-    """Return a page. `openmetrics` is True if the client accepts that format."""
+def reply_for(path: str, health: Callable[[], Health], *, openmetrics: bool = False) -> Reply:
+    """Return the reply of an endpoint. `openmetrics` is True if the client accepts that format."""
     match path:
         case "/livez":
             return Reply(HTTPStatus.OK, b"pass\n")
@@ -71,7 +71,9 @@ def page(path: str, health: Callable[[], Health], *, openmetrics: bool = False) 
 
             body = render(health()).encode(errors="replace")
             return Reply(HTTPStatus.OK, body, "text/html; charset=utf-8")
-    return Reply(HTTPStatus.NOT_FOUND, b"the pages are /, /livez, /readyz, /healthz and /metrics\n")
+    return Reply(
+        HTTPStatus.NOT_FOUND, b"the endpoints are /, /livez, /readyz, /healthz and /metrics\n"
+    )
 
 
 def _healthz(health: Health) -> bytes:

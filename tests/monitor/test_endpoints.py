@@ -1,4 +1,4 @@
-"""The monitor's pages: what they contain, and that they answer whatever happens to the
+"""The monitor's endpoints: what they contain, and that they answer whatever happens to the
 dependencies."""
 
 from __future__ import annotations
@@ -101,7 +101,7 @@ def answer(request: bytes, health: Health) -> bytes:
 
 
 def get(path: str, headers: str = KUBELET, health: Health = HEALTH) -> tuple[int, str, str]:
-    """Return the status, the type and the content of a page."""
+    """Return the status, the type and the body of a response."""
     reply = answer(f"GET {path} HTTP/1.1\r\n{headers}\r\n\r\n".encode(), health)
     head, content = parsed(reply)
     return head.status_code, dict(head.headers)[b"content-type"].decode(), content.decode()
@@ -124,7 +124,7 @@ def get(path: str, headers: str = KUBELET, health: Health = HEALTH) -> tuple[int
     ],
 )
 def test_readiness(health: Health, status: int, word: str) -> None:
-    """/readyz consists of one word. Only this page ever returns 503."""
+    """/readyz consists of one word. Only this endpoint ever returns 503."""
     assert get("/readyz", health=health) == (status, "text/plain; charset=utf-8", f"{word}\n")
     assert {get(path, health=health)[0] for path in PATHS if path != "/readyz"} == {200}
 
@@ -192,7 +192,7 @@ def test_healthz() -> None:
 
 
 def test_schema_of_healthz() -> None:
-    """The schema is valid, lists all conditions, and refuses wrong pages."""
+    """The schema is valid, lists all conditions, and refuses wrong responses."""
     jsonschema.Draft202012Validator.check_schema(SCHEMA)
     assert SCHEMA["$defs"]["check"]["properties"]["condition"]["enum"] == list(Condition)
     right: dict[str, Any] = {"status": "pass", "condition": "up", "optional": False}
@@ -337,7 +337,7 @@ def test_documentation() -> None:
 
 
 def fetch(port: int, path: str, host: str = "127.0.0.1") -> tuple[int, bytes]:
-    """Return the status and the content of a page."""
+    """Return the status and the body of a response."""
     return exchange(
         port, f"GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n".encode()
     )
@@ -345,7 +345,7 @@ def fetch(port: int, path: str, host: str = "127.0.0.1") -> tuple[int, bytes]:
 
 @contextmanager
 def monitoring(*words: str, inside: Sequence[Wrapper] = ()) -> Iterator[int]:
-    """Run `precheck monitor`, and return the port of its pages."""
+    """Run `precheck monitor`, and return the port of its endpoints."""
     port = free_port()
     words = ("monitor", *words, "--port", str(port))
     with Gate(*words, command=CLI, inside=inside) as monitor:
@@ -355,7 +355,7 @@ def monitoring(*words: str, inside: Sequence[Wrapper] = ()) -> Iterator[int]:
 
 @pytest.mark.slow
 def test_secrets_are_masked() -> None:
-    """If a server repeats the password, the pages do not."""
+    """If a server repeats the password, the endpoints do not."""
     with Server(say(b"-ERR wrong password: hunter2\r\n")) as cache:
         target = f"redis://:hunter2@{cache.address}#name=cache"
         with monitoring(target, f"{target}#optional") as port:
@@ -366,7 +366,7 @@ def test_secrets_are_masked() -> None:
 
 @pytest.mark.slow
 def test_hammered() -> None:
-    """300 requests for pages cause no extra probe."""
+    """300 requests cause no extra probe."""
     with Server(hang) as db, monitoring(db.address, "--every", "1000h") as port:
         db.wait_connections(1)
         while fetch(port, "/readyz")[0] != 200:
@@ -381,7 +381,7 @@ def test_hammered() -> None:
 
 @pytest.mark.system
 def test_deaf(netns: NetworkNamespace) -> None:
-    """No DNS server replies, and every page still arrives within 50 ms."""
+    """No DNS server replies, and every response still arrives within 50 ms."""
     netns.drop("10.53.0.2", 53, "udp")
     targets = ("db.shop.svc:5432", "cache.shop.svc:6379")
     with (
@@ -396,7 +396,7 @@ def test_deaf(netns: NetworkNamespace) -> None:
 
 
 def duration(port: int, path: str, netns: NetworkNamespace) -> float:
-    """Return how long a page takes, in seconds."""
+    """Return how long a request takes, in seconds."""
     with netns.connect("127.0.0.1", port) as client:
         begun = time.monotonic()
         client.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\n\r\n".encode())
@@ -417,9 +417,9 @@ settings.configure(
     ROOT_URLCONF="__main__",
 )
 urlpatterns = []
-target, pages, own = sys.argv[1:]
+target, monitor, own = sys.argv[1:]
 health = Monitor(target)
-health.serve(int(pages))
+health.serve(int(monitor))
 server = make_server("127.0.0.1", int(own), health.wrap(get_wsgi_application()))
 print("serving", flush=True)
 server.serve_forever()
@@ -430,21 +430,21 @@ server.serve_forever()
 def test_foreign_host() -> None:
     """A probe by IP address gets 200, with any Host header, even though Django refuses such a
     host."""
-    pages, own = free_port(), free_port()
+    monitor, own = free_port(), free_port()
     with (
         Server(hang) as db,
         Gate(
-            *(db.address, str(pages), str(own)),
+            *(db.address, str(monitor), str(own)),
             command=[sys.executable, "-c", DJANGO],
             env={"PYTHONPATH": str(SOURCE)},
         ) as application,
     ):
         application.wait_output("serving")
-        while fetch(pages, "/readyz")[0] != 200:
+        while fetch(monitor, "/readyz")[0] != 200:
             time.sleep(0.01)
         assert fetch(own, "/", "shop.example")[0] == 404
         for host in ("10.244.0.7:8000", "strange.example", "", "a b"):
             assert fetch(own, "/", host)[0] == 400
-            for port in (pages, own):
+            for port in (monitor, own):
                 assert fetch(port, "/livez", host) == (200, b"pass\n")
                 assert fetch(port, "/readyz", host) == (200, b"pass\n")
