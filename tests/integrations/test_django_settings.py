@@ -31,9 +31,11 @@ PG, MY, BY_DRIVER = "postgresql://app:***@", "mysql://app:***@", "check://db"
 
 
 def database(engine: str = "postgresql", **changes: object) -> Settings:
-    login = {"HOST": "db", "USER": "app", "PASSWORD": SECRET, "NAME": "shop"}
+    connection = {"HOST": "db", "USER": "app", "PASSWORD": SECRET, "NAME": "shop"}
     return {
-        "DATABASES": {"default": {"ENGINE": f"django.db.backends.{engine}", **login, **changes}}
+        "DATABASES": {
+            "default": {"ENGINE": f"django.db.backends.{engine}", **connection, **changes}
+        }
     }
 
 
@@ -226,8 +228,8 @@ def test_mistakes(values: Settings, message: str) -> None:
 @pytest.mark.slow
 @given(st.text(st.characters(codec="utf-8", exclude_characters="\0"), min_size=1))
 @example("a b:1 #$(X)env(X)%2F+&,)@?c=://(")
-def test_login_of_sentinels(password: str) -> None:
-    """The login in SENTINEL_KWARGS reaches the target unchanged, and apart from the primary's."""
+def test_credentials_of_sentinels(password: str) -> None:
+    """The credentials in SENTINEL_KWARGS reach the target unchanged, apart from the primary's."""
     own = {"username": "watcher", "password": password}
     hosts, url = [("a", 1), ("b", 2)], f"redis://:{SECRET}@main"
     config = cache(DJANGO_REDIS, url, SENTINELS=hosts, SENTINEL_KWARGS=own)["CACHES"]["default"]

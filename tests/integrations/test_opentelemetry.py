@@ -96,7 +96,7 @@ def test_success_in_a_group(kind: str, result: str) -> None:
 
 
 def test_unmatched_addresses() -> None:
-    """The list of unmatched addresses is bounded, and contains no login, path or query."""
+    """The list of unmatched addresses is bounded, and contains no credentials, path or query."""
     traced = Traced(API)
     start(traced).end()
     start(traced, url("https://user:secret@other/secret?secret")).end()

@@ -177,7 +177,7 @@ class Tests(unittest.TestCase):
 
 
 def test_a_frozen_clock(run: Run, enter: Enter) -> None:
-    """The time limit ends even if freezegun has stopped the time before the gate is loaded."""
+    """The timeout ends even if freezegun has stopped the time before the gate is loaded."""
     closed = enter(Server(hang, opened=False)).address
     freeze = "import freezegun; freezegun.freeze_time('2020-01-01').start()"
     assert "6 errors" in run(MANY.format(marker=f"'{closed}', timeout=0.2") + freeze).stdout

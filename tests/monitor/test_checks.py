@@ -189,7 +189,7 @@ def test_a_check_whose_cleanup_hangs_is_called_again(
 def test_a_hanging_asynchronous_check_has_the_same_cause_as_a_plain_one(
     loop: asyncio.AbstractEventLoop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The monitor's own time limit does not look like an exception in the check.
+    """The monitor's own timeout does not look like an exception in the check.
 
     A real TimeoutError does.
     """

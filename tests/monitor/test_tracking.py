@@ -160,7 +160,7 @@ def test_errors_of_sqlite() -> None:
 
 
 @pytest.mark.slow
-def test_calls_do_not_excuse_a_failed_check(enter: Enter) -> None:
+def test_calls_do_not_hide_a_failed_check(enter: Enter) -> None:
     """They may come from another worker, whose own check succeeds."""
     health = enter(closing(Monitor(TARGET, every=0.1)))
     health.check(name="model")(lambda: False)

@@ -108,7 +108,7 @@ def test_pytest(enter: Enter, tmp_path: Path) -> None:
 
 
 def test_ci(tmp_path: Path) -> None:
-    """The step in the guide for CI waits until PostgreSQL accepts its login."""
+    """The step in the guide for CI waits until PostgreSQL accepts its credentials."""
     workflow, _, _ = map(yaml.safe_load, blocks(guide("ci"), "yaml"))
     job = workflow["jobs"]["test"]
     password = job["services"]["db"]["env"]["POSTGRES_PASSWORD"]

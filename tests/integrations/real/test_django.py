@@ -21,7 +21,7 @@ from tests.protocols.redis.server import NAME, Redis, Sentinel
 
 Config = dict[str, Any]
 PASSWORD = "kettle $(HOME)#@:/?&%2C,;+"
-LOGIN = {"HOST": "127.0.0.1", "USER": "app", "PASSWORD": PASSWORD, "NAME": "shop"}
+CONNECTION = {"HOST": "127.0.0.1", "USER": "app", "PASSWORD": PASSWORD, "NAME": "shop"}
 ENGINE = """
 from django.db.backends.postgresql import base
 
@@ -36,7 +36,7 @@ def postgresql() -> Iterator[Config]:
     with PostgreSQL() as server:
         server.sql(f"CREATE ROLE app LOGIN PASSWORD '{PASSWORD}'")
         server.sql("CREATE DATABASE shop OWNER app")
-        yield {"ENGINE": "django.db.backends.postgresql", "PORT": server.port, **LOGIN}
+        yield {"ENGINE": "django.db.backends.postgresql", "PORT": server.port, **CONNECTION}
 
 
 @pytest.fixture(scope="module")
@@ -44,7 +44,7 @@ def mysql() -> Iterator[Config]:
     with MariaDB() as server:
         server.sql("CREATE DATABASE shop")
         server.sql(f"GRANT ALL ON shop.* TO app@'127.0.0.1' IDENTIFIED BY '{PASSWORD}'")
-        yield {"ENGINE": "django.db.backends.mysql", "PORT": server.port, **LOGIN}
+        yield {"ENGINE": "django.db.backends.mysql", "PORT": server.port, **CONNECTION}
 
 
 def get(port: int, path: str) -> tuple[int, str]:
@@ -78,7 +78,7 @@ def test_gate(tmp_path: Path, enter: Enter, postgresql: Config, mysql: Config) -
     assert "kettle" not in gate.stdout + gate.stderr
 
 
-def test_engine_with_its_own_login(tmp_path: Path, postgresql: Config) -> None:
+def test_engine_with_its_own_credentials(tmp_path: Path, postgresql: Config) -> None:
     """If an engine fetches its password, each check uses the current one."""
     project = DjangoProject(tmp_path, DATABASES={"default": postgresql | {"ENGINE": "shop"}})
     project.append("base.py", ENGINE)
@@ -156,7 +156,7 @@ def test_rejected_writes(tmp_path: Path, enter: Enter) -> None:
     cache, broker = enter(Redis()), enter(Redis())
     cache.tell("REPLICAOF", "127.0.0.1", "1")
     broker.tell("CONFIG", "SET", "maxmemory", "1")
-    config = {"ENGINE": "django.db.backends.postgresql", "PORT": database.port, **LOGIN}
+    config = {"ENGINE": "django.db.backends.postgresql", "PORT": database.port, **CONNECTION}
     backend = {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": f"redis://{cache.place}"}
     project = DjangoProject(
         tmp_path,

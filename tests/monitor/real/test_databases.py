@@ -188,14 +188,14 @@ def test_demoted(database: PostgreSQL, tmp_path: Path) -> None:
                 until(lambda name=name: health[name] is True)  # type: ignore[misc]
 
 
-@pytest.mark.parametrize("login", [":{}@{}", "{1}#password-env=PASSWORD"])
-def test_other_password(monkeypatch: pytest.MonkeyPatch, enter: Enter, login: str) -> None:
+@pytest.mark.parametrize("address", [":{}@{}", "{1}#password-env=PASSWORD"])
+def test_other_password(monkeypatch: pytest.MonkeyPatch, enter: Enter, address: str) -> None:
     """A monitor with a wrong password does not use the results of one with the right password."""
     redis = enter(Redis("--requirepass", "right-one"))
     with ExitStack() as stack:
         for password, status in (("right-one", "pass"), ("wrong-one", "fail")):
             monkeypatch.setenv("PASSWORD", password)
-            health = Monitor(f"redis://{login.format(password, redis.place)}")
+            health = Monitor(f"redis://{address.format(password, redis.place)}")
             stack.callback(health.close)
             health.start()
             until(lambda: any(state.verdict for state in health.states()))  # noqa: B023

@@ -25,7 +25,7 @@ settings.configure(
     CACHES={
         "default": {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": os.environ["CACHE"]}
     },
-    # libpq reads the address and the login from the environment.
+    # libpq reads the address and the credentials from the environment.
     DATABASES={
         "default": {
             "ENGINE": "django.db.backends.postgresql",

@@ -24,9 +24,9 @@ from service_precheck.targets.drivers.demands import may_demand
 
 MAX_NAMED_MIGRATIONS = 5
 # The drivers' parameters that decide whether a connection works. We understand these.
-LOGIN = ("host", "port", "user", "password", "dbname")
-POSTGRESQL = (*LOGIN, "hostaddr", "options", "target_session_attrs")
-MYSQL = (*LOGIN, "unix_socket", "ssl_mode", "ssl_disabled")
+BASIC = ("host", "port", "user", "password", "dbname")
+POSTGRESQL = (*BASIC, "hostaddr", "options", "target_session_attrs")
+MYSQL = (*BASIC, "unix_socket", "ssl_mode", "ssl_disabled")
 # Only the drivers understand these.
 POSTGRESQL_OPAQUE = (
     "passfile",
@@ -47,12 +47,12 @@ def database_url(alias: str) -> str | None:
     config = connection.settings_dict
     if not str(config["PASSWORD"]).isprintable():
         return None
-    keys = zip(LOGIN, ("HOST", "PORT", "USER", "PASSWORD", "NAME"), strict=True)
-    login = {parameter: config[key] for parameter, key in keys if config[key]}
+    keys = zip(BASIC, ("HOST", "PORT", "USER", "PASSWORD", "NAME"), strict=True)
+    basic = {parameter: config[key] for parameter, key in keys if config[key]}
     options = {key: value for key, value in config["OPTIONS"].items() if value}
     if connection.vendor == "postgresql":
-        return _postgresql_url(options | login)
-    return _mysql_url(login | options) if connection.vendor == "mysql" else None
+        return _postgresql_url(options | basic)
+    return _mysql_url(basic | options) if connection.vendor == "mysql" else None
 
 
 def _postgresql_url(parameters: Mapping[str, Any]) -> str | None:

@@ -203,7 +203,7 @@ def _parse(text: str) -> Node:
 
 
 def as_target(check: Callable[[], object], name: str, given: Given = ()) -> Node:
-    """Return a target that calls a function in a new thread, with a time limit."""
+    """Return a target that calls a function in a new thread, with a timeout."""
     checks = Checks()
     checks.add(check, name, tuple(pair for pair in given if pair[0] != NAME.name))
     return checks.root().members[0]

@@ -104,8 +104,8 @@ def _broker_url(url: str) -> str:
     if others := [key for key in tls if tls[key] and key not in (*AMQP_TLS, "cert_reqs")]:
         raise UnsupportedDemand(f"the probe for AMQP does not support {others[0]}")
     vhost = unquote(parts.path[1:]) or _celery_setting("BROKER_VHOST") or ""
-    login = _login(url, user or "guest", password or "guest")
-    address = f"{login}{_host(url)}/{quote(vhost, safe='')}"
+    credentials = _credentials(url, user or "guest", password or "guest")
+    address = f"{credentials}{_host(url)}/{quote(vhost, safe='')}"
     if not use_ssl and parts.scheme != "amqps":
         return f"amqp://{address}"
     files = {ours: tls[key] for key, ours in AMQP_TLS.items() if tls.get(key)}
@@ -124,10 +124,10 @@ def _redis_url(url: str, options: Mapping[str, Any], sentinels: str = "") -> str
     _reject_demands(given, "Redis", known=REDIS_TLS)
     if _has_tls_class(given):
         given["ssl"] = True
-    login = _login(url, given.get("username"), given.get("password"))
+    credentials = _credentials(url, given.get("username"), given.get("password"))
     database = given.get("db") or given.get("virtual_host") or 0
     if parts.scheme in ("unix", "redis+socket"):
-        return f"redis+socket://{login}{parts.path}?db={database}"
+        return f"redis+socket://{credentials}{parts.path}?db={database}"
     if parts.scheme not in ("redis", "rediss", "sentinel"):
         raise Unsupported("its location does not start with redis://, rediss:// or unix://")
     scheme = "rediss" if parts.scheme == "rediss" or given.get("ssl") else "redis"
@@ -146,7 +146,7 @@ def _redis_url(url: str, options: Mapping[str, Any], sentinels: str = "") -> str
         query |= {f"sentinel_{key}": own[key] for key in ("username", "password") if own.get(key)}
         scheme += "+sentinel"
         query["master_name"] = given["master_name"]
-    return f"{scheme}://{login}{sentinels or _host(url)}?{urlencode(query)}"
+    return f"{scheme}://{credentials}{sentinels or _host(url)}?{urlencode(query)}"
 
 
 def _has_tls_class(options: Mapping[str, Any]) -> bool:
@@ -183,7 +183,7 @@ def _host(url: str) -> str:
     return with_port(parts.hostname or "localhost", str(parts.port or ""))
 
 
-def _login(url: str, default_user: str | None, default_password: str | None) -> str:
+def _credentials(url: str, default_user: str | None, default_password: str | None) -> str:
     """Return `USER:PASSWORD@` or "". It is encoded, so that no character counts as our syntax."""
     user = quote(unquote(_parts(url).username or "") or default_user or "", safe="")
     password = quote(unquote(_parts(url).password or "") or default_password or "", safe="")

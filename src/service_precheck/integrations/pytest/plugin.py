@@ -81,7 +81,7 @@ def _wait_for_all(item: pytest.Item) -> None:
 
 
 def _settings(item: pytest.Item) -> tuple[list[str], str]:
-    """Return the targets of all tests, and the time limit."""
+    """Return the targets of all tests, and the timeout."""
     # pytest's own error would repeat the value, which may contain a password.
     with suppress(TypeError, pytest.UsageError):
         return item.config.getini(TARGETS), item.config.getini(TIMEOUT)

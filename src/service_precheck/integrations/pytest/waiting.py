@@ -1,7 +1,7 @@
 """Wait for each target only once in a pytest run, even if several processes need it.
 
 Each target has a file, whose lock chooses the process that waits. The file then contains the result
-as JSON: the failure's text, or "" if the target is ready. With another time limit, or another value
+as JSON: the failure's text, or "" if the target is ready. With another timeout, or another value
 of a variable, the target has another file.
 """
 
@@ -30,7 +30,7 @@ from service_precheck.targets.values import DURATION, Wrong
 
 
 class InvalidWait(Exception):
-    """A mistake in the targets or the time limit. Its text contains no secrets."""
+    """A mistake in the targets or the timeout. Its text contains no secrets."""
 
 
 def wait_once(

@@ -180,7 +180,7 @@ def test_no_line_takes_long(piece: str) -> None:
     ids=["no error", "colours", "repeated", "Python", "Java", "Go", "indented", "label", "empty"],
 )
 def test_log_excerpt(log: str, words: list[str]) -> None:
-    """The last words are the last errors and the last line, without stack traces."""
+    """The excerpt has the last errors and the last line, without stack traces."""
     assert log_excerpt(log) == words
 
 

@@ -78,7 +78,7 @@ def test_a_wait_for_a_proxy_that_is_not_a_sidecar(hint: Json) -> None:
         ("any(payments:80{}, http://payments)", CauseKind.CYCLE),
     ],
 )
-def test_a_cycle_with_a_time_limit(target: str, kind: CauseKind) -> None:
+def test_a_cycle_with_a_timeout(target: str, kind: CauseKind) -> None:
     """A cycle is not a deadlock if `#on-timeout=start` will end it."""
     snapshot = Snapshot.of("33")
     snapshot.logs = {}

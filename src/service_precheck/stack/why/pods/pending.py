@@ -20,7 +20,7 @@ _PASSING = re.compile(r"failed to sync \w+ cache|no relationship found|not regis
 _MOUNT_ROUND = 150
 # A first attempt to mount a volume often fails, and the kubelet retries within this many seconds.
 _FIRST_MOUNT = 15
-# A registry requires a login, or rejects one.
+# A registry requires credentials, or rejects them.
 _DENIED = re.compile(r"authoriz|authenticat|credentials|denied|forbidden", re.IGNORECASE)
 
 

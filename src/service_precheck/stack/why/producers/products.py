@@ -48,7 +48,7 @@ def _to_operator(cluster: Cluster, step: Step, cause: Diagnosis, owner: Referenc
             return [_continued(step, cause, operators.own_cause(cluster, producer))]
         return [_continued(step, cause, Subject(producer))]
     if cause.kind == CauseKind.IMAGE:
-        # Nothing shows that the login to the registry is at fault.
+        # Nothing shows that the credentials for the registry are at fault.
         return []
     down = cluster.down_among(owned)
     if producer is None and down and not is_own:

@@ -32,7 +32,7 @@ _PORT = re.compile(r"""(?:["']?(?: \([\d.]+\))?,? port[ =]|', )(?=\d{2,5}\b)""")
 # The parts of a line that do not name a host, even if a Service has such a name. The groups may
 # name one.
 _NO_HOST = re.compile(
-    # A URL, a login and a path. Java writes an address after a slash.
+    # A URL, credentials and a path. Java writes an address after a slash.
     r"""(?:jdbc:)?\b[\w+]+://(?:\S*@)?([^\s/?"']*)[^\s,"']*|[^\s"'=(]+@|(?<![a-z])/(?!\d+\.)[^\s,"']*"""
     r"""|\b(?:(user) ["']?|(?:user|username|dbname|database)=["']?)[\w-]+(?![\w-]|[.:]\w)"""
     r"|\b[\w-]+\.(?:cc?|cpp|cs|go|java|js|php|py|rb|rs|ts):\d+"
