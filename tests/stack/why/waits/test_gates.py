@@ -161,3 +161,14 @@ def test_a_service_that_is_younger_than_the_line() -> None:
     snapshot = gave_up("orders:80", "name-not-found")
     snapshot.manifest("Service", "orders")["metadata"]["creationTimestamp"] = ago(snapshot, 30)
     expect(snapshot, "shop", Fault(CauseKind.BACK_OFF, "deployment/shop", "orders:80"))
+
+
+def test_an_invalid_line_in_the_annotation() -> None:
+    """The admission policy writes the gate's arguments, so the user must correct the annotation."""
+    snapshot = Snapshot.of("78")
+    gate = snapshot.manifest("Pod", "shop")["spec"]["initContainers"][0]
+    gate.update(name="precheck", args=["--annotation=htpp://orders"])
+    fault = Fault(CauseKind.TARGET, "deployment/shop", "service-precheck/wait-for")
+    found = expect(snapshot, "shop", fault)
+    assert "annotation" in found.advice
+    assert "arguments" not in found.text

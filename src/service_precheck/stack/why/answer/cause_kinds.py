@@ -80,7 +80,7 @@ CAUSE_KINDS = {
         "A network policy or the Service's internalTrafficPolicy is probably in the way"
     ),
     CauseKind.PERMISSION: "The gate may not read the object that it waits for",
-    CauseKind.TARGET: "The gate rejects its arguments",
+    CauseKind.TARGET: "The gate rejects its arguments, or the annotation that lists its targets",
     CauseKind.CYCLE: "Workloads or releases wait for each other, or one waits for itself",
     CauseKind.BACK_OFF: (
         "The dependency is ready now, but the kubelet or a controller has not tried again yet"

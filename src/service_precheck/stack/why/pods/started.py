@@ -3,7 +3,9 @@
 import re
 from collections.abc import Sequence
 
+from service_precheck.command_line import WAIT_FOR
 from service_precheck.core.text import duration
+from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, runs_once
 from service_precheck.stack.why.answer.words import first_few, listed
@@ -198,8 +200,11 @@ class StartedContainer(ContainerExplainer):
 
     def mistakes(self, lines: list[str]) -> Step:
         """Explain that a gate has found mistakes in its input. `lines` are its messages."""
-        sentence = f"the gate of {self._name} rejects its arguments"
-        cause = self._cause(CauseKind.TARGET, sentence, self._edit("then correct them"), self._logs)
+        what, action = "its arguments", "then correct the arguments"
+        if is_injected(self._container.spec):
+            what, action = f"the annotation {WAIT_FOR}", "then correct this annotation"
+        sentence = f"the gate of {self._name} rejects {what}"
+        cause = self._cause(CauseKind.TARGET, sentence, self._edit(action), self._logs)
         # The gate has masked its secrets already.
         return self._step("exited with 2", cause, *map(str.strip, lines))
 
