@@ -1,4 +1,4 @@
-"""`precheck why`: name the one thing that keeps workloads in a cluster from being up."""
+"""`precheck why`: explain why the workloads in a cluster are not ready."""
 
 from __future__ import annotations
 
@@ -46,14 +46,15 @@ OPTIONS = (
     Option("no-logs", FLAG, "do not read the logs of containers", False),
 )
 DESCRIPTION = """\
-Explain why a workload is not up, or a whole namespace if you name none. Follow
-each wait to the next workload, until there is something to fix. This command
-only reads, with the kubectl on your PATH.
+Explain why a workload is not ready. If it waits for another workload, follow
+the chain of dependencies to the root cause. Without a name, check the whole
+namespace. This command uses the kubectl on your PATH, and changes nothing.
 
   kubectl precheck why shop -n production
 
-The exit status is 0 if everything is up, and 1 if not. It is 2 for wrong usage,
-without workloads, or if kubectl cannot read enough to tell.
+The exit status is 0 if everything is up, and 1 if something is not. It is 2 if
+the input is invalid, if the namespace has no active workloads, or if kubectl
+cannot read the objects that the answer needs.
 """
 SYNTAX = Syntax("precheck why", "[OPTIONS] [KIND/NAME | NAME]", DESCRIPTION, OPTIONS)
 

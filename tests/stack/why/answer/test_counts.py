@@ -78,4 +78,4 @@ def test_only_workloads_count_as_waiters(copies: int) -> None:
         ingress["metadata"]["name"] += str(number)
         ingress["spec"] = {"defaultBackend": {"service": {"name": "api", "port": {"number": 80}}}}
         snapshot.objects.append(ingress)
-    assert re.findall(r"(\d+) workloads only wait", snapshot.text()) == ["4"] * bool(copies)
+    assert re.findall(r"(\d+) workloads are only waiting", snapshot.text()) == ["4"] * bool(copies)

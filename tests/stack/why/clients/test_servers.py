@@ -63,7 +63,7 @@ def test_the_log_of_a_server(line: str, port: int, other: int, name: str) -> Non
     ("cause", "topic"),
     [
         ("forbidden", "access"),
-        ("auth-required", "login"),
+        ("auth-required", "credentials"),
         ("auth-refused", "web"),
         ("missing-object", "exist"),
         ("redirect", "redirect"),

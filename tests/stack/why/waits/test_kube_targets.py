@@ -97,7 +97,7 @@ def test_a_binding_may_name_the_wrong_account() -> None:
     """A second role would work, but it would leave the mistake in the first binding."""
     fault = Fault(CauseKind.PERMISSION, "deployment/shop", command="get rolebindings -o wide")
     advice = expect(Snapshot.of("67"), "", fault).advice.text
-    assert advice.index("binding") < advice.index("kubectl precheck rbac --namespace")
+    assert advice.index("RoleBinding") < advice.index("kubectl precheck rbac --namespace")
 
 
 def test_a_missing_role_may_have_just_been_added() -> None:

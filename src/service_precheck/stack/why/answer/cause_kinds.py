@@ -42,11 +42,11 @@ class CauseKind(StrEnum):
 # What each kind means. The documentation shows this table.
 CAUSE_KINDS = {
     CauseKind.MISSING: (
-        "An object does not exist, such as a Secret, a key in it, a claim, a Service, "
+        "An object does not exist, such as a Secret, a key in it, a PVC, a Service, "
         "an ingress class or a Job"
     ),
-    CauseKind.STORAGE: "A claim is not bound, or a volume cannot be mounted",
-    CauseKind.SCHEDULING: "No node fits the pod",
+    CauseKind.STORAGE: "A PersistentVolumeClaim (PVC) is not bound, or a volume cannot be mounted",
+    CauseKind.SCHEDULING: "The scheduler finds no node for the pod",
     CauseKind.REJECTED: "Kubernetes refuses to create the pod, for example because of a quota",
     CauseKind.WEBHOOK: "An admission webhook fails, for example because of its certificate",
     CauseKind.IMAGE: "The image cannot be pulled",
@@ -68,7 +68,9 @@ CAUSE_KINDS = {
         "A workload is scaled to zero, suspended or paused, a release is suspended, "
         "or a database is hibernated or fenced"
     ),
-    CauseKind.SELECTOR: "A selector matches no pod, or also pods that lack the Service's port",
+    CauseKind.SELECTOR: (
+        "A selector matches no pods, or it also matches pods that lack the Service's port"
+    ),
     CauseKind.PORT: "The Service does not have the port, or nothing listens behind it",
     CauseKind.ADDRESS: "A LoadBalancer has no external address",
     CauseKind.ROUTE: "A gateway is not ready, or has not accepted an HTTPRoute or a GRPCRoute",
@@ -77,21 +79,25 @@ CAUSE_KINDS = {
         "hostAliases"
     ),
     CauseKind.POLICY: (
-        "A network policy or the Service's internalTrafficPolicy is probably in the way"
+        "A network policy or the Service's internalTrafficPolicy probably blocks the connection"
     ),
-    CauseKind.PERMISSION: "The gate may not read the object that it waits for",
+    CauseKind.PERMISSION: "The gate lacks the RBAC permission to read the object that it waits for",
     CauseKind.TARGET: "The gate rejects its arguments, or the annotation that lists its targets",
     CauseKind.CYCLE: "Workloads or releases wait for each other, or one waits for itself",
     CauseKind.BACK_OFF: (
         "The dependency is ready now, but the kubelet or a controller has not tried again yet"
     ),
     CauseKind.DEPENDENCY: (
-        "The pods are ready, but the gate or the monitor cannot use them, for example because a "
-        "login fails; or an operator's object is not ready"
+        "The pods are ready, but the gate or the monitor cannot use them, for example because "
+        "authentication fails; or a custom resource is not ready"
     ),
     CauseKind.FLUX: "Flux cannot fetch a source, or cannot build, apply or install a release",
     CauseKind.ARGO_CD: "Argo CD cannot read a source or sync, or an object is missing or degraded",
-    CauseKind.OUTSIDE: "The host is outside the cluster, or in a namespace that you may not read",
+    CauseKind.OUTSIDE: (
+        "The host is outside the cluster, or in a namespace that you are not allowed to read"
+    ),
     CauseKind.UNKNOWN: "A pod is stuck, and neither its log nor the cluster shows why",
-    CauseKind.STARTING: "Nothing is broken, it only takes time or the promotion of a Rollout",
+    CauseKind.STARTING: (
+        "Nothing is broken: a workload is still starting, or a Rollout is waiting to be promoted"
+    ),
 }

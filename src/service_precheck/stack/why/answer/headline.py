@@ -129,7 +129,7 @@ def _ready_state(answer: Answer) -> str:
     """Return what is wrong with the workloads in question, although their pods are ready."""
     own = [step for step in _side_steps(answer) if step.subject.resource in answer.resources]
     if not own:
-        return "is ready, but others cannot use it"
+        return "is ready, but its clients cannot use it"
     targets = dict.fromkeys(step.target for step in own if step.target)
     if targets:
         return f"is ready, but cannot reach {first_few(list(targets))}"
@@ -152,11 +152,11 @@ def _namespace_state(answer: Answer) -> str:
     routes = _broken_routes(answer)
     down = len(answer.down) > len(answer.only_slow)
     if down and routes:
-        return f"{_not_up(answer)}, and traffic cannot pass {_route_names(routes)}"
+        return f"{_not_up(answer)}, and traffic cannot get through {_route_names(routes)}"
     if down:
         return _not_up(answer)
     if routes:
-        return f"Traffic cannot pass {_route_names(routes)}"
+        return f"Traffic cannot get through {_route_names(routes)}"
     if _tools(answer):
         return f"{listed(_tools(answer))} cannot bring {answer.namespace} up to date"
     targets = {step.target for step in _side_steps(answer)}

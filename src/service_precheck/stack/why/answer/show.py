@@ -26,9 +26,9 @@ def text(answer: Answer) -> Iterator[str]:
     if answer.verdict is Conclusion.UP:
         yield f"Checked {listed(answer.checked)}."
     elif answer.verdict is Conclusion.UNKNOWN:
-        yield "The other objects show no fault."
+        yield "The objects that kubectl could read show no problem."
         yield ""
-        yield _next(answer.blind_spots[0].command, "if this is forbidden, ask for the permission")
+        yield _next(answer.blind_spots[0].command, "if this is forbidden, ask for RBAC access")
     for count, explanation in enumerate(answer.explanations):
         cause = explanation.cause
         yield ""
@@ -54,7 +54,7 @@ def _remarks(answer: Answer) -> Iterator[str]:
     """Yield the sentences that follow the causes."""
     names = _names_with_a_choice(answer)
     if names and answer.verdict is not Conclusion.STARTING:
-        yield f"Fixing only some of these may be enough for {listed(names)}."
+        yield f"Fixing only some of these causes may be enough for {listed(names)}."
     has_several = len(answer.resources) > 1
     if has_several and any(answer.ready_pods):
         yield f"Partly up: {listed(_partly_up(answer))}."

@@ -139,7 +139,7 @@ class Step:
         Otherwise "".
     target: the host or object that the subject waits for, or "".
     awaited: the same as a parsed target, if a container waits for it. Otherwise None.
-    caption: the words that introduce the quotes, such as "its last words", or "".
+    caption: the words that introduce the quotes, such as "its log ends with", or "".
     waits: False if the subject can start all the same, so that the step is not part of a deadlock.
     is_limited: True if `#on-timeout=start` will end this wait.
     reported: the gate's cause if the step rests on its log, or None.
@@ -183,7 +183,7 @@ def editable(resource: Named) -> str:
     Kubernetes rejects almost all updates of a Job or a pod.
     """
     if runs_once(resource):
-        return f"{resource} (create it again)"
+        return f"{resource} (delete and recreate it)"
     if isinstance(resource, Workload):
         return str(resource.template_source)
     return str(resource)

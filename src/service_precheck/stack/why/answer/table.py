@@ -48,7 +48,7 @@ def table(answer: Answer, explanation: Explanation) -> Iterator[str]:
     waiters = [item for item in _others(explanation, to_fix) if item in answer.down]
     if not answer.name and len(waiters) > 2 and _fix_is_enough(explanation):
         yield ""
-        yield f"  {len(waiters)} workloads only wait, and need no change."
+        yield f"  {len(waiters)} workloads are only waiting, and need no change."
 
 
 def _last_steps(explanation: Explanation) -> Sequence[Step]:

@@ -62,9 +62,9 @@ def _wrong_dns_settings(
         return None
     match dns_bypass(waiter.pod):
         case DnsBypass.NODE_SERVERS:
-            problem = "has dnsPolicy: Default, so it may not ask the cluster's DNS server"
+            problem = "has dnsPolicy: Default, which can bypass the cluster's DNS server"
         case DnsBypass.OWN_SERVERS if attempt.cause:
-            problem = "has dnsPolicy: None, so it may not ask the cluster's DNS server"
+            problem = "has dnsPolicy: None, which can bypass the cluster's DNS server"
         case DnsBypass.HOST_NETWORK:
             problem = "has hostNetwork without dnsPolicy: ClusterFirstWithHostNet"
         case _:

@@ -60,7 +60,7 @@ def _external_service(cluster: Cluster, attempt: FailedAttempt, service: Service
         sentence = f"the externalName of the service {cluster.called(service)} {problem}"
         advice = "then write a DNS name, or use a Service with an EndpointSlice"
         return Diagnosis(CauseKind.LOOKUP, sentence, (service.reference,), command, advice)
-    what = f"another name for {other_name}" if other_name else "a service without a selector"
+    what = f"an alias for {other_name}" if other_name else "a service without a selector"
     sentence = f"{attempt.target.where()}, {what}, {meaning(attempt.cause)}"
     return Diagnosis(CauseKind.OUTSIDE, sentence, (service.reference,), command)
 
@@ -68,7 +68,7 @@ def _external_service(cluster: Cluster, attempt: FailedAttempt, service: Service
 def _unreadable(cluster: Cluster, attempt: FailedAttempt, place: Place) -> Diagnosis:
     reason = "kubectl could not read its namespace"
     if cluster.requests.is_forbidden(place.namespace):
-        reason = "you may not read its namespace"
+        reason = "you are not allowed to read its namespace"
     sentence = f"{_symptom(attempt)}, and {reason}"
     command = cluster.command(place.namespace, f"precheck why service/{place.service}")
     return Diagnosis(

@@ -75,7 +75,7 @@ class LiveWaiter:
     def _sentence(self, name: str, cause: Cause) -> str:
         if name.startswith("not("):
             negated = name.removeprefix("not(").removesuffix(")")
-            return f"{negated} is still there"
+            return f"{negated} is still there, but {self.name} waits for it to go away"
         if cause is Cause.MISSING_OBJECT and name.startswith(("http", "file")):
             return f"{name} does not exist"
         if cause is Cause.AUTH_REFUSED:

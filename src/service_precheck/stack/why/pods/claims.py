@@ -14,7 +14,7 @@ from .explainer import STUCK
 
 _NO_CLASS = re.compile(r'storageclass\S* "([^"]+)" not found')
 _RESERVED = re.compile(r'volume "([\w.-]+)" already bound to a different claim')
-_RELEASED = "is Released and its data belongs to this claim, remove its claimRef; otherwise"
+_RELEASED = "is Released and its data belongs to this PVC, remove its claimRef; otherwise"
 
 
 def unbound(cluster: Cluster, claim: Claim, user: Workload) -> Diagnosis | None:
@@ -58,7 +58,7 @@ def _without_volume(
     if may_be_slow and cluster.now - claim.created < STUCK:
         sentence = f"{cluster.called(user)} waits for a new volume"
         return Diagnosis(CauseKind.STARTING, sentence, (), command)
-    sentence = f"the claim {cluster.called(claim)} has no volume"
+    sentence = f"the PVC {cluster.called(claim)} is not bound to a volume"
     return Diagnosis(CauseKind.STORAGE, sentence, (claim.reference,), command)
 
 
@@ -72,7 +72,7 @@ def _no_class(cluster: Cluster, claim: Claim, name: str) -> Diagnosis:
 
 
 def _reserved(cluster: Cluster, claim: Claim, volume: str) -> Diagnosis:
-    sentence = f"the volume {volume} is reserved for another claim, which may no longer exist"
+    sentence = f"the volume {volume} is reserved for another PVC, which may no longer exist"
     command = cluster.command("", f"get pv {volume}")
     advice = _edit_claim(cluster, claim, f"if it {_RELEASED} correct volumeName")
     return Diagnosis(CauseKind.STORAGE, sentence, (claim.reference,), command, advice)
@@ -84,5 +84,5 @@ def _edit_claim(cluster: Cluster, claim: Claim, action: str) -> Edit:
         templates = workload.spec.volume_claim_templates
         name_prefixes = (f"{template.metadata.name}-{workload.name}" for template in templates)
         if workload.namespace == claim.namespace and claim.name.rpartition("-")[0] in name_prefixes:
-            return Edit(action, workload, " (create it and its claims again)")
-    return Edit(action, claim, " (create it again)")
+            return Edit(action, workload, " (recreate it and its unbound PVCs)")
+    return Edit(action, claim, " (delete and recreate it)")

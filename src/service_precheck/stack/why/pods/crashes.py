@@ -63,7 +63,7 @@ class CrashedContainer(ContainerExplainer):
             action = "then raise the memory limit"
         cause = self._cause(CauseKind.CRASH, sentence, self._edit(action))
         last = self._log_excerpt()[-1:]
-        return self._step(f"was OOMKilled{self._which}", cause, *last, caption="its last words")
+        return self._step(f"was OOMKilled{self._which}", cause, *last, caption="its log ends with")
 
     def _not_started(self) -> Step:
         message = self._container.end.message.rpartition("process: ")[2]
@@ -119,8 +119,8 @@ class CrashedContainer(ContainerExplainer):
         cause = self._cause(
             CauseKind.CRASH, self._exit_sentence(status), advice, self._logs, evidence
         )
-        words = f"exited with {status}{self._which}"
-        return self._step(words, cause, *quotes, caption="its last words")
+        words = f"exited with status {status}{self._which}"
+        return self._step(words, cause, *quotes, caption="its log ends with")
 
     def _exit_sentence(self, status: str) -> str:
         container = self._container

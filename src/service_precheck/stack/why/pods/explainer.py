@@ -12,7 +12,7 @@ from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKi
 STUCK = 120
 # Kubernetes may need this many seconds to react to a change.
 MOMENT = 10
-ASK_AGAIN = "if you have just fixed something, ask again"
+ASK_AGAIN = "if you have just fixed something, run precheck why again"
 
 
 class Explainer:

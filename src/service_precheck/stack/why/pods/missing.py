@@ -10,7 +10,7 @@ from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
 from service_precheck.stack.why.reading.cluster import Cluster
 
-_WORDS = {"persistentvolumeclaim": "claim", "serviceaccount": "service account"}
+_WORDS = {"persistentvolumeclaim": "PVC", "serviceaccount": "service account"}
 _NOT_FOUND = re.compile(
     r"(configmap|persistentvolumeclaim|priorityclass|runtimeclass|secret|serviceaccount) "
     r'(?:"|with name )([^"\s]+)(?:" not| was) found',
@@ -55,6 +55,6 @@ def _missing_key(cluster: Cluster, resource: Reference, key: str, user: Workload
     namespace = resource.namespace
     sentence = f"the {resource.kind} {cluster.called(resource)} has no key {key}"
     command = cluster.command(namespace, f"describe {resource.kind}s {resource.name}")
-    advice = Edit("then add the key, or correct it", user)
+    advice = Edit("then add the key, or correct its name", user)
     cause = Diagnosis(CauseKind.MISSING, sentence, (resource,), command, advice)
     return replace(cause, missing_in=namespace, products=(resource,))

@@ -76,7 +76,7 @@ class PendingPod(Explainer):
     def _slow(self) -> Step:
         # The time without a node and the time in its init containers do not count.
         begun = max(self._pod.created, self._pod.condition("PodScheduled").last_transition_time)
-        doing = "getting its image and its volumes"
+        doing = "waiting for its image and its volumes"
         for container in containers_of(self._pod):
             if container.has_succeeded and container.ended > begun:
                 begun = container.ended
@@ -130,7 +130,7 @@ class PendingPod(Explainer):
 
     def _lost_node(self) -> Step:
         node = reference_to("Node", "", self._pod.node)
-        sentence = f"the node {node.name} does not report its pods"
+        sentence = f"the node {node.name} has stopped reporting the status of its pods"
         command = self._cluster.command("", f"describe node {node.name}")
         cause = Diagnosis(CauseKind.NODE, sentence, (node,), command)
         return self._step("is not ready", cause, self._event("NodeNotReady"))
@@ -141,16 +141,16 @@ class PendingPod(Explainer):
         kind = CauseKind.STARTING
         reason = ""
         if left >= 1:
-            state = f"may take {duration(left)} more to end"
+            state = f"may take {duration(left)} more to terminate"
         elif left >= -MOMENT:
-            state = "is about to end"
+            state = "is about to terminate"
         else:
             kind = CauseKind.NODE
-            state = f"should have ended {duration(-left)} ago"
-            reason = f"the kubelet of {pod.node} has not confirmed its end"
+            state = f"should have terminated {duration(-left)} ago"
+            reason = f"the kubelet of {pod.node} has not confirmed that the pod has stopped"
         if pod.metadata.finalizers:
             reason = f"finalizers: {list(pod.metadata.finalizers)}"
-        cause = self._cause(kind, f"the old pod {self._cluster.called(pod)} has not ended yet")
+        cause = self._cause(kind, f"the old pod {self._cluster.called(pod)} is still terminating")
         return self._step(f"is being deleted, and {state}", cause, reason)
 
 

@@ -37,7 +37,7 @@ class UnscheduledPod(Explainer):
             steps += self._claim_steps(volume)
         if steps:
             return steps
-        return [self._step("has no node", self._diagnose(), self._message)]
+        return [self._step("is not scheduled", self._diagnose(), self._message)]
 
     def _claim_steps(self, volume: Volume) -> list[Step]:
         name = volume.persistent_volume_claim.claim_name
@@ -48,12 +48,12 @@ class UnscheduledPod(Explainer):
         reference = reference_to("PersistentVolumeClaim", self._pod.namespace, name)
         claim = self._cluster.stack.get(reference)
         if not isinstance(claim, Claim):
-            words = "has no node, because its claim does not exist"
+            words = "is not scheduled, because its PVC does not exist"
             return [self._step(words, missing(self._cluster, reference, self._workload))]
         cause = unbound(self._cluster, claim, self._workload)
         if cause is None:
             return []
-        words = f"has no node, because its claim {name} is not bound"
+        words = f"is not scheduled, because its PVC {name} is not bound"
         return [self._step(words, cause, *cause.quotes)]
 
     def _diagnose(self) -> Diagnosis:
@@ -110,7 +110,7 @@ class UnscheduledPod(Explainer):
         workload = self._workload
         which = "suitable node" if self._message.count("node(s)") > 1 else "node"
         sentence = f"the pod anti-affinity of {self._name} rules out every {which}"
-        advice = self._edit("then add a node, or make podAntiAffinity preferred")
+        advice = self._edit("then add a node, or change podAntiAffinity from required to preferred")
         if workload.traits.numbers_pods:
             advice += " and delete its old pods"
         is_complete = self._cluster.count_ready(workload) >= workload.replicas
@@ -128,7 +128,7 @@ class UnscheduledPod(Explainer):
         return sorted(pod.name for pod in siblings if _avoids_others(pod))
 
     def _old_anti_affinity(self, old: list[str]) -> Diagnosis:
-        problem = "still require anti-affinity, which keeps the new one out"
+        problem = "still require anti-affinity, so the new pod cannot be scheduled"
         sentence = f"the old pods of {self._name} {problem}"
         advice: Advice = self._make_room()
         if self._workload.traits.numbers_pods:

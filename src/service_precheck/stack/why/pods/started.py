@@ -63,7 +63,7 @@ class StartedContainer(ContainerExplainer):
         state = f"has been starting for {duration(self._runs)}"
         allowed = self._time_to_start()
         if probe is ProbeKind.STARTUP and allowed:
-            state += f" and may take {duration(allowed)} (its startup probe)"
+            state += f", and its startup probe allows {duration(allowed)}"
         cause = self._starting(state, f"{self._logs} --follow")
         return self._with_log("is starting", cause, self._last_line())
 
@@ -74,7 +74,7 @@ class StartedContainer(ContainerExplainer):
         if path:
             sentence += f" at {path}"
         # The application, something that it needs, or the probe itself may be at fault.
-        action = "look for the reason there; if the application works, check the probe"
+        action = "look for the reason in this log; if the application works, check the probe"
         advice: Advice = self._edit(action)
         if port := refused_port(message):
             sentence = f"{self._name} runs, but its {probe} probe finds nothing on port {port}"
@@ -107,7 +107,7 @@ class StartedContainer(ContainerExplainer):
         else:
             sentence = f"{who} has been running for {runs}"
             cause = self._cause(CauseKind.STARTING, sentence, command=f"{self._logs} --follow")
-        return self._with_log("is still at work", cause, quotes)
+        return self._with_log("is still running", cause, quotes)
 
     def _seems_to_serve(self, quotes: tuple[str, ...]) -> bool:
         if any(map(_SERVES.search, quotes)):
@@ -128,7 +128,7 @@ class StartedContainer(ContainerExplainer):
         """Return the cause that the container runs long after the job's other ones have ended."""
         name = self._container.name
         sentence = (
-            f"the container {last.name} of the job {self._name} exited with 0, "
+            f"the container {last.name} of the job {self._name} exited with status 0, "
             f"but {name} still runs {self._cluster.since(last.ended)} later"
         )
         advice = self._edit(
@@ -164,7 +164,7 @@ class StartedContainer(ContainerExplainer):
 
     def back_off(self, dependency: str, advice: str) -> Step:
         """Explain that the container has given up on a dependency that is ready now."""
-        state = f"gave up before {dependency} was ready, and is now in the kubelet's back-off"
+        state = f"gave up before {dependency} was ready, and is now in CrashLoopBackOff"
         remedies = filter(None, (self._way_to_retry(), advice))
         command = self._kubectl(f"get pod --watch {self._pod.name}")
         ago = self._cluster.since(self._container.ended)
@@ -179,8 +179,8 @@ class StartedContainer(ContainerExplainer):
             return ""
         delete = self._kubectl(f"delete pod {self._pod.name}")
         if self._container.must_end:
-            return f"{delete} retries at once"
-        return f"{delete} retries at once, but discards the pod's temporary files"
+            return f"to retry now, run {delete}"
+        return f"to retry now, run {delete}, which discards the pod's temporary files"
 
     def restarted(self, dependency: str) -> Step:
         """Explain that the container has restarted after its dependency became ready."""
@@ -192,7 +192,7 @@ class StartedContainer(ContainerExplainer):
         """Explain that a gate has opened, perhaps without some targets, but still seems to run."""
         command = self._kubectl("get pods --watch")
         cause = self._cause(
-            CauseKind.STARTING, f"the gate of {self._name} is opening", command=command
+            CauseKind.STARTING, f"the gate of {self._name} has finished waiting", command=command
         )
         if skipped:
             return self._step(f"starts without {first_few(skipped)}{self._which}", cause)
@@ -206,7 +206,7 @@ class StartedContainer(ContainerExplainer):
         sentence = f"the gate of {self._name} rejects {what}"
         cause = self._cause(CauseKind.TARGET, sentence, self._edit(action), self._logs)
         # The gate has masked its secrets already.
-        return self._step("exited with 2", cause, *map(str.strip, lines))
+        return self._step("exited with status 2", cause, *map(str.strip, lines))
 
     def _last_line(self) -> tuple[str, ...]:
         log = self._cluster.requests.log(self._container, spare="quotes")

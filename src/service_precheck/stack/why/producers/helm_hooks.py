@@ -56,7 +56,7 @@ def pending_hook(cluster: Cluster, pod: Pod, what: str) -> Diagnosis | None:
     )
     advice = (
         f"if it is such a hook, make it a plain Job: remove its annotation {HOOK}; "
-        "otherwise, run it yourself, or remove the wait"
+        "otherwise, run it yourself, or stop waiting for it"
     )
     command = cluster.helm_command(namespace, f"get hooks {name}")
     return Diagnosis(CauseKind.HOOK, sentence, (workload.reference,), command, advice)

@@ -163,7 +163,7 @@ def ask_owners(cluster: Cluster, pod: Pod, step: Step) -> Step:
         if reports_failure(owner) or is_switched_off(owner):
             return replace(step, to=cause, quotes=quotes)
     if isinstance(probe.advice, Edit):
-        advice = f"look for the reason there, and in {references[-1]}, which manages the pod"
+        advice = f"look for the reason in this log, and in {references[-1]}, which manages the pod"
         probe = replace(probe, advice=advice)
     return replace(step, to=probe, quotes=quotes)
 

@@ -61,10 +61,10 @@ def _to_operator(cluster: Cluster, step: Step, cause: Diagnosis, owner: Referenc
 
 def _blame(cluster: Cluster, cause: Diagnosis, owner: Reference) -> Diagnosis:
     """Return the cause for a producer that claims to be ready, or is unreadable."""
-    advice = f"{owner} is in charge of this; if you may not read it, ask somebody who may"
+    advice = f"{owner} manages this object; check its status, or ask somebody with access"
     if cluster.producers.get(owner):
         advice = (
-            f"{owner} is in charge of this, but reports no fault; "
+            f"{owner} manages this object, but reports no problem; "
             f"check its spec and its operator's log ({ASK_AGAIN})"
         )
     command = describe_with_group(cluster, owner)

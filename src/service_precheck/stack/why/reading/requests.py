@@ -262,7 +262,8 @@ class Requests:
             else:
                 forbidden.append(f"{word} in other namespaces")
         if forbidden:
-            yield f"You may not read {listed(forbidden, 'or')}, so this answer may be incomplete."
+            kinds = listed(forbidden, "or")
+            yield f"You are not allowed to read {kinds}, so this answer may be incomplete."
 
     def _failures(self, word: str) -> Iterator[Reply]:
         for request, reply in self._replies.known.items():

@@ -78,18 +78,18 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     first = steps[0].subject.resource
     names = first_few(sorted(map(cluster.called, members)))
     if _ends_by_itself(steps):
-        sentence = f"the waits of {names} form a cycle, which #on-timeout=start will end"
+        sentence = f"the dependencies of {names} form a cycle, but #on-timeout=start will break it"
         command = cluster.command(members[0].namespace, "get pods --watch")
         return Diagnosis(CauseKind.STARTING, sentence, members, command)
     if len(members) == 1 and isinstance(first, Workload):
         return _within_workload(cluster, first, steps)
     if all(isinstance(step.subject.resource, Release) for step in steps):
-        sentence = f"Flux's order has a cycle through {names}"
+        sentence = f"Flux's dependencies form a cycle through {names}"
         return _cycle(cluster, members, sentence, "then correct dependsOn")
     sentence = f"{names} wait for each other"
     if len(members) > 2:
         sentence += " in a cycle"
-    return _cycle(cluster, members, sentence, "then remove one of these waits")
+    return _cycle(cluster, members, sentence, "then make one of them stop waiting")
 
 
 def _within_workload(cluster: Cluster, workload: Workload, steps: list[Step]) -> Diagnosis:
@@ -109,10 +109,10 @@ def _within_workload(cluster: Cluster, workload: Workload, steps: list[Step]) ->
     if service:
         changes.append(f"set publishNotReadyAddresses: true in {service}")
     if needs_ports and not may_listen:
-        changes.append("wait only for their names, without a port")
+        changes.append("wait only for their DNS names, without a port")
 
     if is_ordered:
-        rest = listed((" (create it again)", *changes))
+        rest = listed((" (delete and recreate it)", *changes))
         advice = Edit("then set podManagementPolicy: Parallel", workload, rest)
         sentence = f"{peers}, but start one after another (OrderedReady)"
         return _cycle(cluster, itself, sentence, advice)

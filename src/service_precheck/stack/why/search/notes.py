@@ -99,7 +99,7 @@ def unclear_statuses(cluster: Cluster, shown: list[Explanation]) -> list[str]:
     unclear = {item for item in operators.at_home(cluster) if not item.has_clear_status}
     for explanation in shown:
         unclear.difference_update(explanation.resources)
-    title = "Not judged, because their status shows neither success nor failure"
+    title = "These objects were ignored, because their status shows neither success nor failure"
     return _note(title, sorted(map(str, unclear)))
 
 
@@ -118,7 +118,7 @@ def missing_gates(cluster: Cluster, examined: list[Object]) -> list[str]:
     names = sorted({pod.name for pod in pods if future_gate(pod.template)})
     title = (
         f"These pods have the annotation {WAIT_FOR} but no gate, because the admission policy was "
-        "missing when they were created; apply the output of `precheck policy`, and replace them"
+        "missing when they were created; apply the output of `precheck policy`, and recreate them"
     )
     return _note(title, names)
 

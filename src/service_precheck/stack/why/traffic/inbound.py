@@ -37,7 +37,7 @@ def faults(cluster: Cluster) -> list[Step]:
 def _likely_faults(cluster: Cluster, service: Service) -> list[Step]:
     """Return the ports to which a Service forwards traffic, although its pods do not have them."""
     if cause := dead_end_cause(cluster, service):
-        return [Step(Subject(service), "leads to an undeclared port", cause)]
+        return [Step(Subject(service), "forwards to a port that its pods do not declare", cause)]
     return [
         Step(Subject(service), f"sends some connections to {stray.names}", stray.cause)
         for stray in stray_pods(cluster, service)
@@ -65,7 +65,7 @@ def service_steps(cluster: Cluster, service: Service) -> list[Step]:
 def _port_steps(cluster: Cluster, service: Service) -> list[Step]:
     blockers = dict.fromkeys(chain.from_iterable(_blockers_by_port(cluster, service)))
     subject = Subject(service)
-    return [Step(subject, "leads to no ready pod", blocker, choice="pods") for blocker in blockers]
+    return [Step(subject, "has no ready endpoints", blocker, choice="pods") for blocker in blockers]
 
 
 def _blockers_by_port(cluster: Cluster, service: Service) -> list[Blockers]:

@@ -131,7 +131,7 @@ def _addresses_in(namespace: str, stack: Stack) -> set[str]:
 
 def broken_alias(cluster: Cluster, alias: Service, place: Place) -> Diagnosis:
     """Return the cause that a Service is another name for a place without a Service."""
-    problem = f"is another name for {alias.external_name}, which does not exist"
+    problem = f"is an alias for {alias.external_name}, which does not exist"
     return Diagnosis(
         CauseKind.MISSING,
         f"the service {cluster.called(alias)} {problem}",

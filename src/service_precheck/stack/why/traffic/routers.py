@@ -112,7 +112,7 @@ def notes(cluster: Cluster, routers: list[Router]) -> Iterator[str]:
         yield f"Not accepted by every gateway so far: {listed(pending)}."
     switched_off = dict.fromkeys(_switched_off(cluster, routers))
     if switched_off:
-        yield f"Switched off behind an ingress or a route: {listed(switched_off)}."
+        yield f"These backends are scaled to zero, paused or suspended: {listed(switched_off)}."
     for router in routers:
         yield from _backend_notes(cluster, router)
     for ingress in only(Ingress, routers):

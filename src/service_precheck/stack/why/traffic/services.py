@@ -191,10 +191,12 @@ def _other_service_name(cluster: Cluster, fault: OtherServiceName, waiter: Objec
     if not name:
         shown = "empty"
     sentence = (
-        f"the pods of {cluster.called(owner)} have no names under the service {service.name}, "
-        f"because its serviceName is {shown}"
+        f"the pods of {cluster.called(owner)} have no DNS names under the service {service.name}, "
+        f"because the StatefulSet's serviceName is {shown}"
     )
-    advice = Edit(f"then set serviceName: {service.name}", owner, " (create it and its pods again)")
+    advice = Edit(
+        f"then set serviceName: {service.name}", owner, " (delete and recreate it and its pods)"
+    )
     if (service.namespace, name) in cluster.stack.services:
         advice = Edit(f"then write {fault.pod}.{name}", waiter)
     command = cluster.command(service.namespace, "get statefulsets,services")

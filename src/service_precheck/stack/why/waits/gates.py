@@ -137,7 +137,11 @@ def ended(cluster: Cluster, container: LiveContainer) -> list[Step]:
     steps = follow(cluster, container, nodes_of(cluster, container), lines)
     if any(step.kind is not CauseKind.STARTING for step in steps):
         return steps
-    advice = "" if container.exit_code == ExitStatus.FAILED else "then remove the gate's time limit"
+    advice = (
+        ""
+        if container.exit_code == ExitStatus.FAILED
+        else "to avoid this, remove the gate's timeout"
+    )
     return [started.back_off(without_values(blocking[0]), advice)]
 
 

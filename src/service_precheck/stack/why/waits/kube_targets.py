@@ -190,7 +190,7 @@ class KubeTarget:
 
     def _state(self, cause: Cause) -> str:
         if cause is Cause.TOO_FEW:
-            return f"{self._waiter.name} needs more of {self._name} than are ready"
+            return f"{self._waiter.name} needs more ready instances of {self._name}"
         if self._spec.absent:
             return f"{self._name} still exists"
         if cause is Cause.FAILED:
@@ -202,7 +202,7 @@ class KubeTarget:
         sentence = f"no role lets the service account {pod.account} read {self._name}"
         command = self._cluster.command(self._namespace, "get rolebindings -o wide")
         advice = (
-            "correct a binding that names the wrong account, or else apply the output of "
+            "if a RoleBinding names the wrong account, correct it; otherwise apply the output of "
             f"kubectl {rbac_command(pod, self._target, self._cluster.stack)} ({ASK_AGAIN})"
         )
         cause = self._waiter.blame(CauseKind.PERMISSION, sentence, command, advice)
@@ -217,7 +217,7 @@ class KubeTarget:
             cause = Diagnosis(CauseKind.MISSING, sentence, objects, self._describe, "then add it")
             cause = replace(cause, products=objects)
         elif cluster.requests.lacks_kind(spec.kind, self._namespace):
-            sentence = f"the cluster does not have the kind {spec.kind}"
+            sentence = f"the cluster has no CRD for {spec.kind}"
             command = cluster.command("", "get crd")
             cause = Diagnosis(CauseKind.MISSING, sentence, (), command, "then install its operator")
         elif spec.name:

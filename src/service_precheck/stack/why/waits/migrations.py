@@ -83,5 +83,5 @@ def _without_job(waiter: LiveWaiter, step: Step) -> Diagnosis:
         return hook
     sentence = f"{step.target} lacks a migration, and no job in the namespace seems to run it"
     command = waiter.cluster.command(waiter.pod.namespace, "get jobs")
-    advice = f"then run the migration; if {waiter.name} migrates on its own, remove this wait"
+    advice = f"then run the migration; if {waiter.name} runs it at startup, remove this wait"
     return waiter.blame(CauseKind.DEPENDENCY, sentence, command, advice)

@@ -117,5 +117,5 @@ def _under_way(cluster: Cluster, workload: Workload) -> Diagnosis:
     name = cluster.called(workload)
     sentence = f"{name} is starting"
     if cluster.count_ready(workload):
-        sentence = f"the rollout of {name} has not ended yet"
+        sentence = f"the rollout of {name} is still in progress"
     return Diagnosis(CauseKind.STARTING, sentence, (), cluster.describe_command(workload))

@@ -79,7 +79,9 @@ class JobAttempts:
     def _failure(self) -> Diagnosis:
         if self._end is None:
             return self._cause("keeps failing")
-        return self._cause("has failed and is not retried", "then fix it, and create the job again")
+        return self._cause(
+            "has failed and will not be retried", "then fix the cause, and recreate the job"
+        )
 
     def _status_step(self, cause: Diagnosis) -> Step:
         quote = f"{self._job.status.failed} pods have failed"

@@ -133,7 +133,8 @@ def _awaited_before_crash(cluster: Cluster, container: LiveContainer, log: str) 
         steps = gates.ended(cluster, container)
         if steps:
             return steps
-    if steps := programs.in_log(cluster, container, log, f"exited with {container.exit_code}"):
+    state = f"exited with status {container.exit_code}"
+    if steps := programs.in_log(cluster, container, log, state):
         return steps
     if steps := programs.in_probe(cluster, container):
         return steps
@@ -154,7 +155,7 @@ def _after_recovery(cluster: Cluster, container: LiveContainer, host: str) -> St
     """Explain a container that has crashed because of a host which is ready now."""
     started = StartedContainer(cluster, container)
     if not container.running_since:
-        return started.back_off(host, "a gate would prevent the back-off")
+        return started.back_off(host, f"to avoid this, add a gate that waits for {host}")
     if container.must_end or container.is_ready:
         return started.restarted(host)
     return started.not_ready()

@@ -56,7 +56,7 @@ def _with_way_to_retry(cluster: Cluster, workload: Workload, cause: Diagnosis) -
     # The restart of a custom kind may only delete its pods, without a new revision.
     if not restart or workload.traits.is_custom:
         return cause
-    return replace(cause, advice=cause.advice + f"; after a fix, {restart} retries at once")
+    return replace(cause, advice=cause.advice + f"; to retry right after the fix, run {restart}")
 
 
 def _last_rejection(cluster: Cluster, workload: Workload) -> Rejection | None:

@@ -86,7 +86,7 @@ def awaiting_promotion(cluster: Cluster, workload: Workload) -> Step:
     sentence = f"the update of {cluster.called(workload)} is paused"
     cause = Diagnosis(CauseKind.STARTING, sentence, (), cluster.describe_command(workload), advice)
     reasons = tuple(pause.reason for pause in workload.status.pause_conditions)
-    return Step(Subject(workload), "waits for its promotion", cause, reasons)
+    return Step(Subject(workload), "is waiting to be promoted", cause, reasons)
 
 
 def idle_preview(cluster: Cluster, workload: Workload) -> Step | None:
@@ -94,7 +94,7 @@ def idle_preview(cluster: Cluster, workload: Workload) -> Step | None:
     for service in services_of(workload, cluster.stack):
         if service.name in workload.preview_services and not pods_behind(service, cluster.stack):
             sentence = (
-                f"the service {cluster.called(service)} is only for previews, and there is none"
+                f"the service {cluster.called(service)} is only for previews, and none is running"
             )
             command = cluster.describe_command(workload)
             advice = "then use its active or stable Service"

@@ -97,7 +97,7 @@ class FailingWebhook:
     def _unreadable(self, service: Reference) -> Diagnosis:
         sentence = f"{self._name} fails at the service {self._cluster.called(service)}"
         command = self._cluster.command(service.namespace, f"precheck why {service}")
-        advice = "as somebody who may read that namespace"
+        advice = "ask somebody with access to run this"
         return Diagnosis(CauseKind.OUTSIDE, sentence, (service,), command, advice)
 
     def _no_service(self, service: Reference) -> Diagnosis:
@@ -147,7 +147,7 @@ class FailingWebhook:
                 return self._blame_server(route, pod, sentence, advice)
             case _:
                 sentence = f"{self._name} fails, although it has a ready pod"
-                return self._blame_server(route, pod, sentence, "look for the reason there")
+                return self._blame_server(route, pod, sentence, "look for the reason in this log")
 
     def _blame_server(self, route: Route, pod: Pod, sentence: str, advice: str) -> Diagnosis:
         server = self._cluster.stack.owner(pod)
@@ -155,9 +155,7 @@ class FailingWebhook:
         return Diagnosis(CauseKind.WEBHOOK, sentence, (server.reference,), logs, advice)
 
     def _recovered(self) -> Diagnosis:
-        sentence = (
-            f"{self._name} has a ready pod now, but Kubernetes has not reported a new attempt"
-        )
+        sentence = f"{self._name} has a ready pod now, but Kubernetes has not reported a retry yet"
         command = self._cluster.command(self._workload.namespace, "get pods --watch")
-        advice = "it waits up to 16 min between attempts"
+        advice = "Kubernetes waits up to 16 min between attempts"
         return Diagnosis(CauseKind.BACK_OFF, sentence, (self._workload.reference,), command, advice)

@@ -93,7 +93,7 @@ def _idle(cluster: Cluster, release: Release) -> Step:
     are_readable = all(map(cluster.releases.get, release.depends_on))
     if has_rule or not are_readable:
         return status.failure(cluster, release)
-    state = "has yet to see that its dependencies are ready"
+    state = "has not noticed yet that its dependencies are ready"
     return report(cluster, release, CauseKind.STARTING, state)
 
 
