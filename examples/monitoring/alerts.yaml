@@ -31,7 +31,7 @@ groups:
         expr: instance:precheck_severe or instance:precheck_requests_failing or instance:precheck_silent
 
       # Only this alert needs to wake somebody. Use #urgency= to choose the dependencies that can cause it.
-      # Silence counts only if the replica has also reported a severe problem.
+      # A replica that cannot be scraped counts only if it has also reported a severe problem.
       - alert: SevereProblem
         expr: >-
           count by (namespace) (
@@ -48,7 +48,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests or tasks fail or stall in the namespace {{ $labels.namespace }}"
-          description: "Affected replicas: {{ $value }}. The monitor's page shows whether a probe fails, too."
+          description: "Affected replicas: {{ $value }}. The monitor's status page shows whether a probe fails, too."
 
       # Occasional failures do not raise the severity.
       - alert: SomeRequestsFailing
@@ -82,7 +82,7 @@ groups:
           summary: "{{ $labels.dependency }} is degraded"
           description: >-
             Replicas in the namespace {{ $labels.namespace }} whose calls or new connections fail: {{ $value }}.
-            The monitor's page and the log show the reason.
+            The monitor's status page and the log show the reason.
           runbook_url: >-
             {{ with query (printf "last_over_time(precheck_dependency_info{namespace=%q,dependency=%q,runbook!=''}[1h])" $labels.namespace $labels.dependency) }}
             {{- (first .).Labels.runbook }}{{ end }}

@@ -161,7 +161,7 @@ def test_passwords(password: str) -> None:
     ("values", "reason"),
     [
         (cache("django.core.cache.backends.base.BaseCache", ""), "no probe for django.core"),
-        (cache(MEMCACHED, "a", username="app"), "neither a login"),
+        (cache(MEMCACHED, "a", username="app"), "neither credentials"),
         (cache(REDIS, "redis://a", credential_provider=object()), "credential_provider"),
         (cache(REDIS, "rediss://a", ssl_check_hostname=False), "without its name"),
         (broker(f"sqs://key:{SECRET}@"), "AMQP or Redis"),

@@ -56,8 +56,8 @@ tests:
             exp_annotations:
               summary: db is degraded
               description: >-
-                Replicas in the namespace shop whose calls or new connections fail: 1. The monitor's page and the log
-                show the reason.
+                Replicas in the namespace shop whose calls or new connections fail: 1. The monitor's status page
+                and the log show the reason.
               runbook_url: https://wiki/db
       - alertname: DependencyCallsFailing
         eval_time: 17m

@@ -44,7 +44,7 @@ SENTENCES = {
     "a and db are doubtful (the first was last up 0:01), but this replica is still ready.": (
         (dependency("db", Condition.DOUBTFUL, 2), dependency("a", Condition.DOUBTFUL))
     ),
-    "No news about db (since 0:01), but this replica is still ready.": (
+    "No recent result for db (since 0:01), but this replica is still ready.": (
         dependency("db", Condition.UNKNOWN),
     ),
     "The optional cache is down (since 0:03), but this replica is still ready.": (
@@ -86,7 +86,7 @@ def test_first_sentence_before_the_replica_is_ready() -> None:
     new = Dependency(unchecked("db"))
     for dependencies, reason in (
         ((), "Nothing is known yet, so"),
-        ((new,), "No news about db, so"),
+        ((new,), "No recent result for db, so"),
         ((DB, WEB), "db is down (since 0:02), so"),
         ((WEB,), "web is up, but"),
         # The application may open its port only when the database is up.

@@ -268,7 +268,7 @@ class Monitor:
     def serve(self, port: int, *, host: str = "", app: str = "") -> None:
         """Do what `start` does, and serve the monitor's endpoints on this port.
 
-        In Kubernetes, point only a startup probe at it, because an outage can block the port.
+        Do not use this port for liveness or readiness probes, because an outage can block it.
 
         `app` is the address of the application, such as `127.0.0.1:8000`. `/readyz` fails
         while nothing listens there.

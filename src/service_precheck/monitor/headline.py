@@ -86,7 +86,7 @@ def _described(subjects: list[Dependency], total: int) -> tuple[str, str]:
         prefix = "the optional " if first.state.optional and not first.is_up else ""
         names = words.listed([dependency.state for dependency in subjects], MAX_NAMED)
     if first.condition == Condition.UNKNOWN:
-        return f"no news about {prefix}", names
+        return f"no recent result for {prefix}", names
     word = first.condition.value
     if first.condition == Condition.DEGRADED and all(each.write_problem for each in subjects):
         word = "read-only"

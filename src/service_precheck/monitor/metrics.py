@@ -36,7 +36,7 @@ HELP = {
     ),
     ("dependency_call_seconds", "summary"): "How long the calls took.",
     ("dependency_hanging_calls", "gauge"): (
-        "The number of calls that have exceeded the slow limit, and still run."
+        "The number of calls that are still running after slow_seconds."
     ),
     ("severity", "gauge"): "1 for the current severity of this replica, 0 for the others.",
     ("dependency_info", "gauge"): "Always 1. The labels contain the options of the dependency.",

@@ -49,7 +49,9 @@ def cache_urls(config: Mapping[str, Any]) -> list[str]:
         return []
     if "BaseMemcachedCache" in classes:
         if options.get("username") or options.get("tls_context"):
-            raise Unsupported("the probe for memcached supports neither a login nor tls_context")
+            raise Unsupported(
+                "the probe for memcached supports neither credentials nor tls_context"
+            )
         return [_memcached_url(server) for server in _split(location, "[;,]")]
     if "RedisCache" not in classes:
         raise Unsupported(f"there is no probe for {config['BACKEND']}")
