@@ -1,5 +1,5 @@
 ---
-# A monitor on its own. To see its page, run this command and open http://localhost:8081/:
+# A standalone monitor. To see its status page, run this command and open http://localhost:8081/:
 #
 #     kubectl port-forward deployment/monitor 8081
 apiVersion: apps/v1
@@ -26,7 +26,7 @@ spec:
           envFrom:
             - configMapRef: {name: shop-needs}
           ports: [{name: monitor, containerPort: 8081}]
-          # Not /readyz: you need this page most while a dependency is down.
+          # Not /readyz: you need the status page most while a dependency is down.
           readinessProbe:
             httpGet: {path: /livez, port: monitor}
           resources:

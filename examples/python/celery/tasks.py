@@ -19,7 +19,7 @@ track_tasks(health)
 
 @worker_init.connect
 def start_monitor(**_: object) -> None:
-    """Start in the worker, and not in programs that only send them."""
+    """Start in the worker, and not in programs that only send tasks."""
     health.serve(8081)
 
 
