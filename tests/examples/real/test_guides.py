@@ -29,7 +29,7 @@ def append(path: Path, text: str) -> None:
 
 
 def test_django(shop: Shop, tmp_path: Path) -> None:
-    """A new project waits for its database and its migrations, and then serves the pages."""
+    """A new project waits for its database and its migrations, and then serves the endpoints."""
     page = guide("django")
     in_settings, in_wsgi = blocks(page, "python")
     _, wait, migrate, wait_for_migrations, serve = map(shlex.join, commands(page))
@@ -108,7 +108,7 @@ def test_pytest(enter: Enter, tmp_path: Path) -> None:
 
 
 def test_ci(tmp_path: Path) -> None:
-    """The step in the guide for CI waits until PostgreSQL accepts its login."""
+    """The step in the guide for CI waits until PostgreSQL accepts its credentials."""
     workflow, _, _ = map(yaml.safe_load, blocks(guide("ci"), "yaml"))
     job = workflow["jobs"]["test"]
     password = job["services"]["db"]["env"]["POSTGRES_PASSWORD"]

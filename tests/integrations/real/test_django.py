@@ -21,7 +21,7 @@ from tests.protocols.redis.server import NAME, Redis, Sentinel
 
 Config = dict[str, Any]
 PASSWORD = "kettle $(HOME)#@:/?&%2C,;+"
-LOGIN = {"HOST": "127.0.0.1", "USER": "app", "PASSWORD": PASSWORD, "NAME": "shop"}
+CONNECTION = {"HOST": "127.0.0.1", "USER": "app", "PASSWORD": PASSWORD, "NAME": "shop"}
 ENGINE = """
 from django.db.backends.postgresql import base
 
@@ -36,7 +36,7 @@ def postgresql() -> Iterator[Config]:
     with PostgreSQL() as server:
         server.sql(f"CREATE ROLE app LOGIN PASSWORD '{PASSWORD}'")
         server.sql("CREATE DATABASE shop OWNER app")
-        yield {"ENGINE": "django.db.backends.postgresql", "PORT": server.port, **LOGIN}
+        yield {"ENGINE": "django.db.backends.postgresql", "PORT": server.port, **CONNECTION}
 
 
 @pytest.fixture(scope="module")
@@ -44,11 +44,11 @@ def mysql() -> Iterator[Config]:
     with MariaDB() as server:
         server.sql("CREATE DATABASE shop")
         server.sql(f"GRANT ALL ON shop.* TO app@'127.0.0.1' IDENTIFIED BY '{PASSWORD}'")
-        yield {"ENGINE": "django.db.backends.mysql", "PORT": server.port, **LOGIN}
+        yield {"ENGINE": "django.db.backends.mysql", "PORT": server.port, **CONNECTION}
 
 
 def get(port: int, path: str) -> tuple[int, str]:
-    """Return the status and the text of a page, or status 0 if the port is closed."""
+    """Return the status and the body of a response, or status 0 if the port is closed."""
     with suppress(ConnectionError), closing(HTTPConnection("127.0.0.1", port, 30)) as connection:
         connection.request("GET", path)
         reply = connection.getresponse()
@@ -78,7 +78,7 @@ def test_gate(tmp_path: Path, enter: Enter, postgresql: Config, mysql: Config) -
     assert "kettle" not in gate.stdout + gate.stderr
 
 
-def test_engine_with_its_own_login(tmp_path: Path, postgresql: Config) -> None:
+def test_engine_with_its_own_credentials(tmp_path: Path, postgresql: Config) -> None:
     """If an engine fetches its password, each check uses the current one."""
     project = DjangoProject(tmp_path, DATABASES={"default": postgresql | {"ENGINE": "shop"}})
     project.append("base.py", ENGINE)
@@ -135,16 +135,16 @@ def test_requests(
     project.append("settings.py", f"PRECHECK = {{'limits': {limits}}}")
     # On a busy machine, the first connection may take longer than the pool's timeout.
     project.append("urls.py", f"connections[{alias!r}].pool.open(wait=True)")
-    port, pages = free_port(), free_port()
-    project.serve_on(pages)
+    port, monitor = free_port(), free_port()
+    project.serve_on(monitor)
     enter(project.python("-m", *command.format(port).split()))
-    until(lambda: get(pages, "/readyz") == (200, "pass\n") and get(port, "/none")[0] == 404)
+    until(lambda: get(monitor, "/readyz") == (200, "pass\n") and get(port, "/none")[0] == 404)
     queries = ("SELECT pg_cancel_backend(pg_backend_pid()), pg_sleep(9)", "leak", "", "")
     statuses = [get(port, f"/?{urlencode({'alias': alias, 'sql': sql})}")[0] for sql in queries]
     assert statuses == [500, 200, 500, 500]
-    until(lambda: "3 of 3 calls failed, mostly with PoolTimeout" in get(pages, "/healthz")[1])
-    assert get(pages, "/readyz") == (200, "warn\n")
-    until(lambda: "3 of 5 requests failed; db" in get(pages, "/healthz")[1])
+    until(lambda: "3 of 3 calls failed, mostly with PoolTimeout" in get(monitor, "/healthz")[1])
+    assert get(monitor, "/readyz") == (200, "warn\n")
+    until(lambda: "3 of 5 requests failed; db" in get(monitor, "/healthz")[1])
 
 
 def test_rejected_writes(tmp_path: Path, enter: Enter) -> None:
@@ -156,7 +156,7 @@ def test_rejected_writes(tmp_path: Path, enter: Enter) -> None:
     cache, broker = enter(Redis()), enter(Redis())
     cache.tell("REPLICAOF", "127.0.0.1", "1")
     broker.tell("CONFIG", "SET", "maxmemory", "1")
-    config = {"ENGINE": "django.db.backends.postgresql", "PORT": database.port, **LOGIN}
+    config = {"ENGINE": "django.db.backends.postgresql", "PORT": database.port, **CONNECTION}
     backend = {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": f"redis://{cache.place}"}
     project = DjangoProject(
         tmp_path,
@@ -166,14 +166,14 @@ def test_rejected_writes(tmp_path: Path, enter: Enter) -> None:
         PRECHECK={"every": 0.2},
     )
     assert project.manage("precheck").status == 0
-    pages = free_port()
-    project.serve_on(pages)
+    monitor = free_port()
+    project.serve_on(monitor)
     enter(project.python("-m", "gunicorn", "shop.wsgi", f"--bind=127.0.0.1:{free_port()}"))
-    until(lambda: "3 of 4 dependencies are read-only" in get(pages, "/healthz")[1])
-    until(lambda: get(pages, "/readyz") == (200, "warn\n"))
+    until(lambda: "3 of 4 dependencies are read-only" in get(monitor, "/healthz")[1])
+    until(lambda: get(monitor, "/readyz") == (200, "warn\n"))
     database.sql("ALTER DATABASE shop RESET default_transaction_read_only")
     broker.tell("CONFIG", "SET", "maxmemory", "0")
-    until(lambda: "cache is read-only" in get(pages, "/healthz")[1])
+    until(lambda: "cache is read-only" in get(monitor, "/healthz")[1])
     # Without the permission for INFO, the plain probe decides.
     cache.tell("ACL", "SETUSER", "default", "-info")
-    until(lambda: get(pages, "/readyz") == (200, "pass\n"))
+    until(lambda: get(monitor, "/readyz") == (200, "pass\n"))

@@ -8,8 +8,8 @@ from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.routers import Router
 
 from .answer import Answer, Conclusion, Explanation
+from .cause_kinds import CauseKind
 from .steps import Diagnosis, Named, Step, is_job
-from .troubles import Trouble
 from .words import first_few, listed, pods_are_ready
 
 # The sentence contains at most this many causes.
@@ -111,7 +111,7 @@ def _state(answer: Answer) -> str:
 
 
 def _is_certain_deadlock(explanation: Explanation) -> bool:
-    if explanation.cause.kind is not Trouble.CYCLE:
+    if explanation.cause.kind is not CauseKind.CYCLE:
         return False
     if any(step.kind and step.is_limited for step in explanation.steps):
         return False
@@ -120,7 +120,7 @@ def _is_certain_deadlock(explanation: Explanation) -> bool:
 
 
 def _absent_state(answer: Answer) -> str:
-    if all(cause.kind is Trouble.MISSING for cause in answer.causes):
+    if all(cause.kind is CauseKind.MISSING for cause in answer.causes):
         return "does not exist"
     return f"does not exist, and {listed(_tools(answer))} is blocked"
 
@@ -129,7 +129,7 @@ def _ready_state(answer: Answer) -> str:
     """Return what is wrong with the workloads in question, although their pods are ready."""
     own = [step for step in _side_steps(answer) if step.subject.resource in answer.resources]
     if not own:
-        return "is ready, but others cannot use it"
+        return "is ready, but its clients cannot use it"
     targets = dict.fromkeys(step.target for step in own if step.target)
     if targets:
         return f"is ready, but cannot reach {first_few(list(targets))}"
@@ -152,11 +152,11 @@ def _namespace_state(answer: Answer) -> str:
     routes = _broken_routes(answer)
     down = len(answer.down) > len(answer.only_slow)
     if down and routes:
-        return f"{_not_up(answer)}, and traffic cannot pass {_route_names(routes)}"
+        return f"{_not_up(answer)}, and traffic cannot get through {_route_names(routes)}"
     if down:
         return _not_up(answer)
     if routes:
-        return f"Traffic cannot pass {_route_names(routes)}"
+        return f"Traffic cannot get through {_route_names(routes)}"
     if _tools(answer):
         return f"{listed(_tools(answer))} cannot bring {answer.namespace} up to date"
     targets = {step.target for step in _side_steps(answer)}

@@ -12,7 +12,7 @@ from service_precheck.stack.model.objects.workload_kinds import Lifetime, worklo
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.target import Target
 
-from .troubles import Trouble
+from .cause_kinds import CauseKind
 from .words import first_few
 
 # An object, or only its name if it does not exist or has not been requested.
@@ -113,7 +113,7 @@ class Diagnosis:
     products: the objects that are missing, empty or off. The search goes on to their producers.
     """
 
-    kind: Trouble
+    kind: CauseKind
     sentence: str
     objects: tuple[Reference, ...] = field(compare=False)
     command: str = field(compare=False)
@@ -139,7 +139,7 @@ class Step:
         Otherwise "".
     target: the host or object that the subject waits for, or "".
     awaited: the same as a parsed target, if a container waits for it. Otherwise None.
-    caption: the words that introduce the quotes, such as "its last words", or "".
+    caption: the words that introduce the quotes, such as "its log ends with", or "".
     waits: False if the subject can start all the same, so that the step is not part of a deadlock.
     is_limited: True if `#on-timeout=start` will end this wait.
     reported: the gate's cause if the step rests on its log, or None.
@@ -162,7 +162,7 @@ class Step:
         object.__setattr__(self, "quotes", tuple(map(without_values, self.quotes)))
 
     @property
-    def kind(self) -> Trouble | None:
+    def kind(self) -> CauseKind | None:
         """The kind of the cause that the step leads to, or None if it leads to another subject."""
         return self.to.kind if isinstance(self.to, Diagnosis) else None
 
@@ -174,7 +174,7 @@ class Step:
 
 def are_only_slow(steps: list[Step]) -> bool:
     """Return True if all these steps lead to something that only takes time."""
-    return all(step.kind is Trouble.STARTING for step in steps)
+    return all(step.kind is CauseKind.STARTING for step in steps)
 
 
 def editable(resource: Named) -> str:
@@ -183,7 +183,7 @@ def editable(resource: Named) -> str:
     Kubernetes rejects almost all updates of a Job or a pod.
     """
     if runs_once(resource):
-        return f"{resource} (create it again)"
+        return f"{resource} (delete and recreate it)"
     if isinstance(resource, Workload):
         return str(resource.template_source)
     return str(resource)

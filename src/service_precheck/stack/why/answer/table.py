@@ -12,9 +12,9 @@ from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.parsing import class_for
 
 from .answer import Answer, Explanation
+from .cause_kinds import CauseKind
 from .headline import ROUTES
 from .steps import Named, Step
-from .troubles import Trouble
 from .words import MAX_QUOTE_LENGTH
 
 # If more workloads than this wait for a cause, the text only lists their names.
@@ -48,7 +48,7 @@ def table(answer: Answer, explanation: Explanation) -> Iterator[str]:
     waiters = [item for item in _others(explanation, to_fix) if item in answer.down]
     if not answer.name and len(waiters) > 2 and _fix_is_enough(explanation):
         yield ""
-        yield f"  {len(waiters)} workloads only wait, and need no change."
+        yield f"  {len(waiters)} workloads are only waiting, and need no change."
 
 
 def _last_steps(explanation: Explanation) -> Sequence[Step]:
@@ -66,7 +66,7 @@ def _others(explanation: Explanation, steps: Sequence[Step]) -> list[Named]:
 
 
 def _fix_is_enough(explanation: Explanation) -> bool:
-    if explanation.cause.kind is Trouble.CYCLE:
+    if explanation.cause.kind is CauseKind.CYCLE:
         return False
     # Nobody knows whether the revision that is yet to be applied is enough for the waiters.
     return not any(

@@ -6,15 +6,15 @@ from dataclasses import replace
 from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.pods import Claim
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 
 from .explainer import STUCK
 
 _NO_CLASS = re.compile(r'storageclass\S* "([^"]+)" not found')
 _RESERVED = re.compile(r'volume "([\w.-]+)" already bound to a different claim')
-_RELEASED = "is Released and its data belongs to this claim, remove its claimRef; otherwise"
+_RELEASED = "is Released and its data belongs to this PVC, remove its claimRef; otherwise"
 
 
 def unbound(cluster: Cluster, claim: Claim, user: Workload) -> Diagnosis | None:
@@ -44,7 +44,7 @@ def _cause_in(cluster: Cluster, event: Event, claim: Claim, user: Workload) -> D
     if found := _RESERVED.search(event.message):
         return _reserved(cluster, claim, found[1])
     cause = _without_volume(cluster, claim, user, may_be_slow="Failed" not in event.reason)
-    if cause.kind is Trouble.STORAGE and "no storage class" in event.message:
+    if cause.kind is CauseKind.STORAGE and "no storage class" in event.message:
         command = cluster.command("", "get pv")
         advice = f"if a volume {_RELEASED} create a matching volume or a default storage class"
         return replace(cause, command=command, advice=advice, missing_in=claim.namespace)
@@ -57,9 +57,9 @@ def _without_volume(
     command = cluster.command(claim.namespace, f"describe pvc {claim.name}")
     if may_be_slow and cluster.now - claim.created < STUCK:
         sentence = f"{cluster.called(user)} waits for a new volume"
-        return Diagnosis(Trouble.STARTING, sentence, (), command)
-    sentence = f"the claim {cluster.called(claim)} has no volume"
-    return Diagnosis(Trouble.STORAGE, sentence, (claim.reference,), command)
+        return Diagnosis(CauseKind.STARTING, sentence, (), command)
+    sentence = f"the PVC {cluster.called(claim)} is not bound to a volume"
+    return Diagnosis(CauseKind.STORAGE, sentence, (claim.reference,), command)
 
 
 def _no_class(cluster: Cluster, claim: Claim, name: str) -> Diagnosis:
@@ -67,15 +67,15 @@ def _no_class(cluster: Cluster, claim: Claim, name: str) -> Diagnosis:
     command = cluster.command("", "get storageclass")
     advice = _edit_claim(cluster, claim, "then create it, or correct storageClassName")
     return Diagnosis(
-        Trouble.STORAGE, sentence, (claim.reference,), command, advice, missing_in=claim.namespace
+        CauseKind.STORAGE, sentence, (claim.reference,), command, advice, missing_in=claim.namespace
     )
 
 
 def _reserved(cluster: Cluster, claim: Claim, volume: str) -> Diagnosis:
-    sentence = f"the volume {volume} is reserved for another claim, which may no longer exist"
+    sentence = f"the volume {volume} is reserved for another PVC, which may no longer exist"
     command = cluster.command("", f"get pv {volume}")
     advice = _edit_claim(cluster, claim, f"if it {_RELEASED} correct volumeName")
-    return Diagnosis(Trouble.STORAGE, sentence, (claim.reference,), command, advice)
+    return Diagnosis(CauseKind.STORAGE, sentence, (claim.reference,), command, advice)
 
 
 def _edit_claim(cluster: Cluster, claim: Claim, action: str) -> Edit:
@@ -84,5 +84,5 @@ def _edit_claim(cluster: Cluster, claim: Claim, action: str) -> Edit:
         templates = workload.spec.volume_claim_templates
         name_prefixes = (f"{template.metadata.name}-{workload.name}" for template in templates)
         if workload.namespace == claim.namespace and claim.name.rpartition("-")[0] in name_prefixes:
-            return Edit(action, workload, " (create it and its claims again)")
-    return Edit(action, claim, " (create it again)")
+            return Edit(action, workload, " (recreate it and its unbound PVCs)")
+    return Edit(action, claim, " (delete and recreate it)")

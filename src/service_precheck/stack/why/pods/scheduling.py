@@ -6,8 +6,8 @@ from service_precheck.stack.model.api.sources import Volume
 from service_precheck.stack.model.objects.pods import Claim, Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import as_selector
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.reading.cluster import Cluster
 
@@ -37,7 +37,7 @@ class UnscheduledPod(Explainer):
             steps += self._claim_steps(volume)
         if steps:
             return steps
-        return [self._step("has no node", self._diagnose(), self._message)]
+        return [self._step("is not scheduled", self._diagnose(), self._message)]
 
     def _claim_steps(self, volume: Volume) -> list[Step]:
         name = volume.persistent_volume_claim.claim_name
@@ -48,12 +48,12 @@ class UnscheduledPod(Explainer):
         reference = reference_to("PersistentVolumeClaim", self._pod.namespace, name)
         claim = self._cluster.stack.get(reference)
         if not isinstance(claim, Claim):
-            words = "has no node, because its claim does not exist"
+            words = "is not scheduled, because its PVC does not exist"
             return [self._step(words, missing(self._cluster, reference, self._workload))]
         cause = unbound(self._cluster, claim, self._workload)
         if cause is None:
             return []
-        words = f"has no node, because its claim {name} is not bound"
+        words = f"is not scheduled, because its PVC {name} is not bound"
         return [self._step(words, cause, *cause.quotes)]
 
     def _diagnose(self) -> Diagnosis:
@@ -62,12 +62,12 @@ class UnscheduledPod(Explainer):
             sentence = (
                 f"the scheduling gate {spec.scheduling_gates[0].name} holds back {self._name}"
             )
-            return self._cause(Trouble.SCHEDULING, sentence)
+            return self._cause(CauseKind.SCHEDULING, sentence)
         if not self._message:
-            kind = Trouble.STARTING if self._age < MOMENT else Trouble.SCHEDULING
+            kind = CauseKind.STARTING if self._age < MOMENT else CauseKind.SCHEDULING
             return self._cause(kind, f"{self._name} waits for the scheduler {spec.scheduler_name}")
         if self._age < 5 * STUCK and self._cluster.events(self._pod, "reason=TriggeredScaleUp"):
-            return self._cause(Trouble.STARTING, f"{self._name} waits for a new node")
+            return self._cause(CauseKind.STARTING, f"{self._name} waits for a new node")
         return self._cause_in_message()
 
     def _cause_in_message(self) -> Diagnosis:
@@ -89,7 +89,9 @@ class UnscheduledPod(Explainer):
             sentence += f", which requests {listed(amounts)}"
         requests = "request" if len(resources) == 1 else "requests"
         advice = self._edit(f"then lower the {requests}", ", or add a node")
-        return self._cause(Trouble.SCHEDULING, sentence, advice, evidence=(self._message, *amounts))
+        return self._cause(
+            CauseKind.SCHEDULING, sentence, advice, evidence=(self._message, *amounts)
+        )
 
     def _requested(self, resources: list[str]) -> list[str]:
         """Return what the containers request of each resource, such as `1Gi + 64Mi memory`."""
@@ -108,13 +110,15 @@ class UnscheduledPod(Explainer):
         workload = self._workload
         which = "suitable node" if self._message.count("node(s)") > 1 else "node"
         sentence = f"the pod anti-affinity of {self._name} rules out every {which}"
-        advice = self._edit("then add a node, or make podAntiAffinity preferred")
+        advice = self._edit("then add a node, or change podAntiAffinity from required to preferred")
         if workload.traits.numbers_pods:
             advice += " and delete its old pods"
         is_complete = self._cluster.count_ready(workload) >= workload.replicas
         if is_complete and workload.traits.has_replica_sets:
             advice = self._make_room()
-        return self._cause(Trouble.SCHEDULING, sentence, advice, self._kubectl("get pods -o wide"))
+        return self._cause(
+            CauseKind.SCHEDULING, sentence, advice, self._kubectl("get pods -o wide")
+        )
 
     def _old_pods_in_the_way(self) -> list[str]:
         """Return the names of the pods that keep this one out by a rule of their old template."""
@@ -124,7 +128,7 @@ class UnscheduledPod(Explainer):
         return sorted(pod.name for pod in siblings if _avoids_others(pod))
 
     def _old_anti_affinity(self, old: list[str]) -> Diagnosis:
-        problem = "still require anti-affinity, which keeps the new one out"
+        problem = "still require anti-affinity, so the new pod cannot be scheduled"
         sentence = f"the old pods of {self._name} {problem}"
         advice: Advice = self._make_room()
         if self._workload.traits.numbers_pods:
@@ -132,7 +136,9 @@ class UnscheduledPod(Explainer):
             if len(old) > 1:
                 advice += " one at a time"
             advice += f", because the rollout waits for {self._pod.name}"
-        return self._cause(Trouble.SCHEDULING, sentence, advice, self._kubectl("get pods -o wide"))
+        return self._cause(
+            CauseKind.SCHEDULING, sentence, advice, self._kubectl("get pods -o wide")
+        )
 
     def _make_room(self) -> Edit:
         purpose = ", so that an old pod makes room"
@@ -143,7 +149,7 @@ class UnscheduledPod(Explainer):
         sentence = f"no node fits {self._name}"
         labels = as_selector(self._pod.pod.node_selector)
         if not labels or "affinity/selector" not in message or _NOT_LABELS.search(message):
-            return self._cause(Trouble.SCHEDULING, sentence)
+            return self._cause(CauseKind.SCHEDULING, sentence)
         sentence += f", which needs {labels}"
         action = "then correct nodeSelector"
         # The scheduler checks taints before labels, so a tainted node may have the right labels.
@@ -151,7 +157,7 @@ class UnscheduledPod(Explainer):
             action += " or tolerations"
         command = self._cluster.command("", "get nodes --show-labels")
         return self._cause(
-            Trouble.SCHEDULING, sentence, self._edit(action), command, (message, labels)
+            CauseKind.SCHEDULING, sentence, self._edit(action), command, (message, labels)
         )
 
 

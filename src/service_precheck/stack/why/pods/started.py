@@ -3,11 +3,13 @@
 import re
 from collections.abc import Sequence
 
+from service_precheck.command_line import WAIT_FOR
 from service_precheck.core.text import duration
+from service_precheck.stack.model.api.injection import is_injected
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, runs_once
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few, listed
-from service_precheck.stack.why.logs.quotes import last_words
+from service_precheck.stack.why.logs.quotes import log_excerpt
 from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind, main_containers
 from service_precheck.stack.why.reading.destinations import place_in
 from service_precheck.targets.target import Target
@@ -17,8 +19,8 @@ from .explainer import ASK_AGAIN, MOMENT, STUCK, ContainerExplainer, refused_por
 # A startup probe that allows more time only prevents restarts, like those in the monitor's guides.
 _MAX_START_SECONDS = 7 * 86_400
 # The kubelet's words for a probe that gets a status from 400 to 499.
-_MISSING_PAGE = "statuscode: 4"
-_WRONG_PROBE = re.compile(rf"{_MISSING_PAGE}|executable file not found|: not found")
+_CLIENT_ERROR = "statuscode: 4"
+_WRONG_PROBE = re.compile(rf"{_CLIENT_ERROR}|executable file not found|: not found")
 # "The database is ready" is not enough, because a migration may log it before it starts.
 _SERVES = re.compile(
     r"(?i)\b(?:listening|listens|serving \w+) (?:on|at)\b"
@@ -31,13 +33,13 @@ class StartedContainer(ContainerExplainer):
     """Explains a container that has started. Its methods return the last step to a cause."""
 
     def wrong_probe(self) -> str:
-        """Return the readiness probe's message if its page or command does not exist, or ""."""
+        """Return the readiness probe's message if its path or command does not exist, or ""."""
         message = self._failure_of(ProbeKind.READINESS)
         return message if _WRONG_PROBE.search(message) else ""
 
-    def lacks_probed_page(self) -> bool:
+    def lacks_probed_path(self) -> bool:
         """Return True if the container answers its readiness probe, but rejects the request."""
-        return _MISSING_PAGE in self._failure_of(ProbeKind.READINESS)
+        return _CLIENT_ERROR in self._failure_of(ProbeKind.READINESS)
 
     def not_ready(self) -> Step:
         """Explain why the container runs, but is not ready."""
@@ -61,7 +63,7 @@ class StartedContainer(ContainerExplainer):
         state = f"has been starting for {duration(self._runs)}"
         allowed = self._time_to_start()
         if probe is ProbeKind.STARTUP and allowed:
-            state += f" and may take {duration(allowed)} (its startup probe)"
+            state += f", and its startup probe allows {duration(allowed)}"
         cause = self._starting(state, f"{self._logs} --follow")
         return self._with_log("is starting", cause, self._last_line())
 
@@ -72,19 +74,19 @@ class StartedContainer(ContainerExplainer):
         if path:
             sentence += f" at {path}"
         # The application, something that it needs, or the probe itself may be at fault.
-        action = "look for the reason there; if the application works, check the probe"
+        action = "look for the reason in this log; if the application works, check the probe"
         advice: Advice = self._edit(action)
         if port := refused_port(message):
             sentence = f"{self._name} runs, but its {probe} probe finds nothing on port {port}"
             # The application may be in a pause between two attempts to reach a dependency.
             advice += f"; {ASK_AGAIN}"
         words = f"has run for {duration(self._runs)}, but is not ready{self._which}"
-        lines = container.quoted(last_words(self._cluster.requests.log(container)))
+        lines = container.quoted(log_excerpt(self._cluster.requests.log(container)))
         if lines and "no space left on device" in lines[-1].lower():
             sentence += ', and its log ends with "No space left on device"'
             disks = f"the volumes of {self._workload}, and the node's disk"
             advice = f"a disk may be full: check {disks}"
-        cause = self._cause(Trouble.PROBE, sentence, advice, self._logs)
+        cause = self._cause(CauseKind.PROBE, sentence, advice, self._logs)
         return self._step(words, cause, message, *(f"its log: {line}" for line in lines))
 
     def busy(self) -> Step:
@@ -97,15 +99,15 @@ class StartedContainer(ContainerExplainer):
         if self._container.must_end and self._seems_to_serve(quotes):
             sentence = f"{who} seems to be a server, so it may never end"
             advice = self._edit("if it is a sidecar, give it restartPolicy: Always")
-            cause = self._cause(Trouble.CONTAINER, sentence, advice, self._logs)
+            cause = self._cause(CauseKind.CONTAINER, sentence, advice, self._logs)
             return self._with_log(f"has run for {runs}", cause, quotes)
         finished = self._last_finished()
         if finished and self._cluster.now - finished.ended >= STUCK:
             cause = self._outlives(finished)
         else:
             sentence = f"{who} has been running for {runs}"
-            cause = self._cause(Trouble.STARTING, sentence, command=f"{self._logs} --follow")
-        return self._with_log("is still at work", cause, quotes)
+            cause = self._cause(CauseKind.STARTING, sentence, command=f"{self._logs} --follow")
+        return self._with_log("is still running", cause, quotes)
 
     def _seems_to_serve(self, quotes: tuple[str, ...]) -> bool:
         if any(map(_SERVES.search, quotes)):
@@ -126,7 +128,7 @@ class StartedContainer(ContainerExplainer):
         """Return the cause that the container runs long after the job's other ones have ended."""
         name = self._container.name
         sentence = (
-            f"the container {last.name} of the job {self._name} exited with 0, "
+            f"the container {last.name} of the job {self._name} exited with status 0, "
             f"but {name} still runs {self._cluster.since(last.ended)} later"
         )
         advice = self._edit(
@@ -135,7 +137,7 @@ class StartedContainer(ContainerExplainer):
         )
         # The pods of a job finish at different times.
         evidence = (self._pod.namespace, str(self._workload), name)
-        return self._cause(Trouble.JOB, sentence, advice, self._logs, evidence)
+        return self._cause(CauseKind.JOB, sentence, advice, self._logs, evidence)
 
     def unexplained(self, quotes: tuple[str, ...], targets: Sequence[Target]) -> Step:
         """Explain that an init container keeps waiting, although its `targets` seem to be ready."""
@@ -145,7 +147,7 @@ class StartedContainer(ContainerExplainer):
             seem = "seems" if len(hosts) == 1 else "seem"
             sentence = f"{listed(hosts)} {seem} ready, but {self._name} keeps waiting"
         command = self._logs if quotes else ""
-        cause = self._cause(Trouble.UNKNOWN, sentence, ASK_AGAIN, command)
+        cause = self._cause(CauseKind.UNKNOWN, sentence, ASK_AGAIN, command)
         if self._runs < MOMENT:
             cause = self._starting(command=command)
         return self._with_log(f"has waited {duration(self._runs)}", cause, quotes)
@@ -162,13 +164,13 @@ class StartedContainer(ContainerExplainer):
 
     def back_off(self, dependency: str, advice: str) -> Step:
         """Explain that the container has given up on a dependency that is ready now."""
-        state = f"gave up before {dependency} was ready, and is now in the kubelet's back-off"
+        state = f"gave up before {dependency} was ready, and is now in CrashLoopBackOff"
         remedies = filter(None, (self._way_to_retry(), advice))
         command = self._kubectl(f"get pod --watch {self._pod.name}")
         ago = self._cluster.since(self._container.ended)
         return self._step(
             f"gave up {ago} ago{self._which}; the kubelet waits up to 5 min before it tries again",
-            self._cause(Trouble.BACK_OFF, f"{self._name} {state}", "; ".join(remedies), command),
+            self._cause(CauseKind.BACK_OFF, f"{self._name} {state}", "; ".join(remedies), command),
         )
 
     def _way_to_retry(self) -> str:
@@ -177,20 +179,20 @@ class StartedContainer(ContainerExplainer):
             return ""
         delete = self._kubectl(f"delete pod {self._pod.name}")
         if self._container.must_end:
-            return f"{delete} retries at once"
-        return f"{delete} retries at once, but discards the pod's temporary files"
+            return f"to retry now, run {delete}"
+        return f"to retry now, run {delete}, which discards the pod's temporary files"
 
     def restarted(self, dependency: str) -> Step:
         """Explain that the container has restarted after its dependency became ready."""
         sentence = f"{self._name} has started again, and {dependency} is ready now"
-        cause = self._cause(Trouble.STARTING, sentence, command=f"{self._logs} --follow")
+        cause = self._cause(CauseKind.STARTING, sentence, command=f"{self._logs} --follow")
         return self._step(f"has run for {duration(self._runs)}{self._which}", cause)
 
     def opened(self, skipped: list[str]) -> Step:
         """Explain that a gate has opened, perhaps without some targets, but still seems to run."""
         command = self._kubectl("get pods --watch")
         cause = self._cause(
-            Trouble.STARTING, f"the gate of {self._name} is opening", command=command
+            CauseKind.STARTING, f"the gate of {self._name} has finished waiting", command=command
         )
         if skipped:
             return self._step(f"starts without {first_few(skipped)}{self._which}", cause)
@@ -198,14 +200,17 @@ class StartedContainer(ContainerExplainer):
 
     def mistakes(self, lines: list[str]) -> Step:
         """Explain that a gate has found mistakes in its input. `lines` are its messages."""
-        sentence = f"the gate of {self._name} rejects its arguments"
-        cause = self._cause(Trouble.TARGET, sentence, self._edit("then correct them"), self._logs)
+        what, action = "its arguments", "then correct the arguments"
+        if is_injected(self._container.spec):
+            what, action = f"the annotation {WAIT_FOR}", "then correct this annotation"
+        sentence = f"the gate of {self._name} rejects {what}"
+        cause = self._cause(CauseKind.TARGET, sentence, self._edit(action), self._logs)
         # The gate has masked its secrets already.
-        return self._step("exited with 2", cause, *map(str.strip, lines))
+        return self._step("exited with status 2", cause, *map(str.strip, lines))
 
     def _last_line(self) -> tuple[str, ...]:
         log = self._cluster.requests.log(self._container, spare="quotes")
-        return self._container.quoted(last_words(log)[-1:])
+        return self._container.quoted(log_excerpt(log)[-1:])
 
     def _with_log(self, words: str, cause: Diagnosis, quotes: tuple[str, ...]) -> Step:
         return self._step(f"{words}{self._which}", cause, *quotes, caption="its log ends with")

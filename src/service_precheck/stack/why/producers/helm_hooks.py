@@ -10,8 +10,8 @@ import re
 from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.reading.cluster import Cluster
 
 # Helm adds these annotations to all objects of a release, except the hooks.
@@ -56,10 +56,10 @@ def pending_hook(cluster: Cluster, pod: Pod, what: str) -> Diagnosis | None:
     )
     advice = (
         f"if it is such a hook, make it a plain Job: remove its annotation {HOOK}; "
-        "otherwise, run it yourself, or remove the wait"
+        "otherwise, run it yourself, or stop waiting for it"
     )
     command = cluster.helm_command(namespace, f"get hooks {name}")
-    return Diagnosis(Trouble.HOOK, sentence, (workload.reference,), command, advice)
+    return Diagnosis(CauseKind.HOOK, sentence, (workload.reference,), command, advice)
 
 
 def _is_part_of_rollout(pod: Pod, workload: Workload) -> bool:

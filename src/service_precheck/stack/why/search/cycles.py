@@ -10,8 +10,8 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selects
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few, listed
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import has_started
@@ -78,18 +78,18 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     first = steps[0].subject.resource
     names = first_few(sorted(map(cluster.called, members)))
     if _ends_by_itself(steps):
-        sentence = f"the waits of {names} form a cycle, which #on-timeout=start will end"
+        sentence = f"the dependencies of {names} form a cycle, but #on-timeout=start will break it"
         command = cluster.command(members[0].namespace, "get pods --watch")
-        return Diagnosis(Trouble.STARTING, sentence, members, command)
+        return Diagnosis(CauseKind.STARTING, sentence, members, command)
     if len(members) == 1 and isinstance(first, Workload):
         return _within_workload(cluster, first, steps)
     if all(isinstance(step.subject.resource, Release) for step in steps):
-        sentence = f"Flux's order has a cycle through {names}"
+        sentence = f"Flux's dependencies form a cycle through {names}"
         return _cycle(cluster, members, sentence, "then correct dependsOn")
     sentence = f"{names} wait for each other"
     if len(members) > 2:
         sentence += " in a cycle"
-    return _cycle(cluster, members, sentence, "then remove one of these waits")
+    return _cycle(cluster, members, sentence, "then make one of them stop waiting")
 
 
 def _within_workload(cluster: Cluster, workload: Workload, steps: list[Step]) -> Diagnosis:
@@ -109,10 +109,10 @@ def _within_workload(cluster: Cluster, workload: Workload, steps: list[Step]) ->
     if service:
         changes.append(f"set publishNotReadyAddresses: true in {service}")
     if needs_ports and not may_listen:
-        changes.append("wait only for their names, without a port")
+        changes.append("wait only for their DNS names, without a port")
 
     if is_ordered:
-        rest = listed((" (create it again)", *changes))
+        rest = listed((" (delete and recreate it)", *changes))
         advice = Edit("then set podManagementPolicy: Parallel", workload, rest)
         sentence = f"{peers}, but start one after another (OrderedReady)"
         return _cycle(cluster, itself, sentence, advice)
@@ -142,4 +142,4 @@ def _cycle(
     cluster: Cluster, objects: tuple[Reference, ...], sentence: str, advice: Advice
 ) -> Diagnosis:
     command = cluster.command(objects[0].namespace, f"get {objects[0]} -o yaml")
-    return Diagnosis(Trouble.CYCLE, sentence, objects, command, advice)
+    return Diagnosis(CauseKind.CYCLE, sentence, objects, command, advice)

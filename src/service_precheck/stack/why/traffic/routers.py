@@ -7,8 +7,8 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.names.hosts import Place
 from service_precheck.stack.model.objects.routers import Forwarding, GatewayRoute, Ingress, Router
 from service_precheck.stack.model.routing.faults import NoPort, NoService
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Named, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
@@ -92,7 +92,7 @@ def _missing_class(cluster: Cluster, ingress: Ingress) -> list[Step]:
     if names:
         sentence += f", only {listed(names)}"
     cause = Diagnosis(
-        Trouble.MISSING,
+        CauseKind.MISSING,
         sentence,
         (ingress.reference,),
         cluster.command("", "get ingressclass"),
@@ -112,7 +112,7 @@ def notes(cluster: Cluster, routers: list[Router]) -> Iterator[str]:
         yield f"Not accepted by every gateway so far: {listed(pending)}."
     switched_off = dict.fromkeys(_switched_off(cluster, routers))
     if switched_off:
-        yield f"Switched off behind an ingress or a route: {listed(switched_off)}."
+        yield f"These backends are scaled to zero, paused or suspended: {listed(switched_off)}."
     for router in routers:
         yield from _backend_notes(cluster, router)
     for ingress in only(Ingress, routers):

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.why.answer.steps import Step, is_job
-from service_precheck.stack.why.logs.quotes import complaints, fails_to_connect
-from service_precheck.stack.why.pods.crashes import WITHOUT_WORDS, CrashedContainer
+from service_precheck.stack.why.logs.quotes import connection_errors, fails_to_connect
+from service_precheck.stack.why.pods.crashes import REASONS_WITHOUT_LOG, CrashedContainer
 from service_precheck.stack.why.pods.pending import PendingPod
 from service_precheck.stack.why.pods.scheduling import UnscheduledPod
 from service_precheck.stack.why.pods.started import StartedContainer
@@ -91,8 +91,8 @@ def _unready_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
     started = StartedContainer(cluster, container)
     log = cluster.requests.log(container)
     wrong_probe = started.wrong_probe()
-    # An application may serve the probe's page only after it has connected.
-    may_serve_later = started.lacks_probed_page() and fails_to_connect(log)
+    # An application may serve the probe's path only after it has connected.
+    may_serve_later = started.lacks_probed_path() and fails_to_connect(log)
     if wrong_probe and not may_serve_later:
         return [started.not_ready()]
     steps = _awaited_while_unready(cluster, container, log)
@@ -115,9 +115,9 @@ def _awaited_while_unready(cluster: Cluster, container: LiveContainer, log: str)
 
 
 def crash_steps(cluster: Cluster, container: LiveContainer) -> list[Step]:
-    """Return why a container has ended. If its last words blame a Service, go on there."""
+    """Return why a container has ended. If its log blames a Service, go on there."""
     crashed = CrashedContainer(cluster, container)
-    if container.end.reason in WITHOUT_WORDS:
+    if container.end.reason in REASONS_WITHOUT_LOG:
         return [crashed.step()]
     log = crashed.last_log()
     if steps := _awaited_before_crash(cluster, container, log):
@@ -133,7 +133,8 @@ def _awaited_before_crash(cluster: Cluster, container: LiveContainer, log: str) 
         steps = gates.ended(cluster, container)
         if steps:
             return steps
-    if steps := programs.in_log(cluster, container, log, f"exited with {container.exit_code}"):
+    state = f"exited with status {container.exit_code}"
+    if steps := programs.in_log(cluster, container, log, state):
         return steps
     if steps := programs.in_probe(cluster, container):
         return steps
@@ -145,7 +146,7 @@ def _awaited_before_crash(cluster: Cluster, container: LiveContainer, log: str) 
 def _ended_while_waiting(container: LiveContainer, log: str) -> bool:
     if container.must_end:
         # A loop may give up. Other init containers try only once.
-        return container.is_looping or bool(complaints(log))
+        return container.is_looping or bool(connection_errors(log))
     # A liveness probe may end a loop.
     return container.is_looping and container.exit_code in _KILLED
 
@@ -154,7 +155,7 @@ def _after_recovery(cluster: Cluster, container: LiveContainer, host: str) -> St
     """Explain a container that has crashed because of a host which is ready now."""
     started = StartedContainer(cluster, container)
     if not container.running_since:
-        return started.back_off(host, "a gate would prevent the back-off")
+        return started.back_off(host, f"to avoid this, add a gate that waits for {host}")
     if container.must_end or container.is_ready:
         return started.restarted(host)
     return started.not_ready()

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.operators.releases import Release
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.producers.reports import report
 from service_precheck.stack.why.reading.cluster import Cluster
@@ -14,7 +14,7 @@ from . import status
 from .members import member_steps
 
 
-def blockage(cluster: Cluster, release: Release) -> list[Step]:
+def blocked_steps(cluster: Cluster, release: Release) -> list[Step]:
     """Return why a release is blocked. The list is empty if it is not."""
     if not release.is_suspended:
         step = _source_step(cluster, release)
@@ -93,8 +93,8 @@ def _idle(cluster: Cluster, release: Release) -> Step:
     are_readable = all(map(cluster.releases.get, release.depends_on))
     if has_rule or not are_readable:
         return status.failure(cluster, release)
-    state = "has yet to see that its dependencies are ready"
-    return report(cluster, release, Trouble.STARTING, state)
+    state = "has not noticed yet that its dependencies are ready"
+    return report(cluster, release, CauseKind.STARTING, state)
 
 
 def _missing(cluster: Cluster, release: Release, absent: Reference) -> Step:
@@ -111,5 +111,5 @@ def _missing(cluster: Cluster, release: Release, absent: Reference) -> Step:
     elsewhere = cluster.releases.namespaces.get((absent.kind, absent.name))
     if elsewhere:
         advice = f"it is in {first_few(elsewhere)}; set that namespace in dependsOn of {release}"
-    cause = Diagnosis(Trouble.MISSING, sentence, (release.reference,), command, advice)
+    cause = Diagnosis(CauseKind.MISSING, sentence, (release.reference,), command, advice)
     return Step(Subject(release), words, cause)

@@ -7,8 +7,8 @@ from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.releases import Release
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Named, Step, Subject
-from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.producers.flux.overview import Flux
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.producers import GitOpsObject
@@ -17,7 +17,7 @@ from . import argo_cd, operators
 from .products import cautious_advice, to_producer, with_advice
 
 
-class Supply:
+class ProducerExplainer:
     """Explains the producers that are known in one round of the search."""
 
     def __init__(self, cluster: Cluster) -> None:
@@ -65,13 +65,13 @@ class Supply:
                 Subject(gitops_object),
                 waits=False,
             )
-            for gitops_object in filter(self._blockage, gitops_objects)
+            for gitops_object in filter(self._blocked_steps, gitops_objects)
         ]
 
-    def _blockage(self, gitops_object: GitOpsObject) -> list[Step]:
+    def _blocked_steps(self, gitops_object: GitOpsObject) -> list[Step]:
         if isinstance(gitops_object, Application):
-            return argo_cd.blockage(self._cluster, gitops_object)
-        return self.flux.blockage(gitops_object)
+            return argo_cd.blocked_steps(self._cluster, gitops_object)
+        return self.flux.blocked_steps(gitops_object)
 
     def redirected(self, step: Step) -> list[Step]:
         """Return the step, or better ones if it ends at an object that a controller should make."""
@@ -106,6 +106,6 @@ class Supply:
         cautious = self._cautious_advice(cause.products)
         if cautious:
             return cautious
-        if gitops_object and cause.kind == Trouble.MISSING:
+        if gitops_object and cause.kind == CauseKind.MISSING:
             return f"then add it, or correct the name, in the source of {gitops_object}"
         return cause.advice
