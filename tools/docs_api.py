@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 # These members have no underscore, because other packages use them. Applications do not.
-INTERNAL = {"at", "health", "recorder", "replace", "request_recorder", "targets", "urgent_hint"}
+INTERNAL = {"health", "recorder", "replace", "request_recorder", "targets", "urgent_hint"}
 # Applications create these classes. They only read the attributes of the others.
 CONSTRUCTED = {"CallLimits", "Monitor"}
 MAX_LINE_LENGTH = 72

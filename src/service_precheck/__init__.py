@@ -10,7 +10,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from service_precheck.core.errors import Mistake, PrecheckError, UsageError
+    from service_precheck.core.errors import InvalidInput, PrecheckError, UsageError
     from service_precheck.core.verdict import Verdict
     from service_precheck.engine.state import Outcome, State
     from service_precheck.library import (
@@ -30,7 +30,7 @@ __all__ = [
     "DependencyError",
     "DependencyFailed",
     "Event",
-    "Mistake",
+    "InvalidInput",
     "Monitor",
     "Outcome",
     "PrecheckError",

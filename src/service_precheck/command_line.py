@@ -7,15 +7,15 @@ It prints nothing, opens no file, and collects the mistakes instead of stopping 
 import argparse
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import cache, partial
 from typing import Any, NoReturn
 
-from service_precheck.core.errors import Masked, Mistake, MistakeKind, closest
+from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageError, closest
 from service_precheck.core.runtime import Runtime
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, Wrong, choice
+from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, choice
 
 GATE = "service-precheck"
 VARIABLE_PREFIX = "PRECHECK_"
@@ -187,7 +187,7 @@ class Arguments:
     options: dict[str, Any]
     operands: list[tuple[str, str]] = field(default_factory=list)
     command: tuple[str, ...] = ()
-    mistakes: list[Mistake] = field(default_factory=list)
+    mistakes: list[InvalidInput] = field(default_factory=list)
     wants_help: bool = False
     wants_version: bool = False
 
@@ -263,14 +263,15 @@ def read_gate_arguments(arguments: Sequence[str], environment: Mapping[str, str]
     if (parsed.wants_help or parsed.wants_version) and (parsed.operands or has_files):
         name = Masked("--help" if parsed.wants_help else "--version")
         advice = "use it alone, or put -- before the command that it belongs to"
-        parsed.mistakes.append(Mistake(name, "this option does not work with targets", advice))
+        problem = "this option does not work with targets"
+        parsed.mistakes.append(InvalidInput(problem, advice, given=name))
         parsed.wants_help = parsed.wants_version = False
     if "--" in arguments and not any(parsed.command[:1]):
         advice = "write -- COMMAND [ARG...]; if it is a variable, check that it is set"
-        parsed.mistakes.append(Mistake("", "the command after -- is empty", advice))
+        parsed.mistakes.append(InvalidInput("the command after -- is empty", advice))
     elif parsed.command and parsed.options["ready-file"]:
         problem = "with --ready-file, the gate keeps running, and never starts the command after --"
-        parsed.mistakes.append(Mistake("", problem, "remove one of them"))
+        parsed.mistakes.append(InvalidInput(problem, "remove one of them"))
     return parsed
 
 
@@ -305,7 +306,7 @@ def starts_with_tool(parsed: Arguments) -> bool:
     return bool(parsed.operands) and parsed.operands[0][0] in _TOOL_NAMES
 
 
-def misplaced_commands(parsed: Arguments) -> list[Mistake]:
+def misplaced_commands(parsed: Arguments) -> list[InvalidInput]:
     """Return a mistake if valid targets form a command, such as `alembic upgrade head`.
 
     The gate would wait forever for hosts with these names.
@@ -320,11 +321,13 @@ def misplaced_commands(parsed: Arguments) -> list[Mistake]:
                 "to run it after the wait, write service-precheck TARGET... -- COMMAND. "
                 "For a host with this name, put dns:// before it"
             )
-            return [Mistake(mask(word), "this is a command, not a target", advice, place)]
+            return [
+                InvalidInput("this is a command, not a target", advice, place, given=mask(word))
+            ]
     return []
 
 
-def foreign_exec(parsed: Arguments) -> list[Mistake]:
+def foreign_exec(parsed: Arguments) -> list[InvalidInput]:
     """Return a mistake for `exec COMMAND`, which is the syntax of wait4x and of shells."""
     if len(parsed.operands) < 2 or parsed.operands[0][0] != "exec":
         return []
@@ -332,10 +335,10 @@ def foreign_exec(parsed: Arguments) -> list[Mistake]:
         "to wait until the command succeeds, write exec:///PATH#arg=ARGUMENT; to run it after the "
         "wait, write TARGET... -- COMMAND (for a host with this name, write dns://exec)"
     )
-    return [Mistake("", "exec COMMAND is not a target", advice, parsed.operands[0][1])]
+    return [InvalidInput("exec COMMAND is not a target", advice, parsed.operands[0][1])]
 
 
-def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> Mistake | None:
+def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> InvalidInput | None:
     """Return a mistake if the first target of a gate is a subcommand of `precheck`."""
     if not parsed.operands or parsed.operands[0][0] not in SUBCOMMANDS:
         return None
@@ -347,30 +350,30 @@ def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> Mistake | None:
         command += f", or docker run --entrypoint precheck IMAGE {subcommand} ..."
     problem = f"{subcommand} is a subcommand only directly after precheck"
     advice = f"write {command} (for a host with this name, write dns://{subcommand})"
-    return Mistake("", problem, advice, place)
+    return InvalidInput(problem, advice, place)
 
 
-def foreign_start(parsed: Arguments) -> Mistake | None:
+def foreign_start(parsed: Arguments) -> InvalidInput | None:
     """Return a mistake if the first target is valid, but looks like another tool's syntax."""
     if not parsed.operands:
         return None
     word, place = parsed.operands[0]
     if word.startswith("tcp:") and (port := word.removeprefix("tcp:")).isdecimal():
         advice = f"write localhost:{port} (for a host named tcp, write tcp://{word})"
-        return Mistake("", f"{word} is the syntax of wait-on", advice, place)
+        return InvalidInput(f"{word} is the syntax of wait-on", advice, place)
     address = _WAIT4X_ADDRESSES.get(word)
     if address and any(re.match(address, second) for second, _ in parsed.operands[1:2]):
         advice = f"remove it (for a host with this name, write dns://{word})"
-        return Mistake("", f"{word} before a URL is the syntax of wait4x", advice, place)
+        return InvalidInput(f"{word} before a URL is the syntax of wait4x", advice, place)
     return None
 
 
-def with_advice(mistakes: Sequence[Mistake], arguments: Sequence[str]) -> list[Mistake]:
+def with_advice(mistakes: Sequence[InvalidInput], arguments: Sequence[str]) -> list[InvalidInput]:
     """Return the mistakes of a gate, with advice if it got a command without `--`."""
     advice = "to run it as a command, put -- before it; to wait for the file, "
     return [
-        replace(mistake, right=advice + mistake.right)
-        if mistake.kind is MistakeKind.PATH_WITHOUT_SCHEME and arguments and "--" not in arguments
+        mistake._replace(correction=advice + mistake.correction)
+        if mistake.kind is ErrorKind.PATH_WITHOUT_SCHEME and arguments and "--" not in arguments
         else mistake
         for mistake in mistakes
     ]
@@ -408,7 +411,8 @@ def _read_rest(words: list[str], parsed: Arguments, program: str, table: Sequenc
         elif word == "--version" and program == GATE:
             parsed.wants_version = True
         elif word.startswith("-") and word != "-":
-            parsed.mistakes.append(_unknown_option(typed, parsed, program, table).at(place))
+            error = _unknown_option(typed, parsed, program, table)
+            parsed.mistakes.append(error._replace(place=place))
             if not number:
                 # This is the rest of a word like `-vp`, so the place of its value is unknown.
                 return
@@ -417,7 +421,9 @@ def _read_rest(words: list[str], parsed: Arguments, program: str, table: Sequenc
             parsed.operands.append((str(word), place))
 
 
-def _unknown_option(word: str, parsed: Arguments, program: str, table: Sequence[Option]) -> Mistake:
+def _unknown_option(
+    word: str, parsed: Arguments, program: str, table: Sequence[Option]
+) -> InvalidInput:
     """Return the mistake about an unknown option, without its value."""
     name = re.split(r"[=\s]", word)[0]
     advice = _foreign_advice(name, table)
@@ -431,7 +437,7 @@ def _unknown_option(word: str, parsed: Arguments, program: str, table: Sequence[
             advice = f"if it belongs to a command, put -- before the command; otherwise, {advice}"
     # In `-pSECRET`, the value follows the letter.
     shown = mask(name) if name.startswith("--") or len(name) <= 2 else Masked(f"{name[:2]}***")
-    return Mistake(shown, "unknown option", advice)
+    return InvalidInput("unknown option", advice, given=shown)
 
 
 def _foreign_advice(name: str, table: Sequence[Option]) -> str:
@@ -455,15 +461,15 @@ def _foreign_advice(name: str, table: Sequence[Option]) -> str:
 
 def _malformed_option(
     error: argparse.ArgumentError, program: str, table: Sequence[Option]
-) -> Mistake:
+) -> InvalidInput:
     """Return the mistake for an error of argparse, whose own text repeats the input."""
     names = (error.argument_name or "").split("/")
     for option in table:
         if (name := f"--{option.name}") in names and option.kind is not FLAG:
             advice = f"write {name} {option.kind.shape}"
-            return Mistake(Masked(name), "the value is missing", advice)
+            return InvalidInput("the value is missing", advice, given=Masked(name))
     shown = Masked(f"{names[0]}***")
-    return Mistake(shown, "unknown option", f"{program} --help lists all options")
+    return InvalidInput("unknown option", f"{program} --help lists all options", given=shown)
 
 
 def _read_values(option: Option, texts: Sequence[str], place: str, parsed: Arguments) -> None:
@@ -473,14 +479,16 @@ def _read_values(option: Option, texts: Sequence[str], place: str, parsed: Argum
     for text in (str(text or "") for text in texts):
         try:
             values.append(option.kind.read(text))
-        except Wrong as error:
+        except UsageError as error:
             # If the value is missing, the next target takes its place, perhaps with a password.
-            shown, problem = mask(text), str(error)
+            shown, found = mask(text), error.errors[0]
+            problem, advice = found.problem, found.correction
             if shown != text:
-                problem = f"the value is wrong; write --{option.name} {option.kind.shape}"
+                problem, advice = "the value is wrong", f"write --{option.name} {option.kind.shape}"
             elif option.name == "timeout" and text in ("0", "0s"):
-                problem = "it must be greater than zero; remove the option to wait forever"
+                advice = "remove the option to wait forever"
             problem = f"--{option.name}: {problem}"
-            parsed.mistakes.append(Mistake(shown, problem, place=place, is_unset="$(" in text))
+            kind = ErrorKind.UNSET if "$(" in text else ErrorKind.OTHER
+            parsed.mistakes.append(InvalidInput(problem, advice, place, given=shown, kind=kind))
     if values:
         parsed.options[option.name] = tuple(values) if option.many else values[-1]

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import closing, contextmanager
 
-from service_precheck.core.errors import Masked, Mistake, PrecheckError, UsageError
+from service_precheck.core.errors import InvalidInput, Masked, PrecheckError, UsageError, invalid
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.reports import Progress
@@ -29,7 +29,7 @@ from service_precheck.targets.parsing.grammar import parse_all
 __all__ = [
     "DependencyError",
     "DependencyFailed",
-    "Mistake",
+    "InvalidInput",
     "Outcome",
     "PrecheckError",
     "State",
@@ -170,16 +170,16 @@ def _settings(timeout: float | None, interval: float | None, keep_waiting: bool)
 def require_positive(**arguments: float) -> None:
     """Raise UsageError if an argument is not greater than zero."""
     mistakes = tuple(
-        Mistake(
-            Masked(f"{name}={value!r}"),
+        InvalidInput(
             "must be greater than zero",
             f"use {name}=30 for 30 seconds",
+            given=Masked(f"{name}={value!r}"),
         )
         for name, value in arguments.items()
         if not _is_positive(name, value)
     )
     if mistakes:
-        raise UsageError(mistakes)
+        raise UsageError(*mistakes)
 
 
 def _is_positive(name: str, seconds: float) -> bool:
@@ -192,7 +192,7 @@ def _is_positive(name: str, seconds: float) -> bool:
 def parsed(targets: tuple[object, ...], *, allows_skipping: bool = False) -> Group:
     """Return the group of all targets, and log their notes. Raises UsageError for mistakes."""
     if not targets:
-        raise UsageError((Mistake("", "no target was given", 'write wait("db:5432", ...)'),))
+        raise invalid("no target was given", 'write wait("db:5432", ...)')
     texts = []
     for place, target in enumerate(targets, 1):
         if not isinstance(target, str):

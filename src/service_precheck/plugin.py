@@ -11,11 +11,14 @@ A scheme consists of two things:
   "ready" proves. `gone` lists the causes that prove that a target is gone, for `not(...)`. By
   default, these are a missing name and a refused connection.
 
+To reject a target, the scheme's `check` yields `InvalidInput(problem, correction)`. To reject a
+value, an option's `ValueKind` raises `invalid(problem, correction)`.
+
 Register the object as an entry point in the group `service_precheck.schemes`.
 """
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import InvalidInput, NotReady, blocked, invalid
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
@@ -41,7 +44,6 @@ from service_precheck.targets.values import (
     SIZE,
     TEXT,
     ValueKind,
-    Wrong,
     choice,
 )
 
@@ -60,6 +62,7 @@ __all__ = [
     "TLS_OPTIONS",
     "Attempt",
     "Cause",
+    "InvalidInput",
     "NotReady",
     "Option",
     "Scheme",
@@ -67,12 +70,12 @@ __all__ = [
     "Target",
     "ValueKind",
     "Verdict",
-    "Wrong",
     "blocked",
     "check_login",
     "check_tls_choice",
     "choice",
     "connect",
+    "invalid",
     "keep_secret",
     "password",
     "printable",

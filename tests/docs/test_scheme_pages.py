@@ -138,5 +138,5 @@ def test_suggestions_are_on_their_page() -> None:
         )
         with pytest.raises(UsageError) as caught:
             grammar.parse(f"{host}://{host}")
-        (mistake,) = caught.value.mistakes
-        assert re.split(r" to check only| \(this", mistake.right)[0] == suggestion(target)
+        (mistake,) = caught.value.errors
+        assert re.split(r" to check only| \(this", mistake.correction)[0] == suggestion(target)

@@ -32,7 +32,7 @@ from service_precheck.targets import schemes
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
-from service_precheck.targets.values import Wrong, read_duration, write_duration
+from service_precheck.targets.values import read_duration, write_duration
 from tests.fuzz import readers
 from tests.fuzz.exchanges import ANSWERS, ERRORS, EXCHANGES, KUBECONFIGS
 from tests.fuzz.trees import change_text, change_tree, seed
@@ -161,7 +161,7 @@ def _json(raw: bytes) -> None:
     try:
         rule = JsonRule(path.decode("utf-8", "replace"))
         value = shown(rule.look(json.parse(text)))
-    except (ValueError, LookupError):
+    except (UsageError, ValueError, LookupError):
         return
     assert value.encode().decode() == value
 
@@ -175,7 +175,7 @@ def _duration(raw: bytes) -> None:
     """Read a duration. If it is valid, its spelling must lead to the same duration."""
     try:
         duration = read_duration(raw.decode("utf-8", "replace"))
-    except Wrong:
+    except UsageError:
         return
     assert read_duration(write_duration(duration)) == duration
 

@@ -13,10 +13,6 @@ def reports(error: UsageError, words: str) -> bool:
     #user=NAME".
 
     A mistake consists of two parts: what is wrong, and what to write instead. `words` may contain
-    both parts, with a semicolon or a colon between them.
+    both parts, with a semicolon between them.
     """
-    return any(
-        words in f"{mistake.wrong}{mark}{mistake.right}"
-        for mistake in error.mistakes
-        for mark in ("; ", ": ")
-    )
+    return any(words in f"{found.problem}; {found.correction}" for found in error.errors)

@@ -143,8 +143,8 @@ def test_error_lists_all_mistakes(enter: Enter) -> None:
         wait(server.address, "db:0", "tpc://db:1")
     assert isinstance(caught.value, PrecheckError)
     assert not isinstance(caught.value, DependencyError)
-    assert [mistake.place for mistake in caught.value.mistakes] == ["target 2", "target 3"]
-    assert "tcp://" in caught.value.mistakes[1].right
+    assert [mistake.place for mistake in caught.value.errors] == ["target 2", "target 3"]
+    assert "tcp://" in caught.value.errors[1].correction
     assert server.connections == []
 
 

@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from service_precheck.core.errors import UsageError
 from service_precheck.net.json_rules import JsonRule, shown, values
 
 TOP = {
@@ -196,18 +197,18 @@ def test_comparisons(text: str, accepted: bool | None) -> None:
     ],
 )
 def test_mistakes(text: str, wrong: str) -> None:
-    """A rule that could never be met as its author meant it raises ValueError."""
-    with pytest.raises(ValueError, match=r".") as caught:
+    """A rule that could never be met as its author meant it raises UsageError."""
+    with pytest.raises(UsageError) as caught:
         JsonRule(text)
     assert wrong in str(caught.value)
 
 
 @given(text=st.text(alphabet="ab.[]0\\:=!<>|'\"{}$ ", max_size=12))
 def test_any_rule(text: str) -> None:
-    """Every text is a rule or raises ValueError. Every rule can judge every value."""
+    """Every text is a rule or raises UsageError. Every rule can judge every value."""
     try:
         rule = JsonRule(text)
-    except ValueError:
+    except UsageError:
         return
     samples: tuple[object, ...] = (None, True, 1, 1.5, "a", [], {})
     for value in samples:

@@ -23,7 +23,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.targets import schemes
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Scheme, Target
-from service_precheck.targets.values import LINE, Wrong
+from service_precheck.targets.values import LINE
 from tests.helpers.asking import Ask
 from tests.helpers.facts import MutatedReply, folder_of, protocol_of
 from tests.helpers.mutation import mutate
@@ -468,7 +468,7 @@ def test_a_line_break_or_nul_in_a_target_starts_no_command(
 def test_the_kind_line_accepts_only_one_printable_line(text: str) -> None:
     """A probe can send the value of such an option as part of a line."""
     assert LINE.read("grüne Äpfel") == "grüne Äpfel"
-    with pytest.raises(Wrong):
+    with pytest.raises(UsageError):
         LINE.read(text)
 
 

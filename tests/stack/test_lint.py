@@ -469,10 +469,10 @@ def test_the_message_of_the_gate(words: tuple[str, ...]) -> None:
     """For arguments that the gate rejects, `lint` reports what the gate would, and nothing else."""
     with pytest.raises(UsageError) as error:
         understand(list(words), {})
-    (mistake,) = error.value.mistakes
+    (mistake,) = error.value.errors
     (found,) = findings(graph_of(workload("a", *words), workload("b"), B))
-    assert found.problem.startswith(f"the gate rejects its input: {mistake.wrong}")
-    assert found.remedy == mistake.right
+    assert found.problem.startswith(f"the gate rejects its input: {mistake.problem}")
+    assert found.remedy == mistake.correction
 
 
 @pytest.mark.parametrize(

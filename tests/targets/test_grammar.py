@@ -12,7 +12,7 @@ import pytest
 from hypothesis import HealthCheck, assume, example, given, settings
 from hypothesis import strategies as st
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.verdict import ready
 from service_precheck.targets import schemes, values
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
@@ -184,10 +184,10 @@ MEMBERS: st.SearchStrategy[Node] = st.recursive(
 NODES = targets(COMMON) | groups(MEMBERS, GROUP_OPTIONS)
 
 
-def mistakes(text: str) -> tuple[Mistake, ...]:
+def mistakes(text: str) -> tuple[InvalidInput, ...]:
     with pytest.raises(UsageError) as raised:
         parse_all([(text, "argument 1")])
-    return raised.value.mistakes
+    return raised.value.errors
 
 
 relaxed = settings(
@@ -247,18 +247,18 @@ STARTS = (
 @example("", "file:///%ff%00%")
 def test_arbitrary_text_never_crashes(start: str, text: str) -> None:
     """Any text is a valid target, or has mistakes with printable messages."""
-    found: tuple[Mistake, ...] = ()
+    found: tuple[InvalidInput, ...] = ()
     try:
         node = parse_all([(start + text, "argument 1")])
     except UsageError as error:
-        found = error.mistakes
+        found = error.errors
     else:
         assert parse_all([(member.spelled(), "") for member in node.members]) == node
         assert all(leaf.name.isprintable() for leaf in leaves(node))
     for mistake in found:
         assert mistake.place == "argument 1"
-        assert mistake.wrong
-        assert mistake.right
+        assert mistake.problem
+        assert mistake.correction
         assert str(mistake).isprintable()
 
 
@@ -271,7 +271,7 @@ def test_ten_mebibytes() -> None:
         "http://u:" + "s3cr3t" * (2 << 20) + "@h",
     ):
         (mistake,) = mistakes(text)
-        assert "65536 are allowed" in mistake.wrong
+        assert "65536 are allowed" in mistake.problem
         assert len(str(mistake)) < 300
         assert "s3cr3t" not in str(mistake)
     with pytest.raises(UsageError) as raised:
@@ -279,7 +279,7 @@ def test_ten_mebibytes() -> None:
     assert "more than 10000 targets" in str(raised.value)
     with pytest.raises(UsageError) as raised:
         parse_all(lines("://\n" * (1 << 20), "file"))
-    assert len(raised.value.mistakes) < 200
+    assert len(raised.value.errors) < 200
 
 
 @pytest.mark.parametrize(
@@ -428,7 +428,7 @@ def test_which_scheme_a_bare_target_has() -> None:
 def test_each_mistake_has_a_correction(text: str, message: str, advice: str) -> None:
     """Each message states what is wrong and what to write instead."""
     found = mistakes(text)
-    assert any(message in mistake.wrong and advice in mistake.right for mistake in found), [
+    assert any(message in mistake.problem and advice in mistake.correction for mistake in found), [
         str(mistake) for mistake in found
     ]
     assert all(mistake.place == "argument 1" for mistake in found)
@@ -438,7 +438,7 @@ def test_all_mistakes_come_at_once() -> None:
     """The error lists the mistakes in all targets. A group ends at its first invalid member."""
     with pytest.raises(UsageError) as raised:
         parse_all([("a:0#foo=1", "argument 1"), ("ok", "argument 2"), ("any(b:x, c#min=y)", "f:7")])
-    assert [mistake.place for mistake in raised.value.mistakes] == ["argument 1"] * 2 + ["f:7"]
+    assert [mistake.place for mistake in raised.value.errors] == ["argument 1"] * 2 + ["f:7"]
     assert str(raised.value).count("\n") == 2
 
 
@@ -516,7 +516,7 @@ def shown_of(text: str) -> list[str]:
     try:
         parse(text)
     except UsageError as error:
-        return [str(error), *(repr(mistake) for mistake in error.mistakes)]
+        return [str(error), *(repr(mistake) for mistake in error.errors)]
     return []
 
 
@@ -722,7 +722,7 @@ def test_no_member_counts_twice(member: str, same: str) -> None:
     spelling."""
     for text in (f"quorum({member}, c, {same})", f"not(atleast(2, {member}, {same}))"):
         (mistake,) = mistakes(text)
-        assert "twice, so it would count twice" in mistake.wrong
+        assert "twice, so it would count twice" in mistake.problem
     for kind in ("any", "all"):
         parse(f"{kind}({member}, {same})")
 
@@ -794,9 +794,9 @@ def test_not_that_can_never_be_ready(text: str, advice: str) -> None:
     """
     with pytest.raises(UsageError) as raised:
         parse(text)
-    (mistake,) = raised.value.mistakes
-    assert mistake.wrong.startswith("not() can never be ready here")
-    assert mistake.right == advice
+    (mistake,) = raised.value.errors
+    assert mistake.problem.startswith("not() can never be ready here")
+    assert mistake.correction == advice
 
 
 @pytest.mark.parametrize(
@@ -817,7 +817,7 @@ def test_not_takes_one_object_for_each_target(place: str, first: str, second: st
     both = place + first + second
     for text in (f"not({both})", f"not(any(a:1, {both}))"):
         (mistake,) = mistakes(text)
-        assert "names 2 objects" in mistake.wrong
+        assert "names 2 objects" in mistake.problem
     parse(f"not(any({place}{first}, {place}{second}))")
     parse(f"not(any(a:1, not({both})))")
 
@@ -826,4 +826,4 @@ def test_not_takes_one_object_for_each_target(place: str, first: str, second: st
 def test_double_negation(text: str) -> None:
     """`not(not(A))` is a mistake, because it only hides A behind confusing messages."""
     (mistake,) = mistakes(text)
-    assert mistake.wrong == "not(not(TARGET)) means the same as TARGET"
+    assert mistake.problem == "not(not(TARGET)) means the same as TARGET"

@@ -13,7 +13,7 @@ from service_precheck.targets.parsing.grammar import parse, parse_all
 def messages_about(*texts: str) -> list[str]:
     with pytest.raises(UsageError) as caught:
         parse_all([(text, "") for text in texts])
-    return [str(mistake) for mistake in caught.value.mistakes]
+    return [str(mistake) for mistake in caught.value.errors]
 
 
 def test_the_wording() -> None:
@@ -43,7 +43,7 @@ def test_the_position(marked: str) -> None:
     """The position, marked with ^ here, refers to the text as the user wrote it."""
     with pytest.raises(UsageError) as caught:
         parse_all([(marked.replace("^", ""), "")], {"HOST": "a-long-name"})
-    assert caught.value.mistakes[0].position == marked.index("^") + 1
+    assert caught.value.errors[0].position == marked.index("^") + 1
 
 
 @pytest.mark.parametrize(
@@ -82,11 +82,11 @@ def test_an_option_that_cannot_be_read_is_one_mistake(name: str) -> None:
         parse(bare)
         without = []
     except UsageError as error:
-        without = [mistake.wrong for mistake in error.mistakes]
+        without = [mistake.problem for mistake in error.errors]
     for option in scheme.options:
         with pytest.raises(UsageError) as caught:
             parse(f"{bare}#{option.name}=%FF")
-        first, *others = (mistake.wrong for mistake in caught.value.mistakes)
+        first, *others = (mistake.problem for mistake in caught.value.errors)
         assert first == "the percent-encoded text is not UTF-8"
         assert set(others) <= set(without)
 

@@ -9,10 +9,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from service_precheck.core.errors import UsageError
 from service_precheck.core.text import seconds
 from service_precheck.targets import schemes, values
 from service_precheck.targets.target import COMMON, Scheme, Target, quoted
-from service_precheck.targets.values import ValueKind, Wrong, choice, read_duration, write_duration
+from service_precheck.targets.values import ValueKind, choice, read_duration, write_duration
 
 
 def load(name: str) -> Scheme:
@@ -64,7 +65,7 @@ def test_durations_as_kubernetes_and_go_write_them(text: str, seconds: float) ->
 )
 def test_anything_else_is_not_a_duration(text: str) -> None:
     """A message about a wrong duration shows correct examples."""
-    with pytest.raises(Wrong, match="500ms"):
+    with pytest.raises(UsageError, match="500ms"):
         read_duration(text)
 
 
@@ -125,18 +126,18 @@ def test_sizes(text: str, size: int) -> None:
 )
 def test_values_that_are_refused(kind: ValueKind, text: str, said: str) -> None:
     """A value that does not suit its option raises an error that says why."""
-    with pytest.raises(Wrong, match=said):
+    with pytest.raises(UsageError, match=said):
         kind.read(text)
 
 
 @pytest.mark.slow
 @given(st.sampled_from(["SIZE", "NUMBER", "COUNT", "PORT", "FLAG", "DURATION", "TEXT"]), st.text())
 def test_no_value_crashes(name: str, text: str) -> None:
-    """Any text is a value that can be written and read again, or raises the exception `Wrong`."""
+    """Any text is a value that can be written and read again, or raises UsageError."""
     kind: ValueKind = getattr(values, name)
     try:
         value = kind.read(text)
-    except Wrong:
+    except UsageError:
         return
     assert kind.read(kind.write(value)) == value
 

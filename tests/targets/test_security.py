@@ -6,7 +6,7 @@ import contextlib
 
 import pytest
 
-from service_precheck.core.errors import UsageError
+from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.probing import connections
@@ -25,7 +25,7 @@ def probe(_: Target, __: object) -> Verdict:
     return ready("it is there")
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> tuple[InvalidInput, ...]:
     return (*security.check_login(target), *security.check_tls_choice(target))
 
 
@@ -139,7 +139,7 @@ def test_what_needs_a_login(name: str, asked: str) -> None:
         parse(f"{name}://a{asked}")
     what = asked.partition("=")
     said = facts_of(name).path if asked == "/shop" else "".join(what[:2])
-    assert [mistake.wrong for mistake in caught.value.mistakes] == [f"{said} needs a user"]
+    assert [mistake.problem for mistake in caught.value.errors] == [f"{said} needs a user"]
     parse(f"{name}://me:pw@a{asked}")
     # Without these parts, the gate can probe the service without a login.
     parse(f"{name}://a")
@@ -221,8 +221,8 @@ def test_a_user_without_a_password(name: str, text: str) -> None:
         return
     with pytest.raises(UsageError) as caught:
         parse(f"{name}://{text}")
-    assert [f"{mistake.wrong}; {mistake.right}" for mistake in caught.value.mistakes] == [
-        security.USER_ALONE
+    assert [f"{mistake.problem}; {mistake.correction}" for mistake in caught.value.errors] == [
+        str(security.USER_ALONE)
     ], (
         "the missing password must be the only mistake here; call `check_login` in the scheme's "
         "`check`, and report other mistakes in a login only if it has a password"
@@ -237,7 +237,7 @@ def test_a_login_without_a_password(text: str) -> None:
     """If the login uses a certificate, no message asks for a password."""
     with pytest.raises(UsageError) as caught:
         parse(text)
-    assert len(caught.value.mistakes) == 1
+    assert len(caught.value.errors) == 1
     assert "needs a password" not in str(caught.value)
 
 
@@ -330,7 +330,7 @@ def test_shared_options_bring_their_checks(
     monkeypatch.setattr(schemes, "load", {"own": own}.get)
     with pytest.raises(UsageError) as caught:
         parse(f"own://a:1{tail}")
-    assert len(caught.value.mistakes) == 1
+    assert len(caught.value.errors) == 1
     assert reports(caught.value, message)
 
 

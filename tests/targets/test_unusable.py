@@ -55,7 +55,7 @@ def test_missing_variable(text: str) -> None:
     """A variable may be missing in any place. The warning names it, and shows no password."""
     (target,) = leaves(read(text + START))
     assert target.unusable is not None
-    assert "A is not set" in target.unusable.wrong
+    assert "A is not set" in target.unusable.problem
     assert "hunter2" not in f"{target} {target.unusable}"
 
 
@@ -82,7 +82,7 @@ def test_unusable_value(value: str, form: str) -> None:
     (target,) = leaves(read(form.format("env(URL)#role=primary") + START, URL=value))
     assert target.name == "env(URL)"
     assert target.unusable is not None
-    assert "URL" in target.unusable.wrong
+    assert "URL" in target.unusable.problem
     assert "ter2" not in f"{target} {target.unusable}"
 
 

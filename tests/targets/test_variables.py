@@ -486,7 +486,7 @@ def test_yaml_splits_at_commas() -> None:
     """In YAML, `[any(a, b)]` is a list of two texts. They are one mistake."""
     with pytest.raises(UsageError, match="put the whole group in quotes") as caught:
         parse_all([("any(a", "argument 1"), ("b)#name=x", "argument 2")])
-    assert len(caught.value.mistakes) == 1
+    assert len(caught.value.errors) == 1
 
 
 @pytest.mark.parametrize(
@@ -517,7 +517,7 @@ def test_a_program_in_a_value_is_unusable() -> None:
     texts = [("env(V)#timeout=1m#on-timeout=start", "")]
     (target,) = leaves(parse_all(texts, {"V": "exec:///bin/true"}, allows_skipping=True))
     assert target.unusable is not None
-    assert "contains a program" in target.unusable.wrong
+    assert "contains a program" in target.unusable.problem
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import Mistake, UsageError, closest
+from service_precheck.core.errors import InvalidInput, UsageError, closest
 from service_precheck.core.runtime import Runtime
 from service_precheck.system.environment import detect_runtime
 from service_precheck.targets.masking import mask
@@ -28,7 +28,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     # People copy causes from a log, with their brackets: [refused]
     names = [word.strip("[],.:;").lower() for word, _ in parsed.operands]
     if unknown := [name for name in names if name not in remedies.ADVICE]:
-        raise UsageError(tuple(map(_unknown_cause, unknown)))
+        raise UsageError(*map(_unknown_cause, unknown))
     if names:
         _print_pages([Cause(name) for name in names], parsed.options["in"], environment)
         return 0
@@ -47,8 +47,8 @@ def _print_pages(causes: list[Cause], chosen: str | None, environment: Mapping[s
         print(f"\nIf the gate runs somewhere else, add {others}.")
 
 
-def _unknown_cause(name: str) -> Mistake:
+def _unknown_cause(name: str) -> InvalidInput:
     containing = [cause for cause in Cause if len(name) > 2 and name in cause]
     similar = " or ".join(containing) or closest(name, Cause, 0.5)
     advice = f"did you mean {similar}?" if similar else "precheck causes lists all causes"
-    return Mistake("", f"there is no cause {mask(name)!r}", advice)
+    return InvalidInput(f"there is no cause {mask(name)!r}", advice)

@@ -17,7 +17,7 @@ import argcomplete
 
 from service_precheck.command_line import FROM, GATE, SUBCOMMANDS
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.targets import schemes
 from service_precheck.targets.target import COMMON, Form, Option
 from service_precheck.targets.values import FLAG, PATH
@@ -47,7 +47,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
             print(script)
             return 0
     advice = f"use one of {', '.join(SHELLS)}"
-    raise UsageError((Mistake("", "the shell is missing or unknown", advice),))
+    raise invalid("the shell is missing or unknown", advice)
 
 
 def complete() -> int:

@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from service_precheck.command_line import VARIABLE_PREFIX
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.core.text import seconds
 from service_precheck.report import output
 from service_precheck.system import threads
@@ -37,7 +37,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     parsed = SYNTAX.read(arguments)
     if parsed.operands:
         advice = "write precheck demo [--duration DURATION]"
-        raise UsageError((Mistake("", "the demo takes no targets", advice),))
+        raise invalid("the demo takes no targets", advice)
     output.find_closed_descriptors()
     # The handlers only note a signal. An exception while the gate starts would leave it running.
     signals: list[int] = []
@@ -47,7 +47,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         temporary = tempfile.TemporaryDirectory(prefix="demo-")
     except OSError:
         problem = "there is no folder for temporary files"
-        raise UsageError((Mistake("", problem, "set TMPDIR to a writable folder"),)) from None
+        raise invalid(problem, "set TMPDIR to a writable folder") from None
     with temporary as folder:
         return _show(Services(Path(folder)), parsed.options["duration"], environment, signals)
 

@@ -77,7 +77,7 @@ def _run_subcommand(subcommand: str, arguments: list[str], environment: Mapping[
     except HelpRequested:
         return print_result(subcommands.load(subcommand).SYNTAX.parser().format_help(), 0)
     except UsageError as error:
-        print_error("".join(f"precheck {subcommand}: {mistake}\n" for mistake in error.mistakes))
+        print_error("".join(f"precheck {subcommand}: {mistake}\n" for mistake in error.errors))
         return ExitStatus.MISTAKE
     return result.finish(status)
 

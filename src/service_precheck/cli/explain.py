@@ -6,7 +6,7 @@ import os
 from collections.abc import Mapping
 
 from service_precheck.command_line import FROM
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.net.dns.config import Files
 from service_precheck.report.explanation import explained
 from service_precheck.targets.masking import mask
@@ -32,7 +32,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     files = Files()
     if path:
         if not os.access(path, os.R_OK) or os.path.isdir(path):
-            raise UsageError((Mistake("", f"cannot read {mask(path)}"),))
+            raise invalid(f"cannot read {mask(path)}")
         # The /etc/hosts of this machine does not matter for the pod.
         files = Files(path, os.devnull)
     blocks = ["\n".join(explained(member, files)) for member in request.root.members]

@@ -159,8 +159,8 @@ def wait(
 
 def report_mistakes(error: UsageError, options: Mapping[str, Any]) -> ExitStatus:
     """Print the mistakes in the input, also to the termination log. Return the exit status."""
-    text = f"{GATE}: {counted(len(error.mistakes), 'mistake')} in the input\n"
-    text += "".join(f"  {mistake}\n" for mistake in error.mistakes)
+    text = f"{GATE}: {counted(len(error.errors), 'mistake')} in the input\n"
+    text += "".join(f"  {mistake}\n" for mistake in error.errors)
     output.write(output.STDERR, _wrapped(text) if os.isatty(output.STDERR) else text)
     TerminationLog(options["termination-log"]).write(text)
     return ExitStatus.MISTAKE
@@ -193,9 +193,9 @@ def _check_first_word(program: str, parsed: Arguments, environment: Mapping[str,
     if mistake is None:
         return
     if runtime is not Runtime.POD or parsed.mistakes:
-        raise UsageError((mistake,))
-    note = f"{mistake.wrong}, and the gate takes it for a host"
-    output.write(output.STDERR, f"{GATE}: note: {note}; if that is wrong, {mistake.right}\n")
+        raise UsageError(mistake)
+    note = f"{mistake.problem}, and the gate takes it for a host"
+    output.write(output.STDERR, f"{GATE}: note: {note}; if that is wrong, {mistake.correction}\n")
 
 
 def _missing_dashes(target: Target, arguments: list[str], request: Request) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.core.text import escaped
 from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.graph import drawing, show
@@ -59,7 +59,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     if not graphs and status:
         return status
     if not graphs:
-        raise UsageError((Mistake("", "there are no workloads", "check the path or namespace"),))
+        raise invalid("there are no workloads", "check the path or namespace")
     for stack in stacks:
         _note_missing_templates(stack)
     print(*FORMATS[parsed.options["output"]](graphs), sep="\n")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from service_precheck.command_line import SUBCOMMANDS
-from service_precheck.core.errors import Mistake, UsageError, closest
+from service_precheck.core.errors import closest, invalid
 from service_precheck.report.scheme_help import scheme_help
 from service_precheck.targets import schemes
 from service_precheck.targets.masking import mask
@@ -54,9 +54,9 @@ def _page(topic: str) -> str:
         scheme = schemes.load(name) or schemes.load(our_scheme(name))
     except schemes.Unusable as error:
         problem = f"the package that adds {name}:// does not load: {error}"
-        raise UsageError((Mistake("", problem, "repair it, or remove it"),)) from None
+        raise invalid(problem, "repair it, or remove it") from None
     if scheme is None:
         similar = closest(name, (*SUBCOMMANDS, *schemes.names(), *schemes.ALIASES), 0.7)
         advice = f"did you mean {similar}?" if similar else "precheck help wait lists the schemes"
-        raise UsageError((Mistake("", f"{mask(topic)!r} is not a scheme or a subcommand", advice),))
+        raise invalid(f"{mask(topic)!r} is not a scheme or a subcommand", advice)
     return scheme_help(scheme)

@@ -13,6 +13,7 @@ from dataclasses import replace
 from typing import NoReturn
 
 from service_precheck.command_line import FROM
+from service_precheck.core.errors import invalid
 from service_precheck.core.text import counted
 from service_precheck.engine.state import ExitStatus
 from service_precheck.monitor.changes import described
@@ -23,17 +24,17 @@ from service_precheck.net.addresses import host_port, is_address
 from service_precheck.report import output
 from service_precheck.system import cleanup, signals
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import DURATION, PORT, ValueKind, Wrong
+from service_precheck.targets.values import DURATION, PORT, ValueKind
 
 from .syntax import Syntax
 
 
 def _address_and_port(text: str) -> tuple[str, object]:
-    """Return the two parts of `[ADDRESS:]PORT`. The first may be empty. Raises Wrong."""
+    """Return the two parts of `[ADDRESS:]PORT`. The first may be empty. Raises UsageError."""
     form = re.fullmatch(r"(?:(?:\[(.+)\]|([^:]+)):)?(\w+)", text)
     address = form and (form[1] or form[2])
     if not form or (address and not is_address(address)):
-        raise Wrong(f"{text!r} is not a port, or an IP address with a port, as in 127.0.0.1:8081")
+        raise invalid(f"{text!r} is not a port, or an IP address with a port, as in 127.0.0.1:8081")
     return address or "", PORT.read(form[3])
 
 

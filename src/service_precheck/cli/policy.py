@@ -11,23 +11,23 @@ import re
 from collections.abc import Mapping
 from importlib.resources import files
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.core.project import DEFAULT_IMAGE, IS_PUBLISHED
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import FLAG, ValueKind, Wrong
+from service_precheck.targets.values import FLAG, ValueKind
 
 from .syntax import Syntax
 
 
 def _image(text: str) -> str:
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_.:/@-]*", text):
-        raise Wrong("this is not the name of an image; write REGISTRY/service-precheck:TAG")
+        raise invalid("this is not the name of an image", "write REGISTRY/service-precheck:TAG")
     return text
 
 
 def _namespace(text: str) -> str:
     if not re.fullmatch(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?", text):
-        raise Wrong("this is not the name of a namespace; repeat the option for each namespace")
+        raise invalid("this is not the name of a namespace", "repeat the option for each namespace")
     return text
 
 
@@ -61,11 +61,11 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     parsed = SYNTAX.read(arguments)
     if parsed.operands:
         advice = "write the targets into the pod's annotation service-precheck/wait-for"
-        raise UsageError((Mistake("", "this subcommand takes only options", advice),))
+        raise invalid("this subcommand takes only options", advice)
     if not parsed.options["image"]:
         problem = "the gate needs an image, and none is published yet"
         advice = "build one, and add --image REGISTRY/service-precheck:TAG"
-        raise UsageError((Mistake("", problem, advice),))
+        raise invalid(problem, advice)
 
     text = files(__package__).joinpath("policy.yaml").read_text("utf-8")
     text = text.replace("{{API_VERSION}}", "v1beta1" if parsed.options["beta"] else "v1")

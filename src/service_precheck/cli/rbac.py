@@ -12,7 +12,7 @@ import sys
 from collections.abc import Mapping
 
 from service_precheck.command_line import FROM
-from service_precheck.core.errors import Mistake, NotReady, UsageError
+from service_precheck.core.errors import NotReady, invalid
 from service_precheck.kubernetes import kinds
 from service_precheck.kubernetes.client import Client
 from service_precheck.kubernetes.discovery import kind_of
@@ -24,7 +24,7 @@ from service_precheck.protocols.kube.options import Spec
 from service_precheck.system import clock, extras
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import ValueKind, Wrong
+from service_precheck.targets.values import ValueKind
 
 from .printing import print_error
 from .syntax import Syntax
@@ -32,7 +32,7 @@ from .syntax import Syntax
 
 def _name(text: str) -> str:
     if not re.fullmatch(r"[A-Za-z0-9.-]+", text):
-        raise Wrong(f"{text!r} is not a valid name")
+        raise invalid(f"{text!r} is not a valid name")
     return text
 
 
@@ -59,7 +59,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     namespace, account = request.options["namespace"], request.options["service-account"]
     targets = [leaf for leaf in leaves(request.root) if leaf.scheme.name == "kube"]
     if not targets:
-        raise UsageError((Mistake("", "no target starts with kube://, so none needs rights"),))
+        raise invalid("no target starts with kube://, so none needs rights")
     rules = []
     for target in targets:
         try:
@@ -88,7 +88,7 @@ def _rule(target: Target, namespace: str) -> WatchRule:
 def _discover(target: Target, word: str) -> kinds.Kind:
     """Return the kind that a word names, according to the API server."""
     if missing := extras.missing("a custom kind", target.scheme.requires(target)):
-        raise UsageError((Mistake("", missing.problem, missing.remedy),))
+        raise invalid(missing.problem, missing.remedy)
     attempt = Attempt(clock.monotonic() + DISCOVERY_TIMEOUT_SECONDS, Shared())
     try:
         with (

@@ -17,7 +17,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from service_precheck.command_line import GATE
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import UsageError, invalid
 from service_precheck.engine.state import ExitStatus, State
 from service_precheck.report import output
 from service_precheck.system import cleanup
@@ -120,4 +120,4 @@ def _connect_half_open(address: str, port: int) -> None:
 def _mistake(path: str, problem: str) -> UsageError:
     # The path may be a target, if somebody forgot the value of the option.
     advice = "write --ready-file=/dev/shm/ready"
-    return UsageError((Mistake(mask(path), problem, advice, place="--ready-file"),))
+    return invalid(problem, advice, given=mask(path), place="--ready-file")

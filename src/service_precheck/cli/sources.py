@@ -17,7 +17,7 @@ from service_precheck.command_line import (
     starts_with_tool,
     with_advice,
 )
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.text import escaped, seconds
 from service_precheck.system import extras, threads
 from service_precheck.targets.groups import Group
@@ -65,21 +65,21 @@ def read_request(
             allows_exec=not annotation,
         )
     except UsageError as error:
-        mistakes += error.mistakes
+        mistakes += error.errors
     if not (texts or mistakes or parsed.options.get("allow-empty")):
         mistakes.append(_no_targets(program, parsed, environment))
     mistakes = foreign_exec(parsed) or mistakes or misplaced_commands(parsed)
     may_be_foreign = not annotation and (mistakes or starts_with_tool(parsed))
     if may_be_foreign and (suggestion := _suggest(arguments, parsed, {} if texts else environment)):
-        raise UsageError((suggestion,))
+        raise UsageError(suggestion)
     if mistakes or root is None:
-        raise UsageError(tuple(with_advice(mistakes, arguments) if program == GATE else mistakes))
+        raise UsageError(*(with_advice(mistakes, arguments) if program == GATE else mistakes))
     return Request(parsed.options, root, parsed.command)
 
 
 def _suggest(
     arguments: Sequence[str], parsed: Arguments, environment: Mapping[str, str]
-) -> Mistake | None:
+) -> InvalidInput | None:
     """Return a mistake with the targets to write, if the input is meant for another tool."""
     if missing := extras.missing_cli():
         if not starts_with_tool(parsed) or len(parsed.operands) == 1:
@@ -87,14 +87,14 @@ def _suggest(
         # Otherwise, the gate would wait for ever for a host named `nslookup`.
         tool, place = parsed.operands[0]
         remedy = f"write dns://{tool} if it is a host; to translate the command, {missing.remedy}"
-        return Mistake("", f"{tool} looks like a command, not like a target", remedy, place)
+        return InvalidInput(f"{tool} looks like a command, not like a target", remedy, place)
     from service_precheck.stack.shell import suggestions  # noqa: PLC0415 it loads tree-sitter
 
     words = before_command(arguments)
     return suggestions.suggest(words) or suggestions.suggest_for_variables(environment)
 
 
-def _no_targets(program: str, parsed: Arguments, environment: Mapping[str, str]) -> Mistake:
+def _no_targets(program: str, parsed: Arguments, environment: Mapping[str, str]) -> InvalidInput:
     sources = ["the command line", *map(_source_name, parsed.options["from"])]
     if TARGETS_VARIABLE in environment:
         sources.append(TARGETS_VARIABLE)
@@ -102,14 +102,16 @@ def _no_targets(program: str, parsed: Arguments, environment: Mapping[str, str])
     if program == GATE:
         alternative = "add --allow-empty. --help shows examples"
     problem = f"there is no target in {' or '.join(sources)}"
-    return Mistake("", problem, f"write {program} TARGET..., or {alternative}")
+    return InvalidInput(problem, f"write {program} TARGET..., or {alternative}")
 
 
 def _source_name(path: str) -> str:
     return "standard input" if path == "-" else escaped(path)
 
 
-def _read_file(path: str, timeout: float | None, mistakes: list[Mistake]) -> list[tuple[str, str]]:
+def _read_file(
+    path: str, timeout: float | None, mistakes: list[InvalidInput]
+) -> list[tuple[str, str]]:
     """Return the targets in a file, each with its place. Raises TimeoutError."""
     source = _source_name(path)
     try:
@@ -119,7 +121,7 @@ def _read_file(path: str, timeout: float | None, mistakes: list[Mistake]) -> lis
         raise TimeoutError(f"gave up after {after}, while reading targets from {source}") from None
     except ValueError as error:
         # The path may be a target, if somebody forgot the value of the option.
-        mistakes.append(Mistake(mask(path), str(error), place="--from"))
+        mistakes.append(InvalidInput(str(error), given=mask(path), place="--from"))
         return []
 
 

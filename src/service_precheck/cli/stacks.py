@@ -10,7 +10,7 @@ from dataclasses import replace
 from functools import partial
 
 from service_precheck.command_line import Arguments
-from service_precheck.core.errors import Masked, Mistake, UsageError
+from service_precheck.core.errors import Masked, invalid
 from service_precheck.core.project import documentation
 from service_precheck.core.text import escaped
 from service_precheck.stack.inputs.boundary import read_named
@@ -100,7 +100,7 @@ def from_cluster(program: str, parsed: Arguments, more_kinds: Sequence[str] = ()
     """Read a cluster, and report what is unreadable on standard error. Raises UsageError."""
     if parsed.operands:
         problem, remedy = "the input is either files or a cluster", "remove the path or the option"
-        raise UsageError((Mistake("", problem, remedy, parsed.operands[0][1]),))
+        raise invalid(problem, remedy, parsed.operands[0][1])
     names = ("all-namespaces", "context", "kubeconfig", "namespace")
     flags = (f"--{name}={parsed.options[name]}" for name in names if parsed.options[name])
     stack, unread = read_cluster(Kubectl(tuple(flags)), more_kinds)
@@ -116,7 +116,7 @@ def reader_for(program: str, parsed: Arguments) -> Reader:
     """Return the reader for the operands and the options. Raises UsageError."""
     if not parsed.operands:
         advice = f"write {program} PATH..., or {program} - to read standard input"
-        raise UsageError((Mistake("", "there is no file to read", advice),))
+        raise invalid("there is no file to read", advice)
     # The gates run elsewhere. So the check of a `kube:` target must not see the pod of a CI job.
     os.environ.pop("KUBERNETES_SERVICE_HOST", None)
     # Nearly all objects live until the end, so frequent collections would only cost time.
@@ -142,9 +142,9 @@ def _settings(paths: list[str], values: Sequence[str], release: str) -> Settings
     option = Masked("--values" if values else "--release")
     if len(paths) > 1 or not boundary.is_file(folder / CHART_FILE):
         advice = f"name only the chart's folder, or list your charts in {FILE_NAME}"
-        raise UsageError((Mistake(option, "this option needs a single chart", advice),))
+        raise invalid("this option needs a single chart", advice, given=option)
     if release and not RELEASE_NAME.fullmatch(release):
-        raise UsageError((Mistake(mask(release), "this is not a release name", RELEASE_ADVICE),))
+        raise invalid("this is not a release name", RELEASE_ADVICE, given=mask(release))
     own = settings.charts.get(folder, ChartSettings())
     texts = tuple(decoded(read_named(path)) for path in values)
     chart = ChartSettings(texts or own.values, release or own.release)
@@ -165,7 +165,7 @@ def require_objects(program: str, paths: list[str], inputs: Inputs) -> Inputs:
         advice = "check the path, or the command that renders the manifests"
         if SkipReason.COMPOSE in inputs.unseen:
             advice = f"to add a gate to a Compose file, see {documentation('guides/compose')}"
-        raise UsageError((Mistake(Masked(" ".join(map(mask, paths))), problem, advice),))
+        raise invalid(problem, advice, given=Masked(" ".join(map(mask, paths))))
     return inputs if inputs.stacks else replace(inputs, stacks=[Stack([])])
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 
 from service_precheck.command_line import Arguments
-from service_precheck.core.errors import Masked, Mistake, UsageError
+from service_precheck.core.errors import Masked, UsageError, invalid
 from service_precheck.core.project import DEFAULT_IMAGE, IS_PUBLISHED
 from service_precheck.core.text import counted, escaped
 from service_precheck.stack.inputs.boundary import Boundary
@@ -84,7 +84,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     if names_cluster(parsed):
         if writes:
             problem = "--write and --check need files, not a cluster"
-            raise UsageError((Mistake("", problem, "remove the option, and save the output"),))
+            raise invalid(problem, "remove the option, and save the output")
         stack = from_cluster(SYNTAX.program, parsed, _KINDS_IN_CLUSTER)
         pods = (workload.pod for workload in stack.written_workloads)
         if any(is_gate(container) for pod in pods for container in pod.init_containers):
@@ -165,7 +165,7 @@ def _check_usage_of_write(parsed: Arguments, reader: Reader, image: str) -> None
         remedy = "name a file or a folder"
     else:
         return
-    raise UsageError((Mistake(Masked(option), problem, remedy),))
+    raise invalid(problem, remedy, given=Masked(option))
 
 
 def _report(result: str, inputs: Inputs, lines: Iterable[str]) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from service_precheck.command_line import FROM, GATE, Arguments, Parser, read_arguments, variable
-from service_precheck.core.errors import Masked, Mistake, UsageError
+from service_precheck.core.errors import InvalidInput, Masked, UsageError
 from service_precheck.core.text import escaped
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.target import Option
@@ -43,7 +43,7 @@ class Syntax(NamedTuple):
         """Read the command line of a subcommand. Raises HelpRequested and UsageError."""
         parsed = self._parse(arguments, {})
         if parsed.mistakes:
-            raise UsageError(tuple(parsed.mistakes))
+            raise UsageError(*parsed.mistakes)
         return parsed
 
     def read_targets(
@@ -80,5 +80,5 @@ class Syntax(NamedTuple):
         if "--" in arguments:
             problem = "this subcommand cannot run a command"
             advice = "use service-precheck TARGET... -- COMMAND"
-            parsed.mistakes.append(Mistake(Masked("--"), problem, advice))
+            parsed.mistakes.append(InvalidInput(problem, advice, given=Masked("--")))
         return parsed

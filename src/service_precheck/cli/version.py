@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.core.project import VERSION
 
 from .syntax import Syntax
@@ -16,6 +16,6 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print the version. With targets, exit status 0 would look as if they were ready."""
     if SYNTAX.read(arguments).operands:
         advice = "remove them, or write dns://version for a host with this name"
-        raise UsageError((Mistake("", "this subcommand takes no arguments", advice),))
+        raise invalid("this subcommand takes no arguments", advice)
     print(f"precheck {VERSION}")
     return 0

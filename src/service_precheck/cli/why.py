@@ -6,7 +6,7 @@ import re
 import time
 from collections.abc import Mapping
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.why.answer import show
@@ -15,7 +15,7 @@ from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.search.question import RELEASE_KINDS
 from service_precheck.stack.why.search.search import why
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import FLAG, PATH, TEXT, ValueKind, Wrong, choice
+from service_precheck.targets.values import FLAG, PATH, TEXT, ValueKind, choice
 
 from .syntax import Syntax
 
@@ -23,7 +23,7 @@ from .syntax import Syntax
 def _namespace(text: str) -> str:
     if not is_namespace(text):
         advice = "use lower-case letters and digits, with - between them"
-        raise Wrong(f"this is not a valid namespace; {advice}")
+        raise invalid("this is not a valid namespace", advice)
     return text
 
 
@@ -62,7 +62,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print the answer, and return the exit status."""
     if {"-A", "--all-namespaces"} & set(arguments):
         problem = "this explains one namespace at a time"
-        raise UsageError((Mistake("", problem, "write -n NAMESPACE"),))
+        raise invalid(problem, "write -n NAMESPACE")
     parsed = SYNTAX.read(arguments)
     options, question = parsed.options, _question(parsed.operands)
     flags = (f"--{name}={options[name]}" for name in ("context", "kubeconfig") if options[name])
@@ -82,8 +82,8 @@ def _question(operands: list[tuple[str, str]]) -> str:
         names = ["/".join(names)]
     if len(names) > 1:
         advice = "write one, or none for the whole namespace"
-        raise UsageError((Mistake("", "there is more than one name", advice),))
+        raise invalid("there is more than one name", advice)
     if not re.fullmatch(r"([\w.-]+/)?[\w.-]+", names[0]):
         problem = "this is not the name of a workload"
-        raise UsageError((Mistake("", problem, "write NAME or KIND/NAME", operands[0][1]),))
+        raise invalid(problem, "write NAME or KIND/NAME", operands[0][1])
     return names[0]

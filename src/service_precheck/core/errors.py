@@ -1,6 +1,6 @@
 """Errors, sorted by who can fix them.
 
-An `UsageError` lists all mistakes in the input, and ends the gate before the first probe.
+A `UsageError` lists all mistakes in the input, and ends the gate before the first probe.
 `NotReady` is about a dependency, so the gate retries. Any other exception is a defect in
 service-precheck or in a scheme from another package.
 """
@@ -11,9 +11,8 @@ import errno
 import re
 import shlex
 from collections.abc import Iterable
-from dataclasses import dataclass, field, replace
 from enum import Enum, auto
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from .causes import Cause
 from .text import escaped
@@ -24,7 +23,7 @@ _PLAIN_WORD = re.compile(r"(?!#)[\w@%+=:,./#-]+", re.ASCII)
 
 
 class Masked(str):
-    """A text without secrets. A `Mistake` requires one, so mypy finds callers that do not mask.
+    """A text without secrets. `InvalidInput` requires one, so mypy finds callers that do not mask.
 
     `targets.masking.mask` returns one for any input.
     """
@@ -32,63 +31,55 @@ class Masked(str):
     __slots__ = ()
 
 
-class MistakeKind(Enum):
-    """The kinds of mistake that some callers handle in their own way."""
+class ErrorKind(Enum):
+    """The kinds of invalid input that some callers handle in their own way."""
 
     OTHER = auto()
     # The parser can read each part of a target, but the scheme's check rejects the whole.
     COMBINATION = auto()
+    # The message quotes no input. A mask in it would reveal a password such as `postgres`.
+    OWN_WORDS = auto()
     PATH_WITHOUT_SCHEME = auto()
     UNCLOSED_GROUP = auto()
     UNKNOWN_OPTION = auto()
-    # A variable is missing, empty or badly encoded. The message does not quote its value.
+    # An environment variable is not set.
+    UNSET = auto()
+    # A variable is empty or badly encoded. The message does not quote its value.
     VARIABLE = auto()
 
 
-@dataclass(frozen=True)
-class Mistake:
-    """One mistake of the operator.
+class InvalidInput(NamedTuple):
+    """One error in the targets, the options or the arguments.
 
-    `wrong` states what is wrong, `given` is the text in question with its secrets masked, and
-    `place` says where it is ("argument 2", "targets.txt:7"). `right` says what to write instead.
-    `is_unset` is True if a target needs an environment variable that is not set. `position` is the
-    number of the character at which the mistake starts, from 1, if it is known.
-
-    Without `right`, `wrong` may also contain the advice, after a semicolon.
+    `problem` states what is wrong, and `correction` what to write instead. `place` says where the
+    input is ("argument 2", "targets.txt:7"), and `given` is its text with the secrets masked.
+    `position` is the number of the character at which the problem starts, from 1, if it is known.
+    The other attributes are internal.
     """
 
-    given: Masked | Literal[""]
-    wrong: str
-    right: str = ""
+    problem: str
+    correction: str = ""
     place: str = ""
-    is_unset: bool = field(default=False, kw_only=True)
-    position: int | None = field(default=None, kw_only=True)
-    kind: MistakeKind = field(default=MistakeKind.OTHER, kw_only=True)
+    given: Masked | Literal[""] = ""
+    position: int | None = None
+    kind: ErrorKind = ErrorKind.OTHER
+    # Only the parser sets the rest, which may contain secrets. `masking.for_display` removes it.
+    part: str = ""  # the text at which the problem starts
+    member: str = ""  # the text of the target that contains `part`
+    corrected: str = ""  # replaces `correction` if users may see the address in `member`
+    remark: str = ""  # follows the correction
 
-    def __post_init__(self) -> None:
-        if not self.right:
-            problem, advice = split_advice(self.wrong)
-            object.__setattr__(self, "wrong", problem)
-            object.__setattr__(self, "right", advice)
-
-    def at(self, place: str) -> Mistake:
-        """Return this mistake with `place` as its place."""
-        return replace(self, place=place)
+    def __repr__(self) -> str:
+        return f"InvalidInput{(self.problem, self.correction, self.place, self.given)}"
 
     def __str__(self) -> str:
         given = self.given if len(self.given) <= 200 else f"{self.given[:200]}..."
         character = f"character {self.position}" if self.position else ""
         place = ", ".join(part for part in (self.place, character) if part)
         where = ": ".join(part for part in (place, given and repr(given)) if part)
-        text = f"{self.wrong} ({where})" if where else self.wrong
-        text = f"{text}; {self.right}" if self.right else text
+        text = f"{self.problem} ({where})" if where else self.problem
+        text = f"{text}; {self.correction}" if self.correction else text
         return escaped(text, len(text))
-
-
-def split_advice(text: str, mark: str = "; ") -> tuple[str, str]:
-    """Split "what is wrong; what to write instead" at the last `mark`. Advice is optional."""
-    problem, _, advice = text.rpartition(mark)
-    return (problem, advice) if problem else (text, "")
 
 
 class PrecheckError(Exception):
@@ -98,16 +89,28 @@ class PrecheckError(Exception):
 
 
 class UsageError(PrecheckError):
-    """Raised with all mistakes in the targets and options, before anything is probed."""
+    """Raised for invalid input, before anything is probed. `errors` lists each `InvalidInput`."""
 
     exit_status = 2
 
-    def __init__(self, mistakes: tuple[Mistake, ...]) -> None:
-        super().__init__("\n".join(str(mistake) for mistake in mistakes))
-        self.mistakes = mistakes
+    def __init__(self, *errors: InvalidInput) -> None:
+        super().__init__(*errors)
+        self.errors = errors
 
-    def __reduce__(self) -> tuple[object, ...]:
-        return type(self), (self.mistakes,), self.__dict__
+    def __str__(self) -> str:
+        return "\n".join(map(str, self.errors))
+
+
+def invalid(
+    problem: str,
+    correction: str = "",
+    place: str = "",
+    *,
+    given: Masked | Literal[""] = "",
+    part: str = "",
+) -> UsageError:
+    """Return the exception for one error: `raise invalid("the port is missing", "add :PORT")`."""
+    return UsageError(InvalidInput(problem, correction, place, given, part=part))
 
 
 class NotReady(PrecheckError):

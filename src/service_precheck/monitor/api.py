@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, overload
 
-from service_precheck.core.errors import Masked, Mistake, UsageError, closest
+from service_precheck.core.errors import Masked, UsageError, closest, invalid
 from service_precheck.engine.state import ExitStatus, Outcome, State
 from service_precheck.engine.state import Settings as WaitSettings
 from service_precheck.library import log_notes, look, parsed, require_positive, wait_for
@@ -412,7 +412,7 @@ def _agrees(probes: Health, outcome: Outcome) -> bool:
 
 def _mistake(given: str, message: str, advice: str = "") -> UsageError:
     """Return the error for a wrong argument. `given` must not contain a secret."""
-    return UsageError((Mistake(Masked(given), message, advice),))
+    return invalid(message, advice, given=Masked(given))
 
 
 def _require_name(name: object, names: list[str]) -> None:
@@ -440,8 +440,8 @@ def _require(kind: ValueKind, given: str, value: object) -> None:
     """Raise UsageError if this kind does not allow the value."""
     try:
         kind.read(str(value))
-    except ValueError as error:
-        raise _mistake(given, str(error)) from None
+    except UsageError as error:
+        raise _mistake(given, error.errors[0].problem, error.errors[0].correction) from None
 
 
 def _parse_targets(targets: tuple[str, ...]) -> Group:
@@ -479,7 +479,7 @@ def _parse_app(app: str, taken_names: list[str]) -> Group:
     try:
         root = parsed((f"{address}#name={name}#on-lost=leave",))
     except UsageError as error:
-        message = error.mistakes[0].wrong
+        message = error.errors[0].problem
     else:
         if all(leaf.scheme.name != "dns" for leaf in leaves(root)):
             return root

@@ -7,6 +7,7 @@ import math
 import operator
 import re
 
+from service_precheck.core.errors import invalid
 from service_precheck.system import threads
 
 from . import json
@@ -36,7 +37,7 @@ class JsonRule:
     """
 
     def __init__(self, text: str) -> None:
-        """Raise ValueError if the text is not a rule."""
+        """Raise UsageError if the text is not a rule."""
         text = _without_braces(text.strip())
         before, pipe, after = text.partition(" | length")
         counts = bool(pipe) and not any(sign in before for sign in (":", *_SIGNS))
@@ -47,18 +48,18 @@ class JsonRule:
         comparison = rest.removeprefix(":").lstrip()
         written = next((sign for sign in _SIGNS if comparison.startswith(sign)), "")
         if rest and rest[0] != ":" and not written:
-            raise ValueError(f"a dot or a colon is missing before {rest!r}")
+            raise invalid(f"a dot or a colon is missing before {rest!r}")
         sign = {"": "=" if rest else "", "==": "=", "!": "!="}.get(written, written)
         texts, bare = _read_texts(comparison.removeprefix(written).strip()) if sign else ((), ())
         if written in ("==", "!=") and not _is_constant(texts, bare):
-            raise ValueError(
-                f"{written} needs one number, word or text without escapes, not an expression; "
+            raise invalid(
+                f"{written} needs one number, word or text without escapes, not an expression",
                 "put a text in quotes, write PATH:A|B for A or B, PATH.length:0 for an empty list, "
-                "or repeat the option for each condition"
+                "or repeat the option for each condition",
             )
         if sign[:1] in ("<", ">") and (len(texts) > 1 or _number(texts[0]) is None):
             literal = f'for a text that starts with {sign[0]}, write {path}:"{comparison}"'
-            raise ValueError(f"{sign} needs a number; {literal}")
+            raise invalid(f"{sign} needs a number", literal)
         self.path = path
         self.steps = steps
         self.sign = sign
@@ -170,7 +171,7 @@ def _without_braces(text: str) -> str:
         return text
     path, brace, rest = text[1:].partition("}")
     if not brace or (rest and rest[0] not in ":=!<>"):
-        raise ValueError("a } or the : after it is missing")
+        raise invalid("a } or the : after it is missing")
     return path + rest
 
 
@@ -190,9 +191,9 @@ def _read_path(text: str) -> tuple[tuple[str | int, ...], str]:
             elif bracket and inside.isascii() and inside.isdecimal():
                 steps.append(int(inside[:9]))
             elif inside.startswith("?"):
-                raise ValueError("filters are not supported")
+                raise invalid("filters are not supported")
             else:
-                raise ValueError(f"[{inside}{bracket} is not an index")
+                raise invalid(f"[{inside}{bracket} is not an index")
         else:
             name, rest = _read_name(rest)
             steps.append(name)
@@ -207,17 +208,17 @@ def _read_name(text: str) -> tuple[str, str]:
     if text.startswith(_QUOTES):
         name, quote, rest = text[1:].partition(text[0])
         if not quote:
-            raise ValueError(f"the closing {text[0]} is missing")
+            raise invalid(f"the closing {text[0]} is missing")
         return name, rest
     end = found.start() if (found := _END_OF_NAME.search(text)) else len(text)
     name = text[:end].rstrip().replace("\\.", ".")
     if not name:
-        raise ValueError("the path lacks a name")
+        raise invalid("the path lacks a name")
     # Many names contain - or /. At the end of a name, they are operators: `.total-.done`.
     last = name[-1] if name[-1] in "-/" else ""
     if special := next((c for c in (*_SPECIAL, "//") if c in name), last):
         only = "a path contains only names and indexes such as [0]"
-        raise ValueError(f"{only}; put a name with {special!r} in quotes")
+        raise invalid(only, f"put a name with {special!r} in quotes")
     return name, text[end:]
 
 
@@ -229,7 +230,7 @@ def _read_texts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
             literal, quote, rest = text[1:].partition(text[0])
             rest = rest.lstrip()
             if not quote or (rest and rest[0] != "|"):
-                raise ValueError(f"the text {text!r} does not end at its closing quote")
+                raise invalid(f"the text {text!r} does not end at its closing quote")
             more, text = rest[:1], rest[1:]
         else:
             literal, more, text = text.partition("|")
@@ -237,7 +238,7 @@ def _read_texts(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
             if _OPERATOR.search(literal):
                 problem = f"{literal!r} contains an operator that is not supported"
                 advice = "write A|B for A or B, !A|B for neither, or put the text in quotes"
-                raise ValueError(f"{problem}; {advice}")
+                raise invalid(problem, advice)
             bare.append(literal)
         texts.append(literal)
         text = text.lstrip()

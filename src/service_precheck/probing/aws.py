@@ -1,10 +1,11 @@
 """The option `#aws-iam`, which S3, PostgreSQL and MySQL share."""
 
 import re
+from collections.abc import Iterator
 from dataclasses import replace
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
+from service_precheck.core.errors import InvalidInput, blocked
 from service_precheck.net.attempt import Attempt
 from service_precheck.system.extras import AWS, Requirement
 from service_precheck.targets.target import Option, Target
@@ -14,16 +15,19 @@ _REGION = r"[a-z-]+-\d+"
 _CONFLICTS = ("insecure", "unix-socket", "password-file", "password-env", "session-token-env")
 
 
-def _check(target: Target) -> tuple[str, ...]:
+def _check(target: Target) -> Iterator[InvalidInput]:
     given = dict(target.given)
     if not target.flag("aws-iam"):
-        return ("#aws-region= has no effect; add #aws-iam",) if "aws-region" in given else ()
-    if "aws-region" in given and not re.fullmatch(_REGION, target.text("aws-region")):
-        return ("#aws-region= is not a region; use a name like eu-central-1",)
-    fixes = [f"remove #{name}" for name in _CONFLICTS if given.get(name)]
-    if target.password:
-        fixes.append("remove the password")
-    return tuple(f"#aws-iam logs in with a token, over verified TLS; {fix}" for fix in fixes)
+        if "aws-region" in given:
+            yield InvalidInput("#aws-region= has no effect", "add #aws-iam")
+    elif "aws-region" in given and not re.fullmatch(_REGION, target.text("aws-region")):
+        yield InvalidInput("#aws-region= is not a region", "use a name like eu-central-1")
+    else:
+        problem = "#aws-iam logs in with a token, over verified TLS"
+        for name in filter(given.get, _CONFLICTS):
+            yield InvalidInput(problem, f"remove #{name}")
+        if target.password:
+            yield InvalidInput(problem, "remove the password")
 
 
 AWS_IAM = Option("aws-iam", FLAG, "log in with AWS's credential chain", False, check=_check)

@@ -3,7 +3,7 @@
 import os
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked, split_advice
+from service_precheck.core.errors import NotReady, UsageError, blocked
 from service_precheck.net.addresses import host_port, is_address, is_name
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect as connect_tcp
@@ -14,7 +14,6 @@ from service_precheck.net.tls_settings import Settings
 from service_precheck.targets.options import proxies
 from service_precheck.targets.options.security import cert_key_option, wants_tls
 from service_precheck.targets.target import Target
-from service_precheck.targets.values import Wrong
 
 
 def tls_settings(target: Target, alpn: str = "") -> Settings:
@@ -152,8 +151,8 @@ def connect_by_proxy(
     tls = scheme == "https"
     try:
         proxy = proxies.choose(option, os.environ, host, port, tls)
-    except Wrong as error:
-        raise blocked(Cause.LOCAL, *split_advice(str(error))) from None
+    except UsageError as error:
+        raise blocked(Cause.LOCAL, error.errors[0].problem, error.errors[0].correction) from None
     if proxy:
         from service_precheck.net import http1  # noqa: PLC0415 gRPC does not load h11 otherwise
 

@@ -5,8 +5,10 @@ For most names in a cluster, an attempt sends only one query (see `net.dns.plan`
 usually answers it from its cache.
 """
 
+from collections.abc import Iterator
+
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import InvalidInput, NotReady, blocked, invalid
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.addresses import host_port, is_address, one_spelling, read_port
 from service_precheck.net.attempt import Attempt
@@ -15,7 +17,7 @@ from service_precheck.net.dns.exchange import Server
 from service_precheck.net.dns.replicas import confirmations
 from service_precheck.net.dns.resolver import Found
 from service_precheck.targets.target import Form, Option, Scheme, Target
-from service_precheck.targets.values import FLAG, NUMBER, TEXT, ValueKind, Wrong, choice
+from service_precheck.targets.values import FLAG, NUMBER, TEXT, ValueKind, choice
 
 _OWN_NAME_HINT = (
     "this is the pod's own name; DNS has it before the pod is ready only if the headless Service "
@@ -32,7 +34,9 @@ def _read_server(text: str) -> Server:
         address, _, port = text.partition(":")
     number = read_port(port)
     if number is None or not is_address(address):
-        raise Wrong(f"{text!r} is not a DNS server; write ADDRESS or ADDRESS:PORT, like 10.0.0.10")
+        raise invalid(
+            f"{text!r} is not a DNS server", "write ADDRESS or ADDRESS:PORT, like 10.0.0.10"
+        )
     return address, number
 
 
@@ -56,33 +60,26 @@ _OPTIONS = (
 )
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Reject a value in `expect` that no record can have: `not(...)` would always be ready."""
     record = target.text("type")
     for text in target.texts("expect") if record != "TXT" else ():
+        subject, words = f"#expect={text} is not", text.split(" ")
         if "," in text:
             options = "".join(f"#expect={value.strip()}" for value in text.split(","))
-            return (f"#expect={text} is not one value; write {options}",)
-        if "|" in text:
-            return (f"#expect={text} is not one value; write one target for each, in any(...)",)
-        if problem := _problem(text, record):
-            return (f"#expect={text} {problem}",)
-    return ()
-
-
-def _problem(text: str, record: str) -> str:
-    """Return why a record of this type cannot have the value, or an empty text if it can."""
-    if record == "SRV":
-        words = text.split(" ")
-        if len(words) != 4 or not all(word.isdecimal() for word in words[:3]):
-            return "is not an SRV record; write PRIORITY WEIGHT PORT TARGET"
-    elif is_address(text):
-        needed = "AAAA" if ":" in text else "A"
-        if record not in ("", needed):
-            return f"is not a value of #type={record}; write #type={needed}"
-    elif record in ("", "A", "AAAA"):
-        return "is not an IP address; write one like 10.0.0.1, or use #type=CNAME for an alias"
-    return ""
+            yield InvalidInput(f"{subject} one value", f"write {options}")
+        elif "|" in text:
+            yield InvalidInput(f"{subject} one value", "write one target for each, in any(...)")
+        elif record == "SRV":
+            if len(words) != 4 or not all(word.isdecimal() for word in words[:3]):
+                yield InvalidInput(f"{subject} an SRV record", "write PRIORITY WEIGHT PORT TARGET")
+        elif is_address(text):
+            needed = "AAAA" if ":" in text else "A"
+            if record not in ("", needed):
+                yield InvalidInput(f"{subject} a value of #type={record}", f"write #type={needed}")
+        elif record in ("", "A", "AAAA"):
+            advice = "write one like 10.0.0.1, or use #type=CNAME for an alias"
+            yield InvalidInput(f"{subject} an IP address", advice)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:

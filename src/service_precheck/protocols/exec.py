@@ -8,10 +8,11 @@ gate kills at the end of the probe.
 from __future__ import annotations
 
 import signal
+from collections.abc import Iterable
 from urllib.parse import unquote
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked, suggestion
+from service_precheck.core.errors import InvalidInput, NotReady, blocked, suggestion
 from service_precheck.core.secrets import Secrets, keep_secret, printable, redacted
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
@@ -64,7 +65,7 @@ class _Argument(Option):
 _OPTIONS = (_Argument("arg", TEXT, "one argument for the program", many=True),)
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterable[InvalidInput]:
     """Return the mistake if a shell gets no command, or gets one that it cannot find."""
     arguments = target.texts("arg")
     script = arguments[0] if arguments else "COMMAND"
@@ -73,7 +74,7 @@ def check(target: Target) -> tuple[str, ...]:
         return ()
     problem = "the shell needs -c before its command" if arguments else "the shell gets no command"
     corrected = f"exec://{target.path}#arg=-c#arg={quoted(script.removeprefix('-c '))}"
-    return (f"{problem}; {suggestion(corrected)}",)
+    return (InvalidInput(problem, suggestion(corrected)),)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:

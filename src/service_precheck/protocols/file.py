@@ -12,7 +12,7 @@ import time
 from collections.abc import Iterator
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import SHORTAGES, NotReady, blocked
+from service_precheck.core.errors import SHORTAGES, InvalidInput, NotReady, blocked
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import counted, seconds
@@ -65,19 +65,20 @@ _OPTIONS = (
 )
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
+    others = [name for name, _ in target.given if name in _ABOUT_CONTENT]
     if target.path.startswith(("/dev/tcp/", "/dev/udp/")):
         host, _, port = target.path[9:].partition("/")
-        return (f"only a shell knows this path; write {host}:{port or 'PORT'} to check a TCP port",)
-    others = [name for name, _ in target.given if name in _ABOUT_CONTENT]
-    if target.flag("absent") and others:
-        return (f"#absent cannot be combined with #{others[0]}=; remove one of them",)
-    if target.flag("writable") and target.flag("absent"):
-        return ("#absent cannot be combined with #writable; remove one of them",)
-    if target.flag("writable") and "max-age" in others:
-        return ("#writable may change the time that #max-age= checks; remove one of them",)
-    return ()
+        advice = f"write {host}:{port or 'PORT'} to check a TCP port"
+        yield InvalidInput("only a shell knows this path", advice)
+    elif target.flag("absent") and others:
+        yield InvalidInput(f"#absent cannot be combined with #{others[0]}=", "remove one of them")
+    elif target.flag("writable") and target.flag("absent"):
+        yield InvalidInput("#absent cannot be combined with #writable", "remove one of them")
+    elif target.flag("writable") and "max-age" in others:
+        problem = "#writable may change the time that #max-age= checks"
+        yield InvalidInput(problem, "remove one of them")
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it never waits)

@@ -5,10 +5,11 @@ client that has the same ID as a new one, so each attempt has a random ID.
 """
 
 import secrets
+from collections.abc import Iterator
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
+from service_precheck.core.errors import InvalidInput, blocked
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import protobuf, unexpected
 from service_precheck.net.attempt import Attempt
@@ -80,11 +81,10 @@ def _read_return_code(connection: Stream) -> int:
     return reply[-1]
 
 
-def _check(target: Target) -> tuple[str, ...]:
-    mistakes = security.check_login(target, user_alone=True)
+def _check(target: Target) -> Iterator[InvalidInput]:
+    yield from security.check_login(target, user_alone=True)
     if target.path != "/" or target.query:
-        return (*mistakes, "the gate uses no topic or parameters; remove the path and the query")
-    return mistakes
+        yield InvalidInput("the gate uses no topic or parameters", "remove the path and the query")
 
 
 _PLAIN = Scheme(

@@ -7,7 +7,7 @@ text in `send`, and closes the connection. This costs the server one connection.
 import re
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady, blocked, invalid
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict, ready
@@ -16,7 +16,7 @@ from service_precheck.net.connect import connect, connect_any
 from service_precheck.net.stream import Stream
 from service_precheck.probing import hosts
 from service_precheck.targets.target import Form, Option, Scheme, Target, enclosed
-from service_precheck.targets.values import DURATION, FLAG, ValueKind, Wrong
+from service_precheck.targets.values import DURATION, FLAG, ValueKind
 
 # The probe searches at most this many bytes of the server's reply for the text in `expect`.
 MAX_REPLY_BYTES = 4096
@@ -32,7 +32,7 @@ _ESCAPE = re.compile(rb"\\(?:x(?P<hex>[0-9a-fA-F]{2})|(?P<letter>.?))")
 
 
 def _unescaped(text: str) -> bytes:
-    r"""Replace `\r`, `\n`, `\t`, `\0`, `\\` and `\xHH` as in C. Raises Wrong."""
+    r"""Replace `\r`, `\n`, `\t`, `\0`, `\\` and `\xHH` as in C. Raises UsageError."""
     return _ESCAPE.sub(_escaped_byte, text.encode())
 
 
@@ -41,7 +41,7 @@ def _escaped_byte(match: re.Match[bytes]) -> bytes:
         return bytes([int(match["hex"], 16)])
     if match["letter"] not in _ESCAPES:
         escape = match[0].decode(errors="replace")
-        raise Wrong(rf"{escape!r} is not a valid escape; use \r, \n, \t, \0, \\ or \xHH")
+        raise invalid(rf"{escape!r} is not a valid escape", r"use \r, \n, \t, \0, \\ or \xHH")
     return _ESCAPES[match["letter"]]
 
 
@@ -56,7 +56,7 @@ def _read_send(text: str) -> str:
 
 def _read_expect(text: str) -> str:
     if not _unescaped(text):
-        raise Wrong("the value is empty")
+        raise invalid("the value is empty")
     return text
 
 

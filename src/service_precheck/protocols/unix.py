@@ -6,8 +6,10 @@ the server one connection.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import suggestion
+from service_precheck.core.errors import InvalidInput, suggestion
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect_unix
@@ -17,13 +19,13 @@ from service_precheck.targets.values import DURATION
 _OPTIONS = (Option("settle", DURATION, "how long a new connection must stay open"),)
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterable[InvalidInput]:
     """Reject a path like `/run/docker.sock:/info`, with which other tools request a page."""
     socket, colon, page = target.path.partition(":/")
     if not colon:
         return ()
     right = f"http://localhost/{page}#unix-socket={socket}"
-    return (f"unix:// takes no page after the socket; {suggestion(right)}",)
+    return (InvalidInput("unix:// takes no page after the socket", suggestion(right)),)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:

@@ -91,9 +91,9 @@ def _target(target: Target, files: Files) -> Iterator[str]:
     scheme = target.scheme
     yield str(target)
     if target.unusable:
-        yield _line("warning", f"{target.unusable.wrong},")
+        yield _line("warning", f"{target.unusable.problem},")
         yield _line("", "so the gate does not wait for this target")
-        yield _line("hint", target.unusable.right)
+        yield _line("hint", target.unusable.correction)
         return
     yield _line("parts", ", ".join(_parts(target)))
     # Both texts describe the scheme. An option can weaken or reverse them, as #insecure and #absent

@@ -5,10 +5,11 @@ has no place for one: names, paths, ports, variables, and URLs and groups that c
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import islice
 
-from service_precheck.core.errors import Masked
+from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, suggestion
+from service_precheck.core.secrets import Secrets
 
 # Only mistakes need these patterns, so `re` compiles them at their first use.
 _HARMLESS = r"""(?x)
@@ -57,3 +58,32 @@ def secrets_in(text: str) -> Iterator[str]:
             # Drivers differ in the characters that end a value.
             rest = text[setting.end() :]
             yield from (*values, rest, re.split(r"[;&\s]", rest, maxsplit=1)[0])
+
+
+def redacted(errors: Iterable[InvalidInput], secrets: tuple[str, ...]) -> tuple[InvalidInput, ...]:
+    """Return the errors with `***` in place of known secrets, which a scheme may quote."""
+    redact = Secrets(secrets).redact
+    return tuple(
+        error
+        if error.kind is ErrorKind.OWN_WORDS
+        else error._replace(problem=redact(error.problem), correction=redact(error.correction))
+        for error in errors
+    )
+
+
+def for_display(error: InvalidInput, argument: str, place: str) -> InvalidInput:
+    """Return the parser's error about `argument`, the user's text, without any unmasked input."""
+    shown = mask(argument)
+    address, _, options = error.member.partition("#")
+    correction = error.correction
+    if error.corrected and address and address in shown:
+        correction = suggestion(error.corrected) + (" with the same options" if options else "")
+    member = error.member if error.member and error.member in argument else argument
+    start = argument.find(member)
+    if error.part and error.part in member:
+        start += member.rfind(error.part)
+    given = Masked("") if shown == "***" else shown
+    position = start + 1 if start else None
+    return InvalidInput(
+        error.problem, correction + error.remark, place, given, position, error.kind
+    )

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import re
 import string
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import KW_ONLY, dataclass, field, replace
 from enum import StrEnum
 from typing import Any
 from urllib.parse import quote
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import Mistake
+from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import escaped, percent_decoded
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
@@ -39,7 +39,7 @@ class Option:
     given. An option with `many` may be repeated, and its value is a tuple. The value of a `secret`
     option is masked. `check` is like a scheme's `check`, and runs for every scheme that has this
     option. `read_files` runs once if a target has the option and will be probed on this machine. It
-    raises Wrong for a mistake in the files. `not(...)` rejects an option that is not `negatable`.
+    raises UsageError for invalid files. `not(...)` rejects an option that is not `negatable`.
     """
 
     name: str
@@ -50,7 +50,7 @@ class Option:
     many: bool = False
     secret: bool = False
     negatable: bool = True
-    check: Callable[[Target], tuple[str, ...]] | None = None
+    check: Callable[[Target], Iterable[InvalidInput]] | None = None
     read_files: Callable[[Target], object] | None = None
 
     def __post_init__(self) -> None:
@@ -58,7 +58,7 @@ class Option:
             object.__setattr__(self, "default", ())
 
     def read(self, text: str) -> tuple[object, ...]:
-        """Return the values in a text, which may list choices: `200|404`. Raises Wrong."""
+        """Return the values in a text, which may list choices: `200|404`. Raises UsageError."""
         if self.many and "|" in self.kind.shape:
             return tuple(self.kind.read(word.strip()) for word in re.split("[,|]", text))
         return (self.kind.read(text),)
@@ -152,9 +152,8 @@ class Scheme:
     watch: replaces `probe` if the server reports changes. It yields a verdict for each change, and
         raises NotReady if it must start again. The deadline limits its requests, but not the
         waiting.
-    check: returns the mistakes in a target, each as "what is wrong; what to write instead". The
-        parser has already checked the value of each option. The shared options for TLS and logins
-        bring their own checks.
+    check: yields an `InvalidInput` for each mistake in a target. The parser has already checked the
+        value of each option. The shared options for TLS and logins bring their own checks.
     notes: returns sentences about a valid target for the start of the log.
     requires: returns the packages that the probe needs for a target, beyond a plain install.
     proves: what "ready" means.
@@ -205,7 +204,7 @@ class Scheme:
     port: int | None = None
     min_interval: float = 0.025
     attempt_timeout: float = 5.0
-    check: Callable[[Target], tuple[str, ...]] | None = None
+    check: Callable[[Target], Iterable[InvalidInput]] | None = None
     notes: Callable[[Target], tuple[str, ...]] | None = None
     requires: Callable[[Target], tuple[Requirement, ...]] = lambda _: ()
     watch: Callable[[Target, Attempt], Iterator[Verdict]] | None = None
@@ -248,9 +247,9 @@ class Scheme:
         }
         return replace(self, name=name, example=example, **(fields | changes))
 
-    def mistakes(self, target: Target) -> tuple[str, ...]:
+    def mistakes(self, target: Target) -> tuple[InvalidInput, ...]:
         """Return the mistakes that the checks of this scheme and its options find, each once."""
-        found: list[str] = []
+        found: list[InvalidInput] = []
         if self.check:
             found += self.check(target)
         for option in self.options:
@@ -296,7 +295,7 @@ class Target:
     apart: Given = field(default=(), compare=False)
     secrets: tuple[str, ...] = field(default=(), compare=False)
     notes: tuple[str, ...] = field(default=(), compare=False)
-    unusable: Mistake | None = None
+    unusable: InvalidInput | None = None
 
     def __post_init__(self) -> None:
         secrets = {*self.secrets, self.password, *query_secrets(self.query, self.scheme.query)}
@@ -525,21 +524,27 @@ def enclosed(text: str) -> Iterator[str]:
                 yield value
 
 
-def cut_password(authority: str, query: str) -> str:
-    """Return the mistake if a bare `?` in a password has ended a URL's login, or ""."""
+def cut_password(authority: str, query: str) -> InvalidInput | None:
+    """Return the mistake if a bare `?` in a password has ended a URL's login, or None."""
     # The name of a real parameter contains no @.
     is_cut = ":" in authority and "@" in query.partition("=")[0]
-    return "the password contains a ? that is not encoded; write %3F" if is_cut else ""
+    return (
+        InvalidInput("the password contains a ? that is not encoded", "write %3F")
+        if is_cut
+        else None
+    )
 
 
-def second_query(query: str) -> str:
-    """Return the mistake if a URL's query contains `?NAME=`, or ""."""
+def second_query(query: str) -> InvalidInput | None:
+    """Return the mistake if a URL's query contains `?NAME=`, or None."""
     for pair in query.split("&"):
         before, _, after = pair.partition("?")
         # A password may contain any text, and some drivers do not decode it.
         if "=" in after and not password_start(before):
-            return "the URL contains a second ?; write & between parameters, or %3F in a value"
-    return ""
+            return InvalidInput(
+                "the URL contains a second ?", "write & between parameters, or %3F in a value"
+            )
+    return None
 
 
 def password_start(text: str) -> int:

@@ -4,16 +4,14 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 
-
-class Wrong(ValueError):
-    """Raised for a value that its kind does not allow: "what is wrong; what to write instead"."""
+from service_precheck.core.errors import invalid
 
 
 @dataclass(frozen=True)
 class ValueKind:
     """A kind of value. `shape` shows in the help what to write.
 
-    `read` converts text to a value or raises Wrong, and `write` does the opposite.
+    `read` converts text to a value or raises UsageError, and `write` does the opposite.
     """
 
     shape: str
@@ -30,7 +28,7 @@ _UNIT = "(ms|us|h|m|s)"
 def read_duration(text: str) -> float:
     """Return the seconds of a duration as Kubernetes and Go write it: `1500ms`, `5m`, `1h30m`.
 
-    A number without a unit means seconds. Raises Wrong.
+    A number without a unit means seconds. Raises UsageError.
     """
     if re.fullmatch(f"{_DECIMAL}|({_DECIMAL}{_UNIT})+", text.strip()):
         terms = re.findall(f"{_DECIMAL}{_UNIT}?", text)
@@ -38,7 +36,7 @@ def read_duration(text: str) -> float:
         if total < 1e9:
             # Digits beyond the microseconds are rounding errors of the sum.
             return round(total, 6)
-    raise Wrong(f"{text!r} is not a duration; {_DURATION_ADVICE}")
+    raise invalid(f"{text!r} is not a duration", _DURATION_ADVICE)
 
 
 def write_duration(value: object) -> str:
@@ -58,9 +56,9 @@ def _count(minimum: int, maximum: int = 1_000_000) -> Callable[[str], object]:
 
     def read(text: str) -> int:
         if not (text.isascii() and text.isdecimal() and len(text) < 9):
-            raise Wrong(f"{text!r} is not a whole number; {advice}")
+            raise invalid(f"{text!r} is not a whole number", advice)
         if not minimum <= int(text) <= maximum:
-            raise Wrong(f"{text} is out of range; {advice}")
+            raise invalid(f"{text} is out of range", advice)
         return int(text)
 
     return read
@@ -74,41 +72,43 @@ def _size(text: str) -> int:
     number = upper.rstrip("KMGI")
     unit = upper[len(number) :]
     if not (number.isascii() and number.isdecimal() and len(number) < 16) or unit not in _SIZES:
-        raise Wrong(f"{text!r} is not a size; use a number of bytes, or a value like 4Ki or 10M")
+        raise invalid(
+            f"{text!r} is not a size", "use a number of bytes, or a value like 4Ki or 10M"
+        )
     return int(number) * _SIZES[unit]
 
 
 def _flag(text: str) -> bool:
     if text not in ("", "true", "false"):
-        raise Wrong(f"{text!r} is neither true nor false; use true or false")
+        raise invalid(f"{text!r} is neither true nor false", "use true or false")
     return text != "false"
 
 
 def _text(text: str) -> str:
     if not text:
-        raise Wrong("the value is empty")
+        raise invalid("the value is empty")
     return text
 
 
 def _line(text: str) -> str:
     if not text.isprintable():
-        raise Wrong("the value contains a character that is not printable; remove it")
+        raise invalid("the value contains a character that is not printable", "remove it")
     return _text(text)
 
 
 def _link(text: str) -> str:
     if not re.fullmatch(r"https?://[^\s/?#@]+([/?#]\S*)?", _line(text).replace(" ", "%20")):
-        raise Wrong("the value is not a link; write https://HOST/PATH, without a login")
+        raise invalid("the value is not a link", "write https://HOST/PATH, without a login")
     return text
 
 
 def read_secret_path(text: str) -> str:
-    """Return the path of a file with a secret. Raises Wrong if it may be the secret or a header."""
+    """Return the path of a file with a secret. Reject what may be the secret or a header."""
     first = text.partition("/")[0]
     words = re.sub("[-._~,)]", " ", first).split()
     if " " in first or any(map(_is_like_secret, words)):
         advice = "put the secret into a file, and write its path, starting with / or ./"
-        raise Wrong(f"the value does not look like a path; {advice}")
+        raise invalid("the value does not look like a path", advice)
     return _text(text)
 
 
@@ -121,7 +121,7 @@ def _is_like_secret(word: str) -> bool:
 def _positive_duration(text: str) -> float:
     duration = read_duration(text)
     if duration <= 0:
-        raise Wrong(f"the duration must be greater than zero; {_DURATION_ADVICE}")
+        raise invalid("the duration must be greater than zero", _DURATION_ADVICE)
     return duration
 
 
@@ -132,7 +132,7 @@ def choice(*values: str) -> ValueKind:
 
     def read(text: str) -> str:
         if text not in values:
-            raise Wrong(f"{text!r} is not a valid value; {advice}")
+            raise invalid(f"{text!r} is not a valid value", advice)
         return text
 
     return ValueKind("|".join(values), read)

@@ -147,7 +147,7 @@ def test_mistakes(url: str, message: str) -> None:
     """There is one message, which refers to the URL and shows no secret."""
     with pytest.raises(UsageError) as caught:
         parse(url)
-    (mistake,) = caught.value.mistakes
+    (mistake,) = caught.value.errors
     assert message in str(mistake)
     assert "hunter22" not in str(mistake)
 

@@ -137,8 +137,8 @@ def suggested(url: str, *swap: object) -> str:
     """
     with pytest.raises(UsageError) as caught:
         grammar.parse(url)
-    (mistake,) = caught.value.mistakes
-    text = shlex.split(mistake.right)[1]
+    (mistake,) = caught.value.errors
+    text = shlex.split(mistake.correction)[1]
     if swap:
         usual, port = swap
         assert f":{usual}/" in text

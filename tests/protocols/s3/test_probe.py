@@ -261,7 +261,7 @@ def test_a_secret_key_that_starts_with_a_slash(scheme: str, secret: str) -> None
     """The advice is to encode the slash. The access key is not a bucket or a host."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(f"{scheme}://AKIAX:{secret}@minio:9000/uploads")
-    (mistake,) = caught.value.mistakes
+    (mistake,) = caught.value.errors
     assert "%2F" in str(mistake)
     assert "S3cret" not in str(mistake)
 
@@ -274,7 +274,7 @@ def test_a_bucket_with_an_at_sign(scheme: str) -> None:
     """
     with pytest.raises(UsageError) as caught:
         grammar.parse(f"{scheme}://AKIAX:12/S3cretab+cd@minio:9000/uploads")
-    (mistake,) = caught.value.mistakes
+    (mistake,) = caught.value.errors
     assert "%2F" in str(mistake)
     assert "S3cret" not in str(mistake)
     grammar.parse(f"{scheme}://{KEYS}minio:9000/uploads/logo@2x.png")

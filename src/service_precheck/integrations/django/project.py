@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, NamedTuple
 from urllib.parse import quote
@@ -12,7 +12,7 @@ from urllib.parse import quote
 from django.conf import settings
 from django.db import connections
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import UsageError, invalid
 from service_precheck.monitor.calls import CallLimits
 from service_precheck.monitor.checks import Checks
 from service_precheck.monitor.settings import REQUESTS_KEY
@@ -149,8 +149,8 @@ def _add(project: Project, backend: Backend) -> None:
     except UsageError as error:
         place += f' with PRECHECK["options"]["{name}"]' if options else ""
         # The user has never seen the text of this target.
-        mistakes = (replace(found, given="", position=None).at(place) for found in error.mistakes)
-        raise UsageError(tuple(mistakes)) from None
+        mistakes = (found._replace(place=place, given="", position=None) for found in error.errors)
+        raise UsageError(*mistakes) from None
     except Exception as error:
         # This runs the code of other packages. Their messages may contain a password.
         problem = f"reading the setting raised {type(error).__name__}"
@@ -218,4 +218,4 @@ def require_known(names: Iterable[object], choices: Collection[str], place: str)
 
 
 def _mistake(problem: str, advice: str, place: str) -> UsageError:
-    return UsageError((Mistake("", problem, advice, place),))
+    return invalid(problem, advice, place)

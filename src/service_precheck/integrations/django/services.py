@@ -14,7 +14,7 @@ from django.conf import settings
 from django.utils.module_loading import import_string
 
 from service_precheck.catalogue.lookup import default_port, target_at
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.targets.drivers.demands import may_demand
 from service_precheck.targets.drivers.driver_urls import with_port
 from service_precheck.targets.schemes import canonical
@@ -174,7 +174,7 @@ def _parts(url: str) -> SplitResult:
     parts = urlsplit(url)
     if parts.netloc and "@" in parts.path + parts.query.partition("=")[0] + parts.fragment:
         advice = "in a password, write / as %2F, ? as %3F, # as %23 and @ as %40"
-        raise UsageError((Mistake("", "the URL contains an @ after its host", advice),))
+        raise invalid("the URL contains an @ after its host", advice)
     return parts
 
 

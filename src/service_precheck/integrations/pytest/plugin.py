@@ -99,12 +99,14 @@ def _wait(item: pytest.Item, source: str, targets: Sequence[object], timeout: ob
     """Return why the test must fail, or "". With --precheck-skip, only mistakes fail it."""
     if sys.platform == "win32":
         return "service-precheck cannot wait on Windows; run the tests in WSL"
-    from .waiting import InvalidWait, wait_once  # noqa: PLC0415 it loads the gate
+    from service_precheck.core.errors import UsageError  # noqa: PLC0415 see the docstring
+
+    from .waiting import wait_once  # noqa: PLC0415 it loads the gate
 
     config = item.config
     try:
         failure = wait_once(targets, str(timeout), source, _folder(config), partial(_show, config))
-    except InvalidWait as error:
+    except UsageError as error:
         return str(error)
     if failure and config.getoption("precheck_skip"):
         pytest.skip(failure)

@@ -18,7 +18,7 @@ from pathlib import Path
 from textwrap import fill
 from typing import TextIO, cast
 
-from service_precheck.core.errors import UsageError
+from service_precheck.core.errors import UsageError, invalid
 from service_precheck.core.remedies import ADVICE
 from service_precheck.engine.state import Outcome, Settings, blocking
 from service_precheck.library import DependencyError, log_notes, wait_for
@@ -26,32 +26,27 @@ from service_precheck.report import words
 from service_precheck.system.environment import detect_runtime
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.parsing.grammar import parse_all
-from service_precheck.targets.values import DURATION, Wrong
-
-
-class InvalidWait(Exception):
-    """A mistake in the targets or the time limit. Its text contains no secrets."""
+from service_precheck.targets.values import DURATION
 
 
 def wait_once(
     targets: Sequence[object], timeout: str, source: str, folder: Path, show: Callable[[str], None]
 ) -> str:
-    """Return why the targets are not ready, or "" if they are. Raise InvalidWait for a mistake.
+    """Return why the targets are not ready, or "" if they are. Raise UsageError for a mistake.
 
     `timeout` is a duration like `30s`, and `source` names the origin of the targets in errors.
     `show` receives a line before each new wait.
     """
     texts = [target for target in targets if isinstance(target, str)]
     if len(texts) != len(targets):
-        raise InvalidWait(f"each target of {source} must be a str; to pass a list, write *targets")
+        raise invalid(f"each target of {source} must be a str", "to pass a list, write *targets")
     places = {text: f"target {number} of {source}" for number, text in enumerate(texts, 1)}
     try:
         seconds = cast("float", DURATION.read(timeout))
-        nodes = parse_all(places.items(), os.environ, allows_skipping=True).members
     except UsageError as error:
-        raise InvalidWait(str(error)) from None
-    except Wrong as error:
-        raise InvalidWait(f"the timeout of {source}: {error}") from None
+        found = error.errors[0]
+        raise invalid(f"the timeout of {source}: {found.problem}", found.correction) from None
+    nodes = parse_all(places.items(), os.environ, allows_skipping=True).members
     by_key = {_key(node, seconds): node for node in nodes}
     with ExitStack() as stack:
         # All processes take the locks in the same order, so they cannot deadlock.

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter
 from os.path import dirname
 
-from service_precheck.targets.values import Wrong
+from service_precheck.core.errors import InvalidInput, UsageError, invalid
 
 # An assignment has several lines if a revision merges many others.
 MAX_ASSIGNMENT_LINES = 100
@@ -31,17 +31,17 @@ _DEFINITION = re.compile(r"^(?:async|def|class) .*(?:\n+[ \t)].*)*", re.MULTILIN
 class Revision:
     """One file. `earlier` contains the ids or the labels of the revisions that must precede it.
 
-    label_mistake: why the gate cannot read the `labels`, or "".
+    label_mistake: why the gate cannot read the `labels`, or None.
     """
 
     name: str
     earlier: tuple[str, ...]
     labels: tuple[str, ...] = ()
-    label_mistake: str = ""
+    label_mistake: InvalidInput | None = None
 
 
 def read_revisions(sources: Mapping[str, str]) -> tuple[Revision, ...]:
-    """Return the revisions in Python files, which are given by their paths. Raises Wrong.
+    """Return the revisions in Python files, which are given by their paths. Raises UsageError.
 
     Alembic takes every file in a folder of revisions for a revision. Other folders may contain the
     application's helper modules.
@@ -53,7 +53,7 @@ def read_revisions(sources: Mapping[str, str]) -> tuple[Revision, ...]:
             continue
         if dirname(path) in folders or re.search(r"(?m)^def upgrade\(|^down_revision\b", source):
             advice = 'write revision = "ID" in it, or move it to another folder'
-            raise Wrong(f"the gate finds no revision in {path}; {advice}")
+            raise invalid(f"the gate finds no revision in {path}", advice)
     return tuple(filter(None, found.values()))
 
 
@@ -65,13 +65,13 @@ def _read_revision(source: str, path: str) -> Revision | None:
         return None
     if not re.search(r"(?m)^down_revision\b", code) and re.search(r"import [*(]", code):
         advice = 'write down_revision = "ID" on its own unindented line'
-        raise Wrong(f"the gate cannot tell how {path} sets down_revision; {advice}")
+        raise invalid(f"the gate cannot tell how {path} sets down_revision", advice)
     earlier = _assigned("down_revision", source, code, path)
     earlier += _assigned("depends_on", source, code, path)
     try:
         labels = _assigned("branch_labels", source, code, path)
-    except Wrong as error:
-        return Revision(names[0], earlier, label_mistake=str(error))
+    except UsageError as error:
+        return Revision(names[0], earlier, label_mistake=error.errors[0])
     return Revision(names[0], earlier, labels)
 
 
@@ -80,7 +80,7 @@ def _spaces(match: re.Match[str]) -> str:
 
 
 def _assigned(variable: str, source: str, code: str, path: str) -> tuple[str, ...]:
-    """Return the texts in the last statement of `code` that may set a variable. Raises Wrong."""
+    """Return the texts in the last statement of `code` that sets a variable. Raises UsageError."""
     name = rf"(?<![\w.]){variable}\b"
     # Only a type annotation may take several lines.
     assignment = rf"{name}(?: *:[^=]{{1,200}}|[^=\n]{{0,200}})(?<!!)=(?!=)"
@@ -90,7 +90,7 @@ def _assigned(variable: str, source: str, code: str, path: str) -> tuple[str, ..
     plain = re.compile(rf"^{variable} *(:[^=]+)?=", re.MULTILINE)
     if not plain.fullmatch(code, *settings[-1].span()):
         advice = f'write {variable} = "ID" on its own unindented line'
-        raise Wrong(f"the gate cannot tell how {path} sets {variable}; {advice}")
+        raise invalid(f"the gate cannot tell how {path} sets {variable}", advice)
     lines = source[settings[-1].end() :].lstrip(" ").splitlines()[:MAX_ASSIGNMENT_LINES]
     match _first_literal(lines):
         case None:
@@ -100,7 +100,7 @@ def _assigned(variable: str, source: str, code: str, path: str) -> tuple[str, ..
         case [*texts] if all(isinstance(text, str) for text in texts):
             return tuple(map(str, texts))
     advice = "write it as a string, because the gate executes no file"
-    raise Wrong(f"{variable} is not a literal in {path}; {advice}")
+    raise invalid(f"{variable} is not a literal in {path}", advice)
 
 
 def _first_literal(lines: list[str]) -> object:
@@ -116,7 +116,7 @@ def _first_literal(lines: list[str]) -> object:
 
 
 class Revisions:
-    """The graph of the revisions in an application's files. Raises Wrong."""
+    """The graph of the revisions in an application's files. Raises UsageError."""
 
     def __init__(self, revisions: Collection[Revision]) -> None:
         labelled = {label: revision.name for revision in revisions for label in revision.labels}
@@ -129,13 +129,15 @@ class Revisions:
             TopologicalSorter(self._parents).prepare()
         except CycleError as error:
             name = error.args[1][0]
-            raise Wrong(f"the revision {name} precedes itself; correct its down_revision") from None
+            raise invalid(
+                f"the revision {name} precedes itself", "correct its down_revision"
+            ) from None
 
     def _check_labels(self, revisions: Collection[Revision]) -> None:
-        """Raise Wrong if a file may refer to a label that the gate cannot read."""
+        """Raise UsageError if a file may refer to a label that the gate cannot read."""
         mistakes = [revision.label_mistake for revision in revisions if revision.label_mistake]
         if mistakes and any(map(self.unknown, self._parents.values())):
-            raise Wrong(mistakes[0])
+            raise UsageError(mistakes[0])
 
     def missing(self, current: Iterable[str]) -> set[str]:
         """Return the revisions that are neither `current` nor precede a current one."""

@@ -7,12 +7,11 @@ can start during an upgrade, and after a rollback.
 from collections.abc import Sequence
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked, split_advice
+from service_precheck.core.errors import NotReady, UsageError, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.target import Target
-from service_precheck.targets.values import Wrong
 
 from .histories import History, Progress
 from .needs import NeededMigrations, read_needs
@@ -26,9 +25,8 @@ def check_migrations(target: Target, session: SqlSession, attempt: Attempt) -> s
     tool, rows = read_table(session, needs)
     for migration in needs.ids:
         if mistake := tool.id_mistake(migration):
-            problem, advice = split_advice(mistake)
-            seen = f"{session.peer} has the table of {tool.name}, but {problem}"
-            raise NotReady(Verdict(Cause.FAILED, seen, advice, final=True))
+            seen = f"{session.peer} has the table of {tool.name}, but {mistake.problem}"
+            raise NotReady(Verdict(Cause.FAILED, seen, mistake.correction, final=True))
     subject = f"{tool.name} on {session.peer}"
     if tool.history is None:
         return _check_revisions(subject, [name for (name,) in rows if name], needs)
@@ -40,8 +38,9 @@ def _needs(target: Target, attempt: Attempt) -> NeededMigrations:
     if "migrations" not in attempt.memory:
         try:
             attempt.memory["migrations"] = read_needs(target)
-        except Wrong as error:
-            raise blocked(Cause.LOCAL, *split_advice(str(error))) from error
+        except UsageError as error:
+            found = error.errors[0]
+            raise blocked(Cause.LOCAL, found.problem, found.correction) from error
     needs: NeededMigrations = attempt.memory["migrations"]
     return needs
 

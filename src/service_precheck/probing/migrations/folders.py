@@ -1,13 +1,12 @@
-"""Find the migrations in a folder of the application. The functions raise Wrong."""
+"""Find the migrations in a folder of the application. The functions raise UsageError."""
 
 import os
 import re
 from dataclasses import dataclass
 from pathlib import PurePath
 
-from service_precheck.core.errors import NotReady
+from service_precheck.core.errors import NotReady, invalid
 from service_precheck.system.files import read_bytes
-from service_precheck.targets.values import Wrong
 
 from .alembic import Revision, read_revisions
 from .histories import VERSION, version_of
@@ -35,18 +34,18 @@ def read_folder(folder: str, tool: MigrationTool | None) -> MigrationFiles:
     """Return the migrations in a folder, at least one. Without a `tool`, the files show it."""
     paths = _list(folder)
     if not paths:
-        raise Wrong(f"the folder {folder} is empty; {_MOUNT}")
+        raise invalid(f"the folder {folder} is empty", _MOUNT)
     candidates = [tool] if tool else [candidate for candidate in TOOLS if candidate.files]
     readings = [_read_as(candidate, folder, paths) for candidate in candidates]
     found = [files for files in readings if files.ids or files.revisions]
     if not found:
         names = ", ".join(candidate.name for candidate in candidates)
         advice = "name the folder that directly contains them, or write #migration=ID"
-        raise Wrong(f"the folder {folder} contains no migrations of {names}; {advice}")
+        raise invalid(f"the folder {folder} contains no migrations of {names}", advice)
     if len(found) > 1:
         names = " and ".join(files.tool.name for files in found)
         advice = f"choose one, as in #migration-tool={found[0].tool.name.lower()}"
-        raise Wrong(f"the folder {folder} contains migrations of {names}; {advice}")
+        raise invalid(f"the folder {folder} contains migrations of {names}", advice)
     return found[0]
 
 
@@ -59,7 +58,7 @@ def _list(folder: str) -> list[str]:
         entries += len(folders) + len(names)
         if entries > MAX_ENTRIES:
             advice = "name the folder with only the migrations"
-            raise Wrong(f"the folder {folder} contains more than {MAX_ENTRIES} files; {advice}")
+            raise invalid(f"the folder {folder} contains more than {MAX_ENTRIES} files", advice)
         folders[:] = filter(_is_visible, folders)
         relative = PurePath(parent).relative_to(folder)
         paths += (str(relative / name) for name in filter(_is_visible, names))
@@ -72,9 +71,9 @@ def _is_visible(name: str) -> bool:
 
 def _reject(error: OSError) -> None:
     if isinstance(error, FileNotFoundError):
-        raise Wrong(f"the folder {error.filename} does not exist; {_MOUNT}")
+        raise invalid(f"the folder {error.filename} does not exist", _MOUNT)
     advice = "name a folder that the gate's user may read"
-    raise Wrong(f"the gate cannot list {error.filename}: {error.strerror}; {advice}")
+    raise invalid(f"the gate cannot list {error.filename}: {error.strerror}", advice)
 
 
 def _read_as(tool: MigrationTool, folder: str, paths: list[str]) -> MigrationFiles:
@@ -101,5 +100,5 @@ def _read(path: str) -> str:
     try:
         source = read_bytes(path, MAX_FILE_BYTES)
     except NotReady as error:
-        raise Wrong(f"{error.verdict.seen}; let the gate's user read it, or remove it") from None
+        raise invalid(error.verdict.seen, "let the gate's user read it, or remove it") from None
     return source.decode("utf-8-sig", "replace").replace("\r\n", "\n")

@@ -1,19 +1,22 @@
 """The options for migrations, and what they require together with the application's files."""
 
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass
 
+from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import LINE, PATH, ValueKind, Wrong, choice
+from service_precheck.targets.values import LINE, PATH, ValueKind, choice
 
 from .alembic import Revision, Revisions
 from .folders import read_folder
 from .tools import BY_NAME, MigrationTool
 
-_CHOOSE = (
+_CHOOSE = InvalidInput(
     "Alembic keeps no history, so a revision that the files do not know may be later, or from "
-    "squashed history or another branch; add #on-unknown-revision=ready if it is always later, or "
-    "#on-unknown-revision=wait, which also blocks old pods after an upgrade"
+    "squashed history or another branch",
+    "add #on-unknown-revision=ready if it is always later, or "
+    "#on-unknown-revision=wait, which also blocks old pods after an upgrade",
 )
 
 
@@ -43,7 +46,7 @@ def waits_for_migrations(target: Target) -> bool:
 
 
 def read_needs(target: Target) -> NeededMigrations:
-    """Return what a target and its folders require. Raises Wrong."""
+    """Return what a target and its folders require. Raises UsageError."""
     tool = BY_NAME.get(target.text("migration-tool"))
     ids = list(target.texts("migration"))
     revisions: list[Revision] = []
@@ -54,8 +57,8 @@ def read_needs(target: Target) -> NeededMigrations:
         ids += files.ids
         revisions += files.revisions
         baselines += files.baselines
-    if tool and (mistakes := _mistakes_for(tool, target)):
-        raise Wrong(mistakes[0])
+    if tool and (error := next(_mistakes_for(tool, target), None)):
+        raise UsageError(error)
     schema, _, table = target.text("migration-table").rpartition(".")
     return NeededMigrations(
         tool,
@@ -68,34 +71,34 @@ def read_needs(target: Target) -> NeededMigrations:
     )
 
 
-def _mistakes_for(tool: MigrationTool, target: Target) -> tuple[str, ...]:
-    mistakes = [tool.id_mistake(migration) for migration in target.texts("migration")]
+def _mistakes_for(tool: MigrationTool, target: Target) -> Iterator[InvalidInput]:
+    yield from filter(None, map(tool.id_mistake, target.texts("migration")))
     has_folder = bool(target.texts("migration-dir"))
     has_chosen = bool(target.text("on-unknown-revision"))
     if has_folder and not tool.files:
         advice = f"name the newest migration, as in #migration={tool.example_id}"
-        mistakes.append(f"#migration-dir= does not work with {tool.name}; {advice}")
+        yield InvalidInput(f"#migration-dir= does not work with {tool.name}", advice)
     if tool.history is None and has_folder and not has_chosen:
-        mistakes.append(_CHOOSE)
+        yield _CHOOSE
     if tool.history is not None and has_chosen:
-        mistakes.append(f"#on-unknown-revision= has no effect with {tool.name}; remove it")
-    return tuple(filter(None, mistakes))
+        yield InvalidInput(f"#on-unknown-revision= has no effect with {tool.name}", "remove it")
 
 
-def _check_text(target: Target) -> tuple[str, ...]:
+def _check_text(target: Target) -> Iterator[InvalidInput]:
+    names = list(filter(target.text, ("migration-tool", "migration-table")))
     if target.text("on-unknown-revision") and not target.texts("migration-dir"):
-        return ("#on-unknown-revision= needs Alembic's files; add #migration-dir=PATH",)
-    for name in ("migration-tool", "migration-table"):
-        if target.text(name) and not waits_for_migrations(target):
-            return (f"#{name}= alone waits for nothing; add #migration=ID or #migration-dir=PATH",)
-    tool = BY_NAME.get(target.text("migration-tool"))
-    return _mistakes_for(tool, target) if tool else ()
+        yield InvalidInput("#on-unknown-revision= needs Alembic's files", "add #migration-dir=PATH")
+    elif names and not waits_for_migrations(target):
+        advice = "add #migration=ID or #migration-dir=PATH"
+        yield InvalidInput(f"#{names[0]}= alone waits for nothing", advice)
+    elif tool := BY_NAME.get(target.text("migration-tool")):
+        yield from _mistakes_for(tool, target)
 
 
 def _read_table(text: str) -> str:
     name = re.sub('["`]', "", text)
     if not re.fullmatch(r"([\w$-]+\.)?[\w$-]+", name):
-        raise Wrong(f"{text!r} is not the name of a table; write NAME or SCHEMA.NAME")
+        raise invalid(f"{text!r} is not the name of a table", "write NAME or SCHEMA.NAME")
     return name
 
 

@@ -3,6 +3,8 @@
 import re
 from dataclasses import dataclass
 
+from service_precheck.core.errors import InvalidInput
+
 from . import histories
 from .histories import NUMBER, VERSION, History
 
@@ -45,16 +47,19 @@ class MigrationTool:
         needed = {value.partition(" ")[0] for value in self.values}
         return needed <= columns and columns.isdisjoint(self.foreign_columns)
 
-    def id_mistake(self, migration: str) -> str:
-        """Return the mistake in `#migration=` with this id, or ""."""
+    def id_mistake(self, migration: str) -> InvalidInput | None:
+        """Return the mistake in `#migration=` with this id, or None."""
         if self.history is None:
-            return (
-                f"#migration= does not work with {self.name}, which keeps no history; write "
-                "#migration-dir=PATH for the folder with its revisions, or #column=TABLE.COLUMN"
+            return InvalidInput(
+                f"#migration= does not work with {self.name}, which keeps no history",
+                "write #migration-dir=PATH for the folder with its revisions, "
+                "or #column=TABLE.COLUMN",
             )
         if not re.fullmatch(self.ids, migration):
-            return f"{migration!r} is not an id of {self.name}; write one like {self.example_id}"
-        return ""
+            return InvalidInput(
+                f"{migration!r} is not an id of {self.name}", f"write one like {self.example_id}"
+            )
+        return None
 
 
 _FLYWAY_FILE = rf"(?P<id>{VERSION.pattern})(__[^/]*)?\.(?i:sql|java|kt|class|sh|bash|py)"

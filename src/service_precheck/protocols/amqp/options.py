@@ -1,5 +1,8 @@
 """The options of `amqp:` and `amqps:` targets."""
 
+from collections.abc import Iterator
+
+from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.options import security
 from service_precheck.targets.target import Option, Target
@@ -44,23 +47,27 @@ def _in_url(target: Target) -> set[str]:
     return {value.lower() for name, value in target.parameters if name.lower() in QUERY}
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     external, path = is_external(target), target.path[1:]
-    errors = [*security.check_login(target, user_alone=external)]
+    yield from security.check_login(target, user_alone=external)
     named = "a vhost" if vhost(target) != "/" else ""
-    errors += security.check_needs_login(target, _NEED_LOGIN, named, certificate=external)
+    yield from security.check_needs_login(target, _NEED_LOGIN, named, certificate=external)
     if _in_url(target) and _in_url(target).isdisjoint(("plain", "amqplain")) and not external:
-        errors.append("the gate lacks this ?auth_mechanism=; use plain, or external with amqps://")
+        yield InvalidInput(
+            "the gate lacks this ?auth_mechanism=", "use plain, or external with amqps://"
+        )
     # Celery writes the default vhost, which is named `/`, with a second slash: `amqp://broker//`.
     if "/" in path and path != "/":
-        errors.append(f"the vhost contains a slash; write /{path.replace('/', '%2F')}")
+        yield InvalidInput("the vhost contains a slash", f"write /{path.replace('/', '%2F')}")
     names = [("the vhost", vhost(target))]
     names += [(f"#{kind}=", name) for kind in ("queue", "exchange") for name in target.texts(kind)]
-    too_long = [what for what, name in names if len(messages.raw(name)) > 255]
-    errors += [f"{what} is longer than 255 bytes; use a shorter name" for what in too_long]
+    for what, name in names:
+        if len(messages.raw(name)) > 255:
+            yield InvalidInput(f"{what} is longer than 255 bytes", "use a shorter name")
     if external and not target.text("cert"):
-        errors.append("the mechanism external needs a client certificate; add #cert=PATH")
+        yield InvalidInput("the mechanism external needs a client certificate", "add #cert=PATH")
     if external and target.login_user:
-        errors.append("the mechanism external takes the user from the certificate; remove the user")
-    return tuple(errors)
+        yield InvalidInput(
+            "the mechanism external takes the user from the certificate", "remove the user"
+        )

@@ -7,24 +7,24 @@ transports" in kombu's. aio-pika calls the CA file `cafile`.
 from collections.abc import Mapping
 from urllib.parse import urlencode
 
+from service_precheck.core.errors import invalid
 from service_precheck.targets.drivers.demands import Demands, Tls, reject_contradictions, take
 from service_precheck.targets.drivers.driver_urls import DriverAddress, pairs, split
-from service_precheck.targets.values import Wrong
 
 # These parameters do not change whether a client can use the broker, so the gate ignores them.
 _HARMLESS = ("channel_max", "connection_timeout", "heartbeat", "fail_if_no_peer_cert")
 
 
 def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
-    """Return what a URL requires. Raises Wrong."""
+    """Return what a URL requires. Raises UsageError."""
     address = split(url)
     address.group = ""
     if driver == "kombu":
         address.default_login = ("guest", "guest")
         address.hosts = address.hosts or ["localhost"]
     elif driver:
-        raise Wrong(
-            "the gate does not know this variant of AMQP; write amqp://, or amqps:// for TLS"
+        raise invalid(
+            "the gate does not know this variant of AMQP", "write amqp://, or amqps:// for TLS"
         )
     if address.path == "/":
         address.path = ""

@@ -13,11 +13,12 @@ of them needs enough replicas.
 
 import math
 import re
+from collections.abc import Iterator
 from functools import partial
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import InvalidInput, NotReady, blocked, invalid
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
@@ -25,7 +26,7 @@ from service_precheck.net.failures import amending
 from service_precheck.probing import connections, hosts
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
-from service_precheck.targets.values import ValueKind, Wrong, choice
+from service_precheck.targets.values import ValueKind, choice
 
 from .client import DEFAULT_VERSION, LEVELS, Client, ErrorCode, ServerError, elements
 
@@ -212,27 +213,26 @@ def _text(value: bytes) -> str:
 
 def _read_name(text: str) -> str:
     if not _NAME.fullmatch(text):
-        raise Wrong(f"{text!r} is not the name of a table; {_NAME_ADVICE}")
+        raise invalid(f"{text!r} is not the name of a table", _NAME_ADVICE)
     return text
 
 
-def _check(target: Target) -> tuple[str, ...]:
+def _check(target: Target) -> Iterator[InvalidInput]:
     path, table = target.path.strip("/"), target.text("table")
-    mistakes = [*security.check_login(target)]
+    yield from security.check_login(target)
     keyspace, separator, rest = path.replace("/", ".").partition(".")
     if separator:
         right = f"write cassandra://HOST/{keyspace}#table={rest}"
-        mistakes.append(f"the path {target.path} names more than a keyspace; {right}")
+        yield InvalidInput(f"the path {target.path} names more than a keyspace", right)
     elif keyspace and not _NAME.fullmatch(keyspace):
-        mistakes.append(f"{keyspace!r} is not the name of a keyspace; {_NAME_ADVICE}")
+        yield InvalidInput(f"{keyspace!r} is not the name of a keyspace", _NAME_ADVICE)
     if table and not path:
         example = f"cassandra://HOST/KEYSPACE#table={table}"
-        mistakes.append(f"#table= needs a keyspace; write it after the host, as in {example}")
+        yield InvalidInput("#table= needs a keyspace", f"write it after the host, as in {example}")
     if not table and "consistency" in dict(target.given):
-        mistakes.append("#consistency= needs a table to read; add #table=NAME")
+        yield InvalidInput("#consistency= needs a table to read", "add #table=NAME")
     if target.query:
-        mistakes.append("a cassandra: target has no parameters; remove the text after the ?")
-    return tuple(mistakes)
+        yield InvalidInput("a cassandra: target has no parameters", "remove the text after the ?")
 
 
 _OPTIONS = (

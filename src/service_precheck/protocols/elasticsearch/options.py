@@ -1,5 +1,8 @@
 """The options of an `elasticsearch:` target."""
 
+from collections.abc import Iterator
+
+from service_precheck.core.errors import InvalidInput
 from service_precheck.targets.options import security
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import Option, Target
@@ -42,20 +45,24 @@ def is_pattern(name: str) -> bool:
     return "*" in name or name == "_all"
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    errors = [*security.check_login(target)]
+    yield from security.check_login(target)
     if target.query:
         advice = "remove them, and write #tls for TLS"
-        errors.append(f"an elasticsearch: target has no parameters; {advice}")
+        yield InvalidInput("an elasticsearch: target has no parameters", advice)
     if ":" in target.login_user:
-        errors.append(security.COLON_IN_USER)
+        yield security.COLON_IN_USER
     logins = (target.login_user, target.text("token-file"), target.text("api-key-file"))
     given_logins = [login for login in logins if login]
     if len(given_logins) > 1:
         advice = "keep only the user, #api-key-file= or #token-file="
-        errors.append(f"the target has more than one login; {advice}")
+        yield InvalidInput("the target has more than one login", advice)
     if "/_" in target.path:
-        errors.append("the gate chooses the page itself; remove the path, or use http:// for it")
-    lists = [name.replace(",", "#index=") for name in target.texts("index") if "," in name]
-    return (*errors, *(f"#index= takes one name; write #index={names}" for names in lists))
+        yield InvalidInput(
+            "the gate chooses the page itself", "remove the path, or use http:// for it"
+        )
+    for name in target.texts("index"):
+        if "," in name:
+            names = name.replace(",", "#index=")
+            yield InvalidInput("#index= takes one name", f"write #index={names}")

@@ -7,11 +7,12 @@ the cluster logs it, and because checking the password with bcrypt takes about 0
 """
 
 import shlex
+from collections.abc import Iterator
 from functools import partial
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import InvalidInput, NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import grpc
@@ -161,14 +162,16 @@ def _hint(target: Target) -> str:
     return f"{silent}; if it requires a client certificate, add #cert= and #cert-key="
 
 
-def _check(target: Target) -> tuple[str, ...]:
-    mistakes = [*security.check_login(target), *security.check_data_key(target)]
+def _check(target: Target) -> Iterator[InvalidInput]:
+    yield from security.check_login(target)
+    yield from security.check_data_key(target)
     if target.path not in ("", "/") or target.query:
         example = "NAME" if target.query else target.path
-        mistakes.append(f"etcd has no databases or parameters; use #key={example} to check a key")
+        yield InvalidInput(
+            "etcd has no databases or parameters", f"use #key={example} to check a key"
+        )
     if any(name != "h2" for name in target.texts("alpn")):
-        mistakes.append("etcd uses only HTTP/2 (h2); remove #alpn=")
-    return tuple(mistakes)
+        yield InvalidInput("etcd uses only HTTP/2 (h2)", "remove #alpn=")
 
 
 SCHEMES = (

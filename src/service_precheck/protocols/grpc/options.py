@@ -2,16 +2,17 @@
 
 import base64
 import re
+from collections.abc import Iterator
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
+from service_precheck.core.errors import InvalidInput, blocked, invalid
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net.grpc import Metadata
 from service_precheck.system.files import read_secret
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.options.security import ON_AUTH_REFUSED, TOKEN_FILE, mask_header
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import TEXT, ValueKind, Wrong, read_secret_path
+from service_precheck.targets.values import TEXT, ValueKind, read_secret_path
 
 # The characters that the name of a metadata entry may contain. See "Custom-Metadata" in gRPC's
 # PROTOCOL-HTTP2.md.
@@ -28,14 +29,14 @@ def _read_metadata_file(text: str) -> str:
     name, _, path = text.partition("=")
     if _mistake(name, "") or not path:
         example = "x-api-key=/run/secrets/key"
-        raise Wrong(f"the value is not a metadata name and a path; use a value like {example}")
+        raise invalid("the value is not a metadata name and a path", f"use a value like {example}")
     read_secret_path(path)
     return text
 
 
 def _read_authority(text: str) -> str:
     if not re.fullmatch("[!-~]+", text):
-        raise Wrong(f"{text!r} is not a host name; use HOST or HOST:PORT")
+        raise invalid(f"{text!r} is not a host name", "use HOST or HOST:PORT")
     return text
 
 
@@ -65,9 +66,8 @@ OPTIONS = (
 )
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target. Their texts never show a metadata value."""
-    mistakes = []
     names = [text.partition("=")[0] for text in target.texts("metadata-file")]
     for text in target.texts("metadata"):
         name, colon, value = text.partition(":")
@@ -77,13 +77,12 @@ def check(target: Target) -> tuple[str, ...]:
             # Without quotes, a shell splits `authorization: Bearer TOKEN` into several targets.
             mistake = f"the value of {name} is missing"
         if mistake:
-            mistakes.append(f"in #metadata=, {mistake}; use #metadata=NAME: VALUE")
+            yield InvalidInput(f"in #metadata=, {mistake}", "use #metadata=NAME: VALUE")
     if target.text("token-file") and "authorization" in names:
         advice = "keep either #token-file= or the metadata entry authorization"
-        mistakes.append(f"the target has more than one login; {advice}")
+        yield InvalidInput("the target has more than one login", advice)
     if target.scheme.option("alpn") and any(name != "h2" for name in target.texts("alpn")):
-        mistakes.append("gRPC uses only HTTP/2 (h2); remove #alpn=")
-    return tuple(mistakes)
+        yield InvalidInput("gRPC uses only HTTP/2 (h2)", "remove #alpn=")
 
 
 def metadata(target: Target) -> Metadata:

@@ -5,9 +5,11 @@ So if the target names one, the probe also calls DescribeNamespace and DescribeW
 See temporal/api/workflowservice/v1 in the repository temporalio/api.
 """
 
+from collections.abc import Iterator
+
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
+from service_precheck.core.errors import InvalidInput, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict
@@ -71,14 +73,13 @@ def _check_usable(client: grpc.Client, fields: grpc.Metadata, name: str) -> None
             raise
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    mistakes = options.check(target)
+    yield from options.check(target)
     if target.user or target.password:
-        mistakes += ("temporal:// takes no user; use #token-file=PATH with an API key",)
+        yield InvalidInput("temporal:// takes no user", "use #token-file=PATH with an API key")
     if target.query or "/" in target.path[1:]:
-        mistakes += ("only a namespace can follow the host; use temporal://HOST/NAMESPACE",)
-    return mistakes
+        yield InvalidInput("only a namespace can follow the host", "use temporal://HOST/NAMESPACE")
 
 
 SCHEMES = (

@@ -5,12 +5,12 @@ any setting, which a user with a read-only profile could not change.
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from urllib.parse import quote
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import InvalidInput, NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
@@ -93,7 +93,7 @@ def _explain(response: http1.Response, body: bytes, *, logged_in: bool) -> NotRe
 def read(
     _scheme: str, driver: str, url: str, _environment: Mapping[str, str]
 ) -> driver_urls.DriverAddress:
-    """Return what a driver's URL requires. `url` may start with `https:`. Raises Wrong."""
+    """Return what a driver's URL requires. `url` may start with `https:`. Raises UsageError."""
     protocol, _, rest = url.partition("//")
     address = driver_urls.split(rest)
     reject_contradictions(driver_urls.pairs(rest))
@@ -131,7 +131,7 @@ def _read_tls(given: dict[str, str]) -> Demands:
     )
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterable[InvalidInput]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     if ":" in target.login_user:
         return (security.COLON_IN_USER,)

@@ -9,11 +9,12 @@ If the target names a database, as in the URLs of InfluxDB's Python client, anot
 the databases that the login can use. This request also checks a password, which both pages ignore.
 """
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady
+from service_precheck.core.errors import InvalidInput, NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
@@ -76,16 +77,17 @@ def _page(target: Target, page: str, *expected: tuple[str, object], query: str =
     return replace(target, scheme=scheme, path=page, query=query, given=given)
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     if target.query:
-        return ("influxdb:// takes no parameters; remove the ? and the text after it",)
-    if target.path in ("/health", "/ping", "/ready") or "/" in target.path[1:]:
-        return ("only a database can follow the host; use influxdb://HOST/DATABASE",)
-    if target.path == "/name":
+        yield InvalidInput("influxdb:// takes no parameters", "remove the ? and the text after it")
+    elif target.path in ("/health", "/ping", "/ready") or "/" in target.path[1:]:
+        yield InvalidInput("only a database can follow the host", "use influxdb://HOST/DATABASE")
+    elif target.path == "/name":
         # Every list of databases contains this word.
-        return ("the gate cannot check a database called name; use influxdb://HOST",)
-    return options.check(_page(target, "/ping"))
+        yield InvalidInput("the gate cannot check a database called name", "use influxdb://HOST")
+    else:
+        yield from options.check(_page(target, "/ping"))
 
 
 SCHEMES = (

@@ -1,11 +1,12 @@
 """The options of HTTP targets, their validation, and `Spec`, which reads a target."""
 
 import re
+from collections.abc import Iterator
 from enum import StrEnum
 from typing import cast
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
+from service_precheck.core.errors import InvalidInput, blocked, invalid
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net import http1
 from service_precheck.net.http1 import Location
@@ -25,7 +26,6 @@ from service_precheck.targets.values import (
     SECRET_PATH,
     TEXT,
     ValueKind,
-    Wrong,
     choice,
     read_secret_path,
 )
@@ -55,9 +55,9 @@ def _read_status(text: str) -> tuple[int, int]:
     elif found := re.fullmatch("([1-9][0-9]{2})(?:-([1-9][0-9]{2}))?", text):
         low, high = found[1], found[2] or found[1]
     else:
-        raise Wrong(f"{text!r} is not a status; use a value like 200, 2xx or 300-399")
+        raise invalid(f"{text!r} is not a status", "use a value like 200, 2xx or 300-399")
     if low > high:
-        raise Wrong(f"the range {text!r} is reversed; use {high}-{low}")
+        raise invalid(f"the range {text!r} is reversed", f"use {high}-{low}")
     return int(low), int(high)
 
 
@@ -74,7 +74,7 @@ def _read_method(text: str) -> str:
     if text.upper() in _METHODS:
         return text.upper()
     if not text.replace("-", "").isalpha() or not text.isascii() or text == "CONNECT":
-        raise Wrong(f"{text!r} is not a supported method; use a value like GET, HEAD or POST")
+        raise invalid(f"{text!r} is not a supported method", "use a value like GET, HEAD or POST")
     return text
 
 
@@ -95,7 +95,7 @@ def _read_header_file(text: str) -> str:
     name, _, path = text.partition("=")
     if http1.check_header(name, "") or not path:
         example = "Authorization=/run/secrets/header"
-        raise Wrong(f"the value is not a header name and a path; use a value like {example}")
+        raise invalid("the value is not a header name and a path", f"use a value like {example}")
     read_secret_path(path)
     return text
 
@@ -104,21 +104,21 @@ def _read_expected_header(text: str) -> str:
     name, colon, value = text.partition(":")
     if http1.check_header(name, value) or (colon and not value.strip()):
         example = "Content-Type: application/json"
-        raise Wrong(f"the value is not a header; write one like {example}, or only its name")
+        raise invalid("the value is not a header", f"write one like {example}, or only its name")
     return text
 
 
 def _read_pattern(text: str) -> str:
     if not text:
-        raise Wrong("the pattern is empty; write a regular expression")
+        raise invalid("the pattern is empty", "write a regular expression")
     if re.search(r"\[:[a-z]+:\]", text):
         # Python would accept `[[:digit:]]`, but match other characters than Go and grep do.
-        raise Wrong("the pattern has a POSIX class; write a class like [0-9] or \\s instead")
+        raise invalid("the pattern has a POSIX class", "write a class like [0-9] or \\s instead")
     try:
         re.compile(text)
     except (re.error, OverflowError, RecursionError) as error:
         advice = "use the syntax of Python's re, and in a group write %29 for a )"
-        raise Wrong(f"the pattern is not valid ({error}); {advice}") from None
+        raise invalid(f"the pattern is not valid ({error})", advice) from None
     return text
 
 
@@ -245,24 +245,24 @@ def read_body(target: Target) -> bytes:
     return body
 
 
-def _check_body(target: Target) -> tuple[str, ...]:
-    if target.text("body") and target.text("body-file"):
-        return ("the target has #body= and #body-file=; keep one of them",)
-    if re.fullmatch(r"@[\w./-]+", target.text("body")):
-        return ("#body= does not read a file after @; write #body-file=PATH",)
+def _check_body(target: Target) -> Iterator[InvalidInput]:
     method = target.text("method")
-    if (target.text("body") or target.text("body-file")) and method in ("GET", "HEAD"):
+    if target.text("body") and target.text("body-file"):
+        yield InvalidInput("the target has #body= and #body-file=", "keep one of them")
+    elif re.fullmatch(r"@[\w./-]+", target.text("body")):
+        yield InvalidInput("#body= does not read a file after @", "write #body-file=PATH")
+    elif (target.text("body") or target.text("body-file")) and method in ("GET", "HEAD"):
         advice = "write #contains=TEXT to check the page, or #method=POST to send a body"
-        return (f"a {method} request has no body; {advice}",)
-    return ()
+        yield InvalidInput(f"a {method} request has no body", advice)
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target. Their texts never show a header's value."""
     if not target.query and target.path.endswith((",", ";", "'", '"')):
         last = target.path[-1]
-        return (f"the path ends with {last!r}; remove it, or write %{ord(last):02X}",)
-    mistakes = [*_check_body(target)]
+        yield InvalidInput(f"the path ends with {last!r}", f"remove it, or write %{ord(last):02X}")
+        return
+    yield from _check_body(target)
     names = [text.partition("=")[0].lower() for text in target.texts("header-file")]
     for text in target.texts("header"):
         name, colon, value = text.partition(":")
@@ -272,22 +272,21 @@ def check(target: Target) -> tuple[str, ...]:
             # Without quotes, a shell splits `Authorization: Bearer TOKEN` into several targets.
             mistake = f"the value of {name} is missing"
         if mistake:
-            mistakes.append(f"in #header=, {mistake}; use #header=NAME: VALUE")
+            yield InvalidInput(f"in #header=, {mistake}", "use #header=NAME: VALUE")
     user = target.login_user
-    mistakes += security.check_login(target, user_alone=True)
+    yield from security.check_login(target, user_alone=True)
     if ":" in user:
-        mistakes.append(security.COLON_IN_USER)
+        yield security.COLON_IN_USER
     logins = [bool(user), bool(target.text("token-file")), "authorization" in names]
     if sum(logins) > 1:
         advice = "keep only the user, the token or the Authorization header"
-        mistakes.append(f"the target has more than one login; {advice}")
+        yield InvalidInput("the target has more than one login", advice)
     if target.text("unix-socket") and target.text("proxy"):
-        mistakes.append("#proxy= does not work with #unix-socket=; remove one of them")
+        yield InvalidInput("#proxy= does not work with #unix-socket=", "remove one of them")
     if target.text("unix-socket") and target.text("redirects") == Redirects.ANY:
-        mistakes.append("#redirects=any does not work with #unix-socket=; remove one of them")
+        yield InvalidInput("#redirects=any does not work with #unix-socket=", "remove one of them")
     if target.text("method") == "HEAD" and any(map(target.texts, BODY_CHECKS)):
         problem = "#contains=, #matches= and #json= need a body, which HEAD does not return"
-        mistakes.append(f"{problem}; remove #method=HEAD")
+        yield InvalidInput(problem, "remove #method=HEAD")
     if target.scheme.name == "https" and any(name != "http/1.1" for name in target.texts("alpn")):
-        mistakes.append("https:// uses only HTTP/1.1; remove #alpn=")
-    return tuple(mistakes)
+        yield InvalidInput("https:// uses only HTTP/1.1", "remove #alpn=")

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from urllib.parse import quote_plus, urlencode
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady, blocked, invalid
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.net import http1, json
 from service_precheck.net.attempt import Attempt
@@ -16,7 +16,6 @@ from service_precheck.system import clock
 from service_precheck.system.files import MAX_SECRET_BYTES
 from service_precheck.targets.options import credentials
 from service_precheck.targets.target import Target
-from service_precheck.targets.values import Wrong
 
 DEFAULT_LIFETIME_SECONDS = 300
 RENEW_AFTER = 0.8  # of a token's lifetime, as in Kafka's Java client
@@ -40,9 +39,9 @@ class Token:
 
 
 def endpoint(text: str) -> http1.Location:
-    """Return the parts of a token endpoint's URL, and mask its parameters. Raises Wrong."""
+    """Return the parts of a token endpoint's URL, and mask its parameters. Raises UsageError."""
     if "@" in text or not (url := follow(http1.Location("", "", 0, ""), text)):
-        raise Wrong("the URL is not valid")
+        raise invalid("the URL is not valid")
     keep_secret(text.partition("=")[2])
     return url
 

@@ -4,9 +4,10 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
+from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.targets.options import proxies, security
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import NUMBER, PATH, TEXT, ValueKind, Wrong, choice
+from service_precheck.targets.values import NUMBER, PATH, TEXT, ValueKind, choice
 
 # The login mechanisms for passwords, from the strongest to the weakest.
 MECHANISMS = ("SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN")
@@ -18,7 +19,7 @@ def _read_topic(text: str) -> str:
     # Kafka itself applies these rules (`Topic.validate`).
     if not re.fullmatch(r"[A-Za-z0-9._-]{1,249}", text) or text in (".", ".."):
         rule = "use 1 to 249 letters, digits, dots, underscores or hyphens"
-        raise Wrong(f"{text!r} is not a valid topic name; {rule}")
+        raise invalid(f"{text!r} is not a valid topic name", rule)
     return text
 
 
@@ -78,39 +79,54 @@ class Spec:
         self.mechanism = BEARER if has_token else target.text("mechanism")
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
-    errors = [*security.check_login(target), *_check_token(target, spec)]
+    yield from security.check_login(target)
+    yield from _check_token(target, spec)
     if target.query:
-        errors.append("a kafka: target has no parameters; remove them, and write #tls for TLS")
+        yield InvalidInput(
+            "a kafka: target has no parameters", "remove them, and write #tls for TLS"
+        )
     if target.path not in ("", "/"):
-        errors.append(f"a kafka: target has no path; use #topic={target.path.strip('/')}")
+        yield InvalidInput("a kafka: target has no path", f"use #topic={target.path.strip('/')}")
     if spec.mechanism in MECHANISMS and not spec.user:
-        errors.append("#mechanism= needs a user; add #user=NAME")
-    unused = [name for name in ("partitions", "min-isr") if target.number(name) and not spec.topics]
-    errors += [f"#{name}= needs a topic; add #topic=NAME" for name in unused]
-    repeated = [name for name in spec.topics if spec.topics.count(name) > 1]
-    return (*errors, *(f"#topic={name} is repeated; remove the copy" for name in repeated))
+        yield InvalidInput("#mechanism= needs a user", "add #user=NAME")
+    for name in ("partitions", "min-isr"):
+        if target.number(name) and not spec.topics:
+            yield InvalidInput(f"#{name}= needs a topic", "add #topic=NAME")
+    for name in spec.topics:
+        if spec.topics.count(name) > 1:
+            yield InvalidInput(f"#topic={name} is repeated", "remove the copy")
 
 
-def _check_token(target: Target, spec: Spec) -> Iterator[str]:
+def _check_token(target: Target, spec: Spec) -> Iterator[InvalidInput]:
     file, url, mechanism = map(target.text, ("token-file", "token-url", "mechanism"))
     if not all(map(_EXTENSION.fullmatch, target.texts("extension"))):
-        yield "#extension= is not valid (RFC 7628); write one like #extension=logicalCluster=lkc-1"
+        yield InvalidInput(
+            "#extension= is not valid (RFC 7628)", "write one like #extension=logicalCluster=lkc-1"
+        )
     if any(re.search(r", ?[A-Za-z]+=", text) for text in target.texts("extension")):
-        yield "#extension= takes one extension; write #extension=NAME=VALUE for each"
+        yield InvalidInput(
+            "#extension= takes one extension", "write #extension=NAME=VALUE for each"
+        )
     for option in _FOR_ENDPOINT:
         if target.option(option.name) and not url:
-            yield f"#{option.name}= needs a token endpoint; add #token-url=URL"
+            yield InvalidInput(f"#{option.name}= needs a token endpoint", "add #token-url=URL")
     if not (file or url):
         if mechanism == BEARER or target.texts("extension"):
-            yield f"{BEARER} and #extension= need a token; add #token-file=PATH or #token-url=URL"
+            yield InvalidInput(
+                f"{BEARER} and #extension= need a token", "add #token-file=PATH or #token-url=URL"
+            )
     elif file and (url or spec.user):
-        yield "the target has #token-file= and another login; keep one of them"
+        yield InvalidInput("the target has #token-file= and another login", "keep one of them")
     elif url and not spec.user:
-        yield "#token-url= needs a client's ID and secret; add #user=ID#password-file=PATH"
+        yield InvalidInput(
+            "#token-url= needs a client's ID and secret", "add #user=ID#password-file=PATH"
+        )
     elif mechanism in MECHANISMS:
-        yield f"{mechanism} does not work with a token; remove #mechanism="
+        yield InvalidInput(f"{mechanism} does not work with a token", "remove #mechanism=")
     elif not (mechanism or security.wants_tls(target)):
-        yield f"the token needs TLS; add #tls, or #mechanism={BEARER} to send it unencrypted"
+        yield InvalidInput(
+            "the token needs TLS", f"add #tls, or #mechanism={BEARER} to send it unencrypted"
+        )

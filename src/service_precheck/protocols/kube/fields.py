@@ -3,6 +3,7 @@
 import re
 
 from service_precheck.core.causes import Cause
+from service_precheck.core.errors import invalid
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.kubernetes.objects import Json, part
@@ -10,31 +11,30 @@ from service_precheck.kubernetes.rules import condition
 from service_precheck.kubernetes.status import MAX_REASON_LENGTH, contents, options_for
 from service_precheck.net.json_rules import JsonRule, shown
 from service_precheck.targets.options.json_option import JSON
-from service_precheck.targets.values import Wrong
 
 
 def read_condition(text: str) -> str:
-    """Return the value of the option `condition` if it is valid. Raises Wrong.
+    """Return the value of the option `condition` if it is valid. Raises UsageError.
 
     Examples of valid values are `Ready`, `Ready:False` and kubectl's form `Ready=False`.
     """
     name, mark, status = _split(text)
     if not name or (mark and status.lower() not in ("true", "false", "unknown")):
-        raise Wrong(
-            f"{text!r} is not a condition; write it like Ready, Ready:False or Ready:Unknown"
+        raise invalid(
+            f"{text!r} is not a condition", "write it like Ready, Ready:False or Ready:Unknown"
         )
     return text
 
 
 def read_path(text: str) -> object:
-    """Return the value of the option `jsonpath` if it is valid. Raises Wrong."""
+    """Return the value of the option `jsonpath` if it is valid. Raises UsageError."""
     if ".conditions[?(" not in text:
         return JSON.read(text)
     # A condition says nothing about its other fields, such as the reason.
     status = r"""type *== *['"]?([\w./-]+)['"]?\)\]\.status(?:.*[=:]['"]?(False|Unknown))?"""
     found = re.search(status, text)
     meant = ":".join(filter(None, found.groups())) if found else "NAME"
-    raise Wrong(f"filters are not supported; write #condition={meant}")
+    raise invalid("filters are not supported", f"write #condition={meant}")
 
 
 def compare_fields(

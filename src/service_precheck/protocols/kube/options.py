@@ -1,9 +1,11 @@
 """The options of a `kube:` target, their validation, and `Spec`, which reads a target."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Self
 
+from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.kubernetes.kinds import Kind, Query, built_in
 from service_precheck.kubernetes.locate import own_namespace
 from service_precheck.kubernetes.rules import has_rule
@@ -12,7 +14,7 @@ from service_precheck.targets import values
 from service_precheck.targets.options.json_option import JSON
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, Wrong, choice
+from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, choice
 
 from .fields import read_condition, read_path
 from .paths import read_names
@@ -22,12 +24,12 @@ def _read_selector(text: str) -> str:
     try:
         check_selector(text)
     except ValueError as error:
-        message = f"{text!r} is not a label selector: {error}; write it like app=web,tier!=db"
+        advice = "write it like app=web,tier!=db"
         if text.count("(") > text.count(")"):
             # The target is probably in a group. There, a comma or a closing parenthesis ends the
             # target.
-            message += "; in a group, write %2C for a comma and %29 for a )"
-        raise Wrong(message) from error
+            advice += "; in a group, write %2C for a comma and %29 for a )"
+        raise invalid(f"{text!r} is not a label selector: {error}", advice) from error
     return text
 
 
@@ -127,7 +129,7 @@ class Spec:
 
     @classmethod
     def from_target(cls, target: Target) -> Self:
-        """Return the requirements of a target. Raises Wrong if its path does not name objects."""
+        """Return the requirements of a target. Raises UsageError for an invalid path."""
         namespace, kind, name = read_names(target)
         return cls(
             namespace=namespace,
@@ -187,60 +189,59 @@ class Spec:
         )
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target, such as an option that does not fit the kind."""
     try:
         spec = Spec.from_target(target)
-    except Wrong as error:
-        return (str(error),)
+    except UsageError as error:
+        yield from error.errors
+        return
     known = built_in(spec.kind)
     kind = known.name if known is not None else spec.kind
     given = {option for option, value in target.given if value is not False}
     prefix = f"{spec.namespace}/" if spec.namespace else ""
     where = f"kube://{prefix}{spec.kind}"
-    mistakes = []
     if {"exists", "absent"} <= given:
-        mistakes.append("#exists and #absent contradict each other; remove one")
+        yield InvalidInput("#exists and #absent contradict each other", "remove one")
     for flag in ("exists", "absent"):
         others = given & {"condition", "jsonpath", "key", "same-node", "min"}
         if flag in given and others:
             names = ", ".join(f"#{name}" for name in sorted(others))
-            mistakes.append(f"#{flag} ignores the object's content; remove it or {names}")
+            yield InvalidInput(f"#{flag} ignores the object's content", f"remove it or {names}")
     if "all-namespaces" in given and spec.namespace:
         right = f"write kube://{spec.kind}#all-namespaces"
-        mistakes.append(f"#all-namespaces contradicts the namespace {spec.namespace}; {right}")
+        yield InvalidInput(f"#all-namespaces contradicts the namespace {spec.namespace}", right)
     if "all-namespaces" in given and known is not None and not known.namespaced:
-        mistakes.append(f"a {kind} has no namespace; write {where}#all")
+        yield InvalidInput(f"a {kind} has no namespace", f"write {where}#all")
     if kind == "pod" and not spec.name and not spec.selector and _is_among(target, spec):
         right = f"write {where}#selector=..."
-        mistakes.append(f"the gate would wait for its own pod, which is one of these; {right}")
+        yield InvalidInput("the gate would wait for its own pod, which is one of these", right)
     if kind == "service" and not spec.name and not given & _REPLACE_RULES:
         right = f"write {where}/NAME, or add #exists"
-        mistakes.append(f"the gate counts the endpoints of only one service; {right}")
+        yield InvalidInput("the gate counts the endpoints of only one service", right)
     if kind in ("endpoints", "endpointslice") and not given & _REPLACE_RULES:
         service = spec.name if kind == "endpoints" and spec.name else "NAME"
         right = f"write {where.removesuffix(spec.kind)}service/{service}, or add #exists"
-        mistakes.append(f"an {kind} object exists even if no endpoint is ready; {right}")
+        yield InvalidInput(f"an {kind} object exists even if no endpoint is ready", right)
     if "key" in given and kind not in ("configmap", "secret"):
-        mistakes.append(f"a {kind} has no keys; use #key= with a configmap or a secret")
+        yield InvalidInput(f"a {kind} has no keys", "use #key= with a configmap or a secret")
     if "key" in given and given & {"condition", "jsonpath"}:
-        mistakes.append(
-            "#key= cannot be combined with #condition= or #jsonpath=; write a target for each"
+        yield InvalidInput(
+            "#key= cannot be combined with #condition= or #jsonpath=", "write a target for each"
         )
     if "min" in given and spec.name and kind != "service":
         right = "use it with a service, #selector= or #all"
-        mistakes.append(f"#min= needs several objects; {right}")
+        yield InvalidInput("#min= needs several objects", right)
     if "same-node" in given and kind != ("daemonset" if spec.name else "pod"):
         right = "write kube://daemonset/NAME#same-node or kube://pod#selector=...#same-node"
-        mistakes.append(f"#same-node needs a daemonset or pods; {right}")
+        yield InvalidInput("#same-node needs a daemonset or pods", right)
     if "failed" in given and kind not in ("job", "deployment"):
-        mistakes.append(f"#failed= is for jobs and deployments, not for a {kind}; remove it")
+        yield InvalidInput(f"#failed= is for jobs and deployments, not for a {kind}", "remove it")
     elif "failed" in given and (replacing := given & _REPLACE_RULES):
         names = " and ".join(f"#{name}" for name in sorted(replacing))
         goal = "the job to complete" if kind == "job" else "the rollout"
         right = f"remove #failed=, or remove {names} to wait for {goal}"
-        mistakes.append(f"#failed= has no effect with {names}; {right}")
-    return tuple(mistakes)
+        yield InvalidInput(f"#failed= has no effect with {names}", right)
 
 
 def _is_among(target: Target, spec: Spec) -> bool:

@@ -5,8 +5,9 @@ See "Connection String URI Format" in MongoDB's documentation, and "URI Options"
 decide whether a driver can connect, such as `w`.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
+from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.drivers.demands import Demands, Tls
 from service_precheck.targets.options import security
@@ -108,7 +109,7 @@ def notes(target: Target) -> tuple[str, ...]:
     return unknown_notes(target.unknown_parameters(_KNOWN), target.query)
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterable[InvalidInput]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     if mistake := second_query(target.query):
         return (mistake,)
@@ -116,11 +117,13 @@ def check(target: Target) -> tuple[str, ...]:
     return (*_check_query(target, spec), *_check_hosts(target, spec), *_check_login(target, spec))
 
 
-def _check_query(target: Target, spec: Spec) -> Iterator[str]:
+def _check_query(target: Target, spec: Spec) -> Iterator[InvalidInput]:
     query = _parameters(target)
     switches = [value for name, value in target.parameters if name.lower() in ("tls", "ssl")]
     if "false" in switches and (spec.tls or "true" in switches):
-        yield "?tls=false turns TLS off, but another option requires it; remove one of them"
+        yield InvalidInput(
+            "?tls=false turns TLS off, but another option requires it", "remove one of them"
+        )
     demands = Demands(Tls.VERIFIED if spec.tls else Tls.OFF)
     yield from demands.mistakes(target.scheme, target.unknown_parameters(_KNOWN), target.query)
     for name, option in _REPLACED.items():
@@ -129,45 +132,55 @@ def _check_query(target: Target, spec: Spec) -> Iterator[str]:
             continue
         value = query.get(name.lower())
         if value not in (None, "false"):
-            yield f"?{name}= is not supported; use {option}"
+            yield InvalidInput(f"?{name}= is not supported", f"use {option}")
         elif value and not (spec.tls or switches):
-            yield f"?{name}= turns TLS on in some drivers; add ?tls=true or ?tls=false"
+            yield InvalidInput(
+                f"?{name}= turns TLS on in some drivers", "add ?tls=true or ?tls=false"
+            )
     for name in ("tls", "ssl", "directConnection"):
         if query.get(name.lower(), "true") not in ("true", "false"):
-            yield f"the value of ?{name}= is unknown; use true or false"
+            yield InvalidInput(f"the value of ?{name}= is unknown", "use true or false")
     for name in ("authSource", "replicaSet"):
         if query.get(name.lower()) == "":
-            yield f"?{name}= is empty; add a value, or remove the parameter"
+            yield InvalidInput(f"?{name}= is empty", "add a value, or remove the parameter")
     if "%00" in target.path + target.query:
-        yield "the database or a parameter contains a NUL character; remove %00"
+        yield InvalidInput("the database or a parameter contains a NUL character", "remove %00")
     if ";" in target.query:
         # PyMongo accepts it between parameters, but other drivers do not.
-        yield "the URL's query contains a semicolon; write & between parameters, or %3B in a value"
+        yield InvalidInput(
+            "the URL's query contains a semicolon", "write & between parameters, or %3B in a value"
+        )
     if spec.user and query.get("readpreference", "primary") not in _PREFERENCES:
-        yield f"the value of ?readPreference= is unknown; use one of {', '.join(_PREFERENCES)}"
+        yield InvalidInput(
+            "the value of ?readPreference= is unknown", f"use one of {', '.join(_PREFERENCES)}"
+        )
     if query.get("replicaset", spec.set_name) != spec.set_name:
-        yield "#replica-set= and ?replicaSet= name different sets; remove one of them"
+        yield InvalidInput(
+            "#replica-set= and ?replicaSet= name different sets", "remove one of them"
+        )
 
 
-def _check_hosts(target: Target, spec: Spec) -> Iterator[str]:
+def _check_hosts(target: Target, spec: Spec) -> Iterator[InvalidInput]:
     if len(spec.hosts) > MAX_MEMBERS:
-        yield f"the target has {len(spec.hosts)} hosts; use at most {MAX_MEMBERS}"
+        yield InvalidInput(f"the target has {len(spec.hosts)} hosts", f"use at most {MAX_MEMBERS}")
     if spec.direct and (len(spec.hosts) > 1 or spec.min_members > 1):
         option = "#unix-socket=" if target.text("unix-socket") else "?directConnection=true"
-        yield f"{option} checks one server only; write one host, without #min-members="
+        yield InvalidInput(
+            f"{option} checks one server only", "write one host, without #min-members="
+        )
     if target.flag("srv") and len(spec.hosts) > 1:
-        yield "#srv finds the hosts in DNS; write one name"
+        yield InvalidInput("#srv finds the hosts in DNS", "write one name")
 
 
-def _check_login(target: Target, spec: Spec) -> Iterator[str]:
+def _check_login(target: Target, spec: Spec) -> Iterator[InvalidInput]:
     is_supported = spec.mechanism in ("", *MECHANISMS)
     # With another login mechanism, the user may not need a password.
     yield from security.check_login(target, user_alone=not is_supported)
     if not is_supported:
         others = f"use {', '.join(MECHANISMS[:-1])} or {MECHANISMS[-1]}"
         advice = f"{others}, or remove the login, which then stays unchecked"
-        yield f"?authMechanism={spec.mechanism} is not supported; {advice}"
+        yield InvalidInput(f"?authMechanism={spec.mechanism} is not supported", advice)
     elif spec.mechanism and not spec.user:
-        yield "?authMechanism= needs a user; add #user=NAME"
+        yield InvalidInput("?authMechanism= needs a user", "add #user=NAME")
     if spec.mechanism == "PLAIN" and not spec.tls:
-        yield "?authMechanism=PLAIN sends the password unencrypted; add #tls"
+        yield InvalidInput("?authMechanism=PLAIN sends the password unencrypted", "add #tls")

@@ -2,16 +2,16 @@
 
 from collections.abc import Mapping
 
+from service_precheck.core.errors import invalid
 from service_precheck.targets.drivers.demands import Demands, Tls
 from service_precheck.targets.drivers.driver_urls import DriverAddress, pairs, split
-from service_precheck.targets.values import Wrong
 
 
 def read(_scheme: str, _driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
-    """Return what a URL requires. Raises Wrong."""
+    """Return what a URL requires. Raises UsageError."""
     address = split(url)
     if ":" in "".join(address.hosts):
-        raise Wrong("mongodb+srv:// takes no port, because DNS contains it; remove the port")
+        raise invalid("mongodb+srv:// takes no port, because DNS contains it", "remove the port")
     address.group = ""
     address.query = url.partition("?")[2]
     address.options = ["srv"]

@@ -99,7 +99,7 @@ def explain(
     elif tls_off and error.code == 1045:
         hint = "if the account requires TLS, use #tls=prefer"
     elif "(using password: NO)" in error.message:
-        hint = USER_ALONE
+        hint = str(USER_ALONE)
     seen = f"{error.peer} returned error {error}"
     harmless = error.code in _CAUSES or error.state[:2] in _INVALID_QUERY
     if (of_query or of_table) and not harmless:

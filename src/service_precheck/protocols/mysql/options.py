@@ -2,13 +2,14 @@
 
 from collections.abc import Iterator
 
+from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
 from service_precheck.probing.aws import AWS_IAM, AWS_REGION
 from service_precheck.probing.migrations.needs import MIGRATION_OPTIONS, waits_for_migrations
 from service_precheck.targets.options import security
 from service_precheck.targets.options.schema import COLUMN, PRIVILEGE, split_column
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, ValueKind, Wrong, choice
+from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, ValueKind, choice
 
 _READING = ("select", "show", "with", "table", "values", "(")
 
@@ -16,11 +17,11 @@ _READING = ("select", "show", "with", "table", "values", "(")
 def _read_query(text: str) -> str:
     if not text.lower().lstrip().startswith(_READING):
         allowed = "SELECT, SHOW, WITH, TABLE or VALUES"
-        raise Wrong(f"{text!r} is not a query that reads; start it with {allowed}")
+        raise invalid(f"{text!r} is not a query that reads", f"start it with {allowed}")
     # Servers can write files even in a read-only transaction.
     into = text.lower().partition("into")[2]
     if "outfile" in into or "dumpfile" in into:
-        raise Wrong(f"{text!r} writes a file on the server; remove the INTO clause")
+        raise invalid(f"{text!r} writes a file on the server", "remove the INTO clause")
     return text
 
 
@@ -80,34 +81,33 @@ class Spec:
             self.tls = "off"
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
-    mistakes = [
-        *security.check_login(target, user_alone=True),
-        *security.check_needs_login(target, NEED_LOGIN, "a database" if spec.database else ""),
-    ]
+    yield from security.check_login(target, user_alone=True)
+    yield from security.check_needs_login(target, NEED_LOGIN, "a database" if spec.database else "")
     if target.texts("alpn"):
-        mistakes.append("MySQL does not support ALPN; remove #alpn=")
+        yield InvalidInput("MySQL does not support ALPN", "remove #alpn=")
     if "\0" in spec.database:
-        mistakes.append("the database contains a NUL character; remove %00")
+        yield InvalidInput("the database contains a NUL character", "remove %00")
     if "/" in spec.database:
-        mistakes.append("the database contains a slash; write mysql://HOST/DATABASE")
+        yield InvalidInput("the database contains a slash", "write mysql://HOST/DATABASE")
     if spec.role == "primary" and spec.max_lag is not None:
-        mistakes.append("#max-lag= does not work with #role=primary; use #role=replica")
+        yield InvalidInput("#max-lag= does not work with #role=primary", "use #role=replica")
     if not spec.database:
-        mistakes += _check_without_database(target)
-    return tuple(mistakes)
+        yield from _check_without_database(target)
 
 
-def _check_without_database(target: Target) -> Iterator[str]:
+def _check_without_database(target: Target) -> Iterator[InvalidInput]:
     for table in target.texts("table"):
         if "." not in table:
-            yield f"#table={table} needs a database; write #table=DATABASE.{table}"
+            yield InvalidInput(f"#table={table} needs a database", f"write #table=DATABASE.{table}")
     for column in target.texts("column"):
         if "." not in split_column(column)[0]:
-            yield f"#column={column} needs a database; write #column=DATABASE.{column}"
+            yield InvalidInput(
+                f"#column={column} needs a database", f"write #column=DATABASE.{column}"
+            )
     if "create" in target.texts("privilege"):
-        yield "#privilege=create needs a database; write mysql://HOST/DATABASE"
+        yield InvalidInput("#privilege=create needs a database", "write mysql://HOST/DATABASE")
     if waits_for_migrations(target) and "." not in target.text("migration-table"):
-        yield "a migration needs a database; write mysql://HOST/DATABASE"
+        yield InvalidInput("a migration needs a database", "write mysql://HOST/DATABASE")

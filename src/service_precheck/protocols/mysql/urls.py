@@ -8,6 +8,7 @@ plain URLs.
 import re
 from collections.abc import Mapping
 
+from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.drivers.demands import ON, Demands, Tls, may_demand, take
 from service_precheck.targets.drivers.driver_urls import (
@@ -18,7 +19,6 @@ from service_precheck.targets.drivers.driver_urls import (
     with_port,
 )
 from service_precheck.targets.target import quoted
-from service_precheck.targets.values import Wrong
 
 # The meaning of each value of `sslMode`, `ssl-mode` and Go's `tls`, without its hyphens.
 _TLS = {
@@ -69,12 +69,14 @@ _HARMLESS = frozenset(map(_plain, HARMLESS))
 
 
 def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
-    """Return what a URL or connection string requires. Raises Wrong."""
+    """Return what a URL or connection string requires. Raises UsageError."""
     if "ssl" in driver or "tls" in driver:
-        raise Wrong("the scheme cannot turn TLS on; write mysql://HOST#tls=require")
+        raise invalid("the scheme cannot turn TLS on", "write mysql://HOST#tls=require")
     if driver == "pdo":
         if re.search("(?i)(^|;) *(server|data ?source|database) *=", url):
-            raise Wrong("PHP's driver needs host= and dbname=; for .NET, start with dotnet:mysql:")
+            raise invalid(
+                "PHP's driver needs host= and dbname=", "for .NET, start with dotnet:mysql:"
+            )
         # `mysql:host=db;port=3306;dbname=shop`
         url = f"//?{literal(url).replace('&', '%26').replace(';', '&')}"
     elif driver in ("go", "jdbc:mariadb"):
@@ -91,7 +93,7 @@ def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -
     written: dict[str, str] = {}
     for name, value in pairs(url):
         if given.setdefault(_plain(name), value) != value:
-            raise Wrong(f"the URL contains ?{name}= twice; keep one of them")
+            raise invalid(f"the URL contains ?{name}= twice", "keep one of them")
         written.setdefault(_plain(name), name)
     address.path_needs_user = True
     address.user = given.pop("user", address.user)
@@ -141,7 +143,7 @@ def _read_go(text: str) -> tuple[DriverAddress, str]:
 def _hosts(text: str) -> list[str]:
     """Return the hosts in `a:3306,b`, or in Java's `address=(host=a)(port=3306),...`.
 
-    Replicas come last. Raises Wrong if a host has settings of its own.
+    Replicas come last. Raises UsageError if a host has settings of its own.
     """
     if "(" not in text or "=" not in text:
         return [host for host in text.split(",") if host]
@@ -153,9 +155,9 @@ def _hosts(text: str) -> list[str]:
         fields = {name.strip().lower(): value.strip() for name, _, value in given}
         if fields.keys() - {"host", "port", "type"}:
             # Do not name the setting. It may be the end of a password.
-            raise Wrong(
-                "the gate reads only host, port and type in the parentheses of a host; "
-                "write other settings after the database, as in /shop?user=app&sslMode=REQUIRED"
+            raise invalid(
+                "the gate reads only host, port and type in the parentheses of a host",
+                "write other settings after the database, as in /shop?user=app&sslMode=REQUIRED",
             )
         host = with_port(fields.get("host", "localhost"), fields.get("port", ""))
         hosts[host] = fields.get("type", "").lower() in ("replica", "slave")
@@ -184,9 +186,9 @@ def _read_demands(driver: str, given: dict[str, str], address: DriverAddress) ->
         tls = max(tls, Tls.ENCRYPTED)
     problem = "the URL names a key store of Java, which the gate cannot read"
     if take(given, "trustcertificatekeystoreurl", "truststore") and tls is Tls.VERIFIED:
-        address.needs["ca"] = f"{problem}; add #ca=PATH with a PEM file"
+        address.needs["ca"] = InvalidInput(problem, "add #ca=PATH with a PEM file")
     if take(given, "clientcertificatekeystoreurl", "keystore") and tls is not Tls.OFF:
-        address.needs["cert"] = f"{problem}; add #cert=PATH with a PEM file"
+        address.needs["cert"] = InvalidInput(problem, "add #cert=PATH with a PEM file")
     versions = take(
         given, "tlsversions", "tlsversion", "enabledtlsprotocols", "enabledsslprotocolsuites"
     )
@@ -206,7 +208,7 @@ def _read_mode(driver: str, given: dict[str, str], address: DriverAddress, *, ha
     """Remove the parameters that choose a mode of TLS, and return the strictest of these modes."""
     mode, older = _plain(given.pop("sslmode", "")), _older_mode(driver, given)
     if mode and mode not in _TLS:
-        raise Wrong(f"the TLS mode is unknown; use one of {_MODES}")
+        raise invalid("the TLS mode is unknown", f"use one of {_MODES}")
     modes = [_TLS.get(mode, Tls.UNSPECIFIED)]
     # In Connector/J and R2DBC, `sslMode` replaces the older parameters.
     if not (mode and driver.startswith(("jdbc:mysql", "r2dbc"))):
@@ -214,9 +216,9 @@ def _read_mode(driver: str, given: dict[str, str], address: DriverAddress, *, ha
     if of_go := _plain(given.pop("tls", "")):
         modes.append(_TLS.get(of_go, Tls.VERIFIED))
         if of_go not in _TLS and not has_ca:
-            address.needs["ca"] = (
-                "?tls= names settings that only the application knows; "
-                "add #ca=PATH, or #insecure if they accept any certificate"
+            address.needs["ca"] = InvalidInput(
+                "?tls= names settings that only the application knows",
+                "add #ca=PATH, or #insecure if they accept any certificate",
             )
     if of_prisma := given.pop("sslaccept", ""):
         modes.append(Tls.ENCRYPTED if of_prisma == "accept_invalid_certs" else Tls.VERIFIED)

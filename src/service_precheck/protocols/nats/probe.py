@@ -1,11 +1,12 @@
 """NATS: does a server accept the login, and do JetStream and its streams have leaders?"""
 
 import re
+from collections.abc import Iterator
 from functools import partial
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import InvalidInput, NotReady, blocked
 from service_precheck.core.secrets import keep_secret
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
@@ -87,15 +88,18 @@ def _login(target: Target, nonce: str) -> dict[str, str]:
     return login
 
 
-def _check(target: Target) -> tuple[str, ...]:
-    mistakes = list(security.check_login(target, user_alone=bool(target.user)))
+def _check(target: Target) -> Iterator[InvalidInput]:
+    yield from security.check_login(target, user_alone=bool(target.user))
     if target.text("token-file") and target.login_user:
-        mistakes.append("the target has more than one login; remove #token-file= or the other one")
+        yield InvalidInput(
+            "the target has more than one login", "remove #token-file= or the other one"
+        )
     if target.path != "/" or target.query:
-        mistakes.append("NATS has no paths or parameters; use #stream=NAME to check a stream")
+        yield InvalidInput("NATS has no paths or parameters", "use #stream=NAME to check a stream")
     if any(re.search(r"[\s.*>/\\]", name) for name in target.texts("stream")):
-        mistakes.append("#stream= contains a space or one of .*>/\\; write a name, not a subject")
-    return tuple(mistakes)
+        yield InvalidInput(
+            "#stream= contains a space or one of .*>/\\", "write a name, not a subject"
+        )
 
 
 SCHEMES = (

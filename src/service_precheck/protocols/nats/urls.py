@@ -3,18 +3,20 @@
 import re
 from collections.abc import Mapping
 
+from service_precheck.core.errors import invalid
 from service_precheck.targets.drivers.driver_urls import DriverAddress, split
-from service_precheck.targets.values import Wrong
 
 
 def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
-    """Return one address with the hosts of all URLs. Raises Wrong."""
+    """Return one address with the hosts of all URLs. Raises UsageError."""
     if driver:
-        raise Wrong("the gate does not know this variant of NATS; write nats://, with #tls for TLS")
+        raise invalid(
+            "the gate does not know this variant of NATS", "write nats://, with #tls for TLS"
+        )
     servers = [split(part) for part in re.split(", *nats:(?=//)", url)]
     if "?" in url or any(server.path or not server.hosts for server in servers):
-        raise Wrong("the list of servers is not valid; write nats://HOST:PORT,nats://HOST:PORT")
+        raise invalid("the list of servers is not valid", "write nats://HOST:PORT,nats://HOST:PORT")
     if len({(server.user, server.password) for server in servers}) > 1:
-        raise Wrong("the servers have different logins; write any(A, B) with a target for each")
+        raise invalid("the servers have different logins", "write any(A, B) with a target for each")
     hosts = [host for server in servers for host in server.hosts]
     return DriverAddress(hosts, servers[0].user, servers[0].password, group="")

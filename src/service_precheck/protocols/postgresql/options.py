@@ -1,5 +1,8 @@
 """The options of a `postgresql:` target, and the checks that concern several of them at once."""
 
+from collections.abc import Iterator
+
+from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
 from service_precheck.probing.aws import AWS_IAM, AWS_REGION
 from service_precheck.probing.migrations.needs import MIGRATION_OPTIONS
@@ -14,7 +17,6 @@ from service_precheck.targets.values import (
     PATH,
     TEXT,
     ValueKind,
-    Wrong,
     choice,
 )
 
@@ -25,7 +27,7 @@ def _read_query(text: str) -> str:
     # Even in a read-only transaction, COPY can run programs, and CALL and DO can run anything.
     if not text.lower().lstrip().startswith(_READING):
         allowed = "SELECT, WITH, VALUES, TABLE or SHOW"
-        raise Wrong(f"{text!r} is not a query that reads; start it with {allowed}")
+        raise invalid(f"{text!r} is not a query that reads", f"start it with {allowed}")
     return text
 
 
@@ -115,23 +117,22 @@ class Spec:
         self.allows_plaintext = self.tls != "require" and not target.flag("channel-binding")
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
     path = "a database" if target.path not in ("", "/") else ""
-    mistakes = [
-        *security.check_login(target, user_alone=True),
-        *security.check_needs_login(target, NEED_LOGIN, path),
-    ]
+    yield from security.check_login(target, user_alone=True)
+    yield from security.check_needs_login(target, NEED_LOGIN, path)
     if spec.role == "primary" and spec.max_lag is not None:
-        mistakes.append("#max-lag= does not work with #role=primary; use #role=replica")
+        yield InvalidInput("#max-lag= does not work with #role=primary", "use #role=replica")
     if spec.socket and security.wants_tls(target):
-        mistakes.append("PostgreSQL does not offer TLS on Unix sockets; remove the TLS options")
+        yield InvalidInput(
+            "PostgreSQL does not offer TLS on Unix sockets", "remove the TLS options"
+        )
     if target.flag("channel-binding") and spec.tls == "off":
-        mistakes.append(
-            "channel binding needs TLS; use TLS over TCP, or do not require channel binding"
+        yield InvalidInput(
+            "channel binding needs TLS", "use TLS over TCP, or do not require channel binding"
         )
     has_nul = "\0" in spec.query + target.text("options")
     if has_nul or not all(map(str.isprintable, (spec.database, *target.texts("table")))):
-        mistakes.append("the database or an option contains a control character; remove it")
-    return tuple(mistakes)
+        yield InvalidInput("the database or an option contains a control character", "remove it")

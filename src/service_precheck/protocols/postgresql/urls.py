@@ -9,6 +9,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 
+from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.drivers import libpq
 from service_precheck.targets.drivers.demands import OFF, Demands, Tls, reject_contradictions
@@ -21,7 +22,6 @@ from service_precheck.targets.drivers.driver_urls import (
 )
 from service_precheck.targets.options.security import LOGIN
 from service_precheck.targets.target import password_start, quoted
-from service_precheck.targets.values import Wrong
 
 # The role for each value of `target_session_attrs` (libpq) and `targetServerType` (pgJDBC).
 _ROLES = {
@@ -66,9 +66,9 @@ _HARMLESS = frozenset(name.lower() for name in HARMLESS)
 
 
 def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) -> DriverAddress:
-    """Return what a URL or connection string requires. Raises Wrong."""
+    """Return what a URL or connection string requires. Raises UsageError."""
     if "ssl" in driver or "tls" in driver:
-        raise Wrong("the scheme cannot turn TLS on; write postgresql://HOST#tls=require")
+        raise invalid("the scheme cannot turn TLS on", "write postgresql://HOST#tls=require")
     java = driver.startswith("jdbc:")
     if driver in ("libpq", "pdo"):
         address, given = (
@@ -83,7 +83,9 @@ def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) ->
             url = url.replace("+", " ")
         address, given = split(url), pairs(url)
     if java and address.user:
-        raise Wrong("pgJDBC does not read a login before the host; write ?user=NAME&password=...")
+        raise invalid(
+            "pgJDBC does not read a login before the host", "write ?user=NAME&password=..."
+        )
     reject_contradictions(given)
     written = {name.lower(): name for name, _ in given}
     hosts = [value for name, value in given if name == "host" and value]
@@ -112,10 +114,10 @@ def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) ->
         value = settings.pop(name, "any")
         if value.lower() not in _ROLES:
             roles = ", ".join(_ROLES)
-            raise Wrong(f"the value of ?{written[name]}= is unknown; use one of {roles}")
+            raise invalid(f"the value of ?{written[name]}= is unknown", f"use one of {roles}")
         if role := _ROLES[value.lower()]:
             address.options.append(f"role={role}")
-            address.needs["user"] = f"?{written[name]}= needs a login; add {LOGIN}"
+            address.needs["user"] = InvalidInput(f"?{written[name]}= needs a login", f"add {LOGIN}")
     address.unknown = {
         written[name]: value for name, value in settings.items() if value and name not in _HARMLESS
     }
@@ -125,31 +127,31 @@ def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) ->
 def _words(text: str) -> list[tuple[str, str]]:
     """Return the names and values in a connection string such as `host=db password='a b'`.
 
-    Raises Wrong. The messages repeat no word, because any word may be a part of a password.
+    Raises UsageError. The messages repeat no word, because any word may be a part of a password.
     """
     found = {}
     rest = literal(text).lstrip()
     while rest:
         name, equals, after = rest.partition("=")
         if not equals or not _is_name(name.rstrip()):
-            raise Wrong(
-                "a word in the connection string is not a setting; "
-                "write NAME=VALUE, or NAME='VALUE' if the value contains a space"
+            raise invalid(
+                "a word in the connection string is not a setting",
+                "write NAME=VALUE, or NAME='VALUE' if the value contains a space",
             )
         rest = after.lstrip()
         if rest != after and "=" in rest and _is_name(rest.partition("=")[0].rstrip()):
-            raise Wrong(
-                "a setting has no value, so the driver would take the next setting as its value; "
-                "remove the empty setting, or write NAME=''"
+            raise invalid(
+                "a setting has no value, so the driver would take the next setting as its value",
+                "remove the empty setting, or write NAME=''",
             )
         match = _VALUE.match(rest)
         if not match:
-            raise Wrong("a quote in the connection string is not closed; add ' after the value")
+            raise invalid("a quote in the connection string is not closed", "add ' after the value")
         value = re.sub(r"(?s)\\(.?)", r"\1", match["quoted"] or match["bare"] or "")
         if password_start(value) and not password_start(f"{name}="):
-            raise Wrong(
-                "the password is inside the value of another setting; "
-                "end that value, and write a space before the next setting"
+            raise invalid(
+                "the password is inside the value of another setting",
+                "end that value, and write a space before the next setting",
             )
         found[name.rstrip()] = percent_decoded(value)
         rest = rest[match.end() :].lstrip()
@@ -177,7 +179,9 @@ def _read_hosts(address: DriverAddress, hosts: str, given: dict[str, str]) -> st
     hosts = numeric or hosts
     if hosts.startswith("/"):
         if "," in hosts:
-            raise Wrong("the URL has several Unix sockets; write any(...) with a target for each")
+            raise invalid(
+                "the URL has several Unix sockets", "write any(...) with a target for each"
+            )
         address.options.append(f"unix-socket={quoted(hosts)}")
         hosts = "localhost"
     names = hosts.split(",") if hosts else []
@@ -185,7 +189,9 @@ def _read_hosts(address: DriverAddress, hosts: str, given: dict[str, str]) -> st
     if len(numbers) == 1:
         numbers *= len(names)
     if len(numbers) != len(names):
-        raise Wrong("the numbers of hosts and ports differ; write one port, or one for each host")
+        raise invalid(
+            "the numbers of hosts and ports differ", "write one port, or one for each host"
+        )
     address.hosts = [with_port(name, port) for name, port in zip(names, numbers, strict=True)]
     return server_name
 
@@ -230,7 +236,7 @@ def _read_demands(
         demands = libpq.demands({**_default_files(environment), **environment}, own)
     if demands.key.endswith((".pk8", ".der", ".p12", ".pfx")):
         problem = "the gate cannot read the key in ?sslkey=, because it is not a PEM file"
-        address.needs["key"] = f"{problem}; add #cert=PATH#key=PATH with PEM files"
+        address.needs["key"] = InvalidInput(problem, "add #cert=PATH#key=PATH with PEM files")
     return demands
 
 
@@ -258,7 +264,7 @@ def _as_libpq(driver: str, given: dict[str, str]) -> dict[str, str]:
     if ssl is not None and not mode:
         mode = _mode_for_ssl(driver, ssl.lower())
     if mode and mode not in libpq.MODES:
-        raise Wrong(f"the TLS mode is unknown; use one of {', '.join(libpq.MODES)}")
+        raise invalid("the TLS mode is unknown", f"use one of {', '.join(libpq.MODES)}")
     if "sslaccept" in given:
         # In Prisma's URLs, `sslcert` is the file of the server's authority.
         if "sslcert" in own:
@@ -303,6 +309,6 @@ def _mode_for_ssl(driver: str, ssl: str) -> str:
     if driver.startswith(("jdbc:", "r2dbc:")):
         return "" if ssl in OFF else "verify-full"
     if ssl not in ("true", "1", "false", "0", ""):
-        raise Wrong("the value of ?ssl= is unknown; use true or false")
+        raise invalid("the value of ?ssl= is unknown", "use true or false")
     # libpq would accept any certificate, but node-postgres and Ecto do not.
     return "disable" if ssl in OFF else "verify-full"

@@ -1,7 +1,9 @@
 """The options and requirements of a `redis:` or `rediss:` target."""
 
 import re
+from collections.abc import Iterator
 
+from service_precheck.core.errors import InvalidInput
 from service_precheck.core.secrets import keep_secret
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.options import security
@@ -62,28 +64,30 @@ def sentinel_login(target: Target) -> Target | None:
     return Target(target.scheme, password=password, given=given) if given or password else None
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
-    mistakes = [*security.check_login(target, user_alone=True, password_alone=True)]
+    yield from security.check_login(target, user_alone=True, password_alone=True)
     if database(target) is None:
-        mistakes.append(
-            "the database is not a number; use a number, as in redis://cache/3, "
-            "or remove the path if it is a prefix for keys"
+        yield InvalidInput(
+            "the database is not a number",
+            "use a number, as in redis://cache/3, or remove the path if it is a prefix for keys",
         )
     if target.flag("link") and target.text("role") == "primary":
-        mistakes.append("#link does not work with #role=primary; use #role=replica")
+        yield InvalidInput("#link does not work with #role=primary", "use #role=replica")
     if target.text("sentinel"):
         options = ("#link", "#cluster", "#unix-socket=")
         others = [option for option in options if target.option(option.strip("#="))]
         if target.text("role") == "replica":
             others.append("#role=replica")
-        mistakes += [f"{name} does not work with #sentinel=; remove one of them" for name in others]
+        for name in others:
+            yield InvalidInput(f"{name} does not work with #sentinel=", "remove one of them")
     elif sentinel_login(target):
-        mistakes.append("a login for the sentinel needs the primary's name; add #sentinel=NAME")
+        yield InvalidInput(
+            "a login for the sentinel needs the primary's name", "add #sentinel=NAME"
+        )
     if sum(1 for name, _ in target.given if name.startswith("sentinel-password")) > 1:
-        mistakes.append("the sentinel has more than one password; keep one of them")
+        yield InvalidInput("the sentinel has more than one password", "keep one of them")
     if target.scheme.plain:
-        mistakes += security.check_data_key(target)
+        yield from security.check_data_key(target)
         if target.text("unix-socket"):
-            mistakes.append("#unix-socket= does not work with TLS; use redis://")
-    return tuple(mistakes)
+            yield InvalidInput("#unix-socket= does not work with TLS", "use redis://")

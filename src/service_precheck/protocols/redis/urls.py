@@ -6,6 +6,7 @@ See `Redis.from_url` in redis-py's documentation, and "Using Redis" in Celery's.
 from collections.abc import Mapping
 
 from service_precheck.catalogue.lookup import default_port
+from service_precheck.core.errors import invalid
 from service_precheck.targets.drivers.demands import (
     TLS_SCHEMES,
     Demands,
@@ -16,7 +17,6 @@ from service_precheck.targets.drivers.demands import (
 )
 from service_precheck.targets.drivers.driver_urls import DriverAddress, pairs, split
 from service_precheck.targets.target import quoted
-from service_precheck.targets.values import Wrong
 
 # These parameters do not change whether a client can use the server, so the gate ignores them.
 HARMLESS = frozenset(
@@ -31,7 +31,7 @@ _SENTINEL_LOGIN = {"sentinel_username": "sentinel-user", "sentinel_password": "s
 
 
 def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
-    """Return what a URL requires. `scheme` is redis or rediss. Raises Wrong."""
+    """Return what a URL requires. `scheme` is redis or rediss. Raises UsageError."""
     address, given = split(url), _parameters(url)
     user, password = given.pop("username", ""), given.pop("password", "")
     address.user = address.user or user
@@ -45,12 +45,14 @@ def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) ->
         name, _, address.path = address.path.partition("/")
         name = given.pop("master_name", given.pop("sentinel_service_name", name))
         if not name:
-            raise Wrong("the name of the primary is missing; write it after the host: HOST/NAME")
+            raise invalid(
+                "the name of the primary is missing", "write it after the host: HOST/NAME"
+            )
         address.options.append(f"sentinel={quoted(name)}")
         port = default_port("sentinel")
         address.hosts = [host if ":" in host else f"{host}:{port}" for host in address.hosts]
     elif driver:
-        raise Wrong(f"there is no driver {scheme}+{driver}; write {scheme}://HOST")
+        raise invalid(f"there is no driver {scheme}+{driver}", f"write {scheme}://HOST")
     else:
         # Only sentinels can have several hosts in one URL.
         address.group = ""
@@ -67,7 +69,9 @@ def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) ->
         address.demands = _read_tls(given)
     elif found := [name for name in _ABOUT_TLS if name in given]:
         # With such a URL, redis-py raises an error, and Celery's broker client uses TLS.
-        raise Wrong(f"?{found[0]}= needs TLS; start the URL with rediss, or remove the parameter")
+        raise invalid(
+            f"?{found[0]}= needs TLS", "start the URL with rediss, or remove the parameter"
+        )
     address.unknown = {
         name: value
         for name, value in given.items()
@@ -90,8 +94,8 @@ def _read_tls(given: dict[str, str]) -> Demands:
     """Remove the parameters for TLS, and return their demands."""
     checks = given.pop("ssl_cert_reqs", "").lower().removeprefix("cert_") != "none"
     if given.pop("ssl_check_hostname", "true").lower() == "false" and checks:
-        raise Wrong(
-            "the gate always checks the name; replace ?ssl_check_hostname= by #server-name="
+        raise invalid(
+            "the gate always checks the name", "replace ?ssl_check_hostname= by #server-name="
         )
     return Demands(
         Tls.VERIFIED if checks else Tls.ENCRYPTED,

@@ -15,10 +15,11 @@ either, servers refuse it. This proves that they answer.
 """
 
 import re
+from collections.abc import Iterator
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import InvalidInput, NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
@@ -86,20 +87,23 @@ class Spec:
         self.region = labels[at + 1] if len(labels) > at + 3 else "us-east-1"
 
 
-def check(target: Target) -> tuple[str, ...]:
+def check(target: Target) -> Iterator[InvalidInput]:
     """Return the mistakes in a target. The parser has already checked the value of each option."""
     iam, user = target.flag("aws-iam"), target.login_user
-    errors = [*security.check_login(target, user_alone=iam, password_alone=iam)]
+    yield from security.check_login(target, user_alone=iam, password_alone=iam)
     if iam and (user or not target.scheme.plain):
-        errors.append("#aws-iam finds the access key, and needs TLS; use s3s:// without a user")
+        yield InvalidInput(
+            "#aws-iam finds the access key, and needs TLS", "use s3s:// without a user"
+        )
     if target.text("session-token-env") and not (user or iam):
-        errors.append("#session-token-env= needs a user; add #user=ACCESS_KEY")
+        yield InvalidInput("#session-token-env= needs a user", "add #user=ACCESS_KEY")
     if target.query:
-        errors.append("the target has a query; remove it, or write %3F for a ? in an object's name")
+        yield InvalidInput(
+            "the target has a query", "remove it, or write %3F for a ? in an object's name"
+        )
     spec = Spec(target)
     if spec.key and not spec.bucket:
-        errors.append("the bucket is missing; write HOST:PORT/BUCKET/OBJECT")
-    return tuple(errors)
+        yield InvalidInput("the bucket is missing", "write HOST:PORT/BUCKET/OBJECT")
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:

@@ -1,4 +1,4 @@
-"""Rewrite the URLs of SQL Server and Oracle as SQLAlchemy's. The functions raise Rejected.
+"""Rewrite the URLs of SQL Server and Oracle as SQLAlchemy's. The functions raise UsageError.
 
 Sources: "Building the connection URL" for Microsoft's JDBC driver, and "Data Sources and URLs" in
 Oracle's JDBC Developer's Guide.
@@ -7,7 +7,7 @@ Oracle's JDBC Developer's Guide.
 import re
 from urllib.parse import parse_qsl, quote, unquote, urlencode
 
-from service_precheck.core.errors import split_advice
+from service_precheck.core.errors import UsageError, invalid
 from service_precheck.targets.drivers.demands import (
     OFF,
     ON,
@@ -18,7 +18,6 @@ from service_precheck.targets.drivers.demands import (
     take,
 )
 from service_precheck.targets.drivers.driver_urls import literal, with_port
-from service_precheck.targets.problems import rejected
 from service_precheck.targets.target import listed_parameters, quoted, unknown_notes
 
 # `;NAME=VALUE`, or `;NAME={VALUE}` with `}}` for a brace.
@@ -54,7 +53,7 @@ def _sql_server(url: str, *, has_ca: bool) -> tuple[str, tuple[str, ...]]:
     host, _, instance = given.pop("servername", "").partition("\\")
     instance, port = given.pop("instancename", instance), given.pop("port", "")
     if not host:
-        raise rejected("the host is missing", "write jdbc:sqlserver://HOST:PORT;NAME=VALUE")
+        raise invalid("the host is missing", "write jdbc:sqlserver://HOST:PORT;NAME=VALUE")
     where = f"{host}\\{instance}" if instance and not port else with_port(host, port or "1433")
     target = _url("mssql+pymssql", given, where, given.pop("database", ""))
     is_plain_url = url.startswith("sqlserver://") and ";" not in url
@@ -81,10 +80,10 @@ def _sql_server_demands(given: dict[str, str], host: str, *, has_ca: bool) -> De
     elif encrypt in (*ON, "mandatory"):
         tls = Tls.ENCRYPTED if trusts_any else Tls.VERIFIED
     else:
-        raise rejected("pymssql lacks this mode of encryption", "write encrypt=true", "encrypt")
+        raise invalid("pymssql lacks this mode of encryption", "write encrypt=true", part="encrypt")
     if take(given, "truststore") and tls is Tls.VERIFIED and not has_ca:
         problem = "the URL names a key store of Java, which the gate cannot read"
-        raise rejected(problem, "add #ca=PATH with a PEM file")
+        raise invalid(problem, "add #ca=PATH with a PEM file")
     # pymssql checks the host's name. Azure's URLs contain the wildcard for that name.
     name = given.get("hostnameincertificate")
     if tls is not Tls.VERIFIED or name in (host, f"*.{host.partition('.')[2]}"):
@@ -95,9 +94,9 @@ def _sql_server_demands(given: dict[str, str], host: str, *, has_ca: bool) -> De
 
 
 def _check_unknown(given: dict[str, str], url: str) -> tuple[str, ...]:
-    """Return a note about unknown properties. Raises Rejected if one may demand security."""
+    """Return a note about unknown properties. Raises UsageError if one may demand security."""
     if names := [name for name, value in given.items() if may_demand(name, value)]:
-        raise rejected(*split_advice(cannot_honour(listed_parameters(names, url))))
+        raise UsageError(cannot_honour(listed_parameters(names, url)))
     return unknown_notes(given, url)
 
 
@@ -112,7 +111,7 @@ def _properties(text: str) -> dict[str, str]:
     )
     if not found or _PROPERTY.sub("", properties).strip("; "):
         advice = "write jdbc:sqlserver://HOST:PORT;NAME=VALUE, with { } around a value with a ;"
-        raise rejected("this is not a URL of SQL Server", advice)
+        raise invalid("this is not a URL of SQL Server", advice)
     parts = found.groupdict("")
     if parts["port"] and parts["instancename"]:
         # The port makes an instance needless. Rails and Doctrine write the database here.
@@ -122,7 +121,7 @@ def _properties(text: str) -> dict[str, str]:
     for name, braced, plain in _PROPERTY.findall(properties):
         if "@" in plain and not _LOGIN_PROPERTY.search(name):
             # In `sa:12;a=b@db`, the port and the property are really a password.
-            raise rejected("a property contains an @", "put its value in { }, or write ; as %3B")
+            raise invalid("a property contains an @", "put its value in { }, or write ; as %3B")
         pairs.append((name.strip(), unquote(braced.replace("}}", "}") or plain.strip())))
     return _by_name(pairs)
 
@@ -134,7 +133,7 @@ def _by_name(pairs: list[tuple[str, str]]) -> dict[str, str]:
 def _oracle(url: str) -> tuple[str, tuple[str, ...]]:
     if not (found := _ORACLE.fullmatch(literal(url))):
         advice = "write jdbc:oracle:thin:USER/PASSWORD@//HOST:PORT/SERVICE"
-        raise rejected("this is not a URL of Oracle", advice)
+        raise invalid("this is not a URL of Oracle", advice)
     user, in_quotes, password, rest = map(unquote, found.groups(""))
     address, _, tail = rest.removeprefix("tcp:").removeprefix("//").partition("?")
     given = {"user": user, "password": in_quotes or password}

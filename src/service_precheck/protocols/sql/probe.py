@@ -3,13 +3,13 @@
 import os
 import re
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from urllib.parse import unquote_plus
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
+from service_precheck.core.errors import InvalidInput, blocked, invalid
 from service_precheck.core.secrets import keep_secret, printable, redacted
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
@@ -27,7 +27,7 @@ from service_precheck.targets.options.security import (
     check_login,
 )
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target, password_start
-from service_precheck.targets.values import LINE, TEXT, ValueKind, Wrong
+from service_precheck.targets.values import LINE, TEXT, ValueKind
 
 # Other packages' dialects often use one of these without installing it.
 _SHARED_DRIVERS = ("asyncpg", "fdb", "psycopg", "psycopg2", "pymysql", "pyodbc", "turbodbc")
@@ -51,7 +51,9 @@ def _read_query(text: str) -> str:
     text = text.strip().strip(";")
     code = _QUOTED.sub(" ", text).lower().rstrip().removesuffix(";")
     if not re.match(r"[\s(]*(select|show|values|with)\b", code) or _WRITING.search(code):
-        raise Wrong("the query may write; use a single SELECT, and quote names that are keywords")
+        raise invalid(
+            "the query may write", "use a single SELECT, and quote names that are keywords"
+        )
     return text
 
 
@@ -71,18 +73,21 @@ def _requires(target: Target) -> tuple[Requirement, ...]:
     return (SQL, package) if package and package != SQL else (SQL,)
 
 
-def _check(target: Target) -> tuple[str, ...]:
+def _check(target: Target) -> Iterator[InvalidInput]:
     dialect = target.scheme.name.partition("+")[0]
-    if dialect in ("sqlite", "duckdb") and (target.path == "/" or ":memory:" in target.path):
-        return (f"the URL names no file; write {dialect}:///FILE or {dialect}:////FOLDER/FILE",)
-    if dialect in ("mssql", "oracle") and not (target.host or target.query):
-        return (f"the host is missing; write {dialect}://USER@HOST:PORT/DATABASE",)
-    if target.text("ca") and _driver(target) != "mssql+pymssql":
-        return ("#ca= is only for pymssql; use the driver's own parameters for TLS",)
     names = {name.lower() for name, _ in target.parameters}
-    if names & {"encrypt", "trustservercertificate"} and _driver(target) == "mssql+pymssql":
-        return ("pymssql lacks these TLS parameters; start with sqlserver://HOST:PORT/ instead",)
-    return check_login(target, user_alone=True, password_alone=True)
+    if dialect in ("sqlite", "duckdb") and (target.path == "/" or ":memory:" in target.path):
+        advice = f"write {dialect}:///FILE or {dialect}:////FOLDER/FILE"
+        yield InvalidInput("the URL names no file", advice)
+    elif dialect in ("mssql", "oracle") and not (target.host or target.query):
+        yield InvalidInput("the host is missing", f"write {dialect}://USER@HOST:PORT/DATABASE")
+    elif target.text("ca") and _driver(target) != "mssql+pymssql":
+        yield InvalidInput("#ca= is only for pymssql", "use the driver's own parameters for TLS")
+    elif names & {"encrypt", "trustservercertificate"} and _driver(target) == "mssql+pymssql":
+        advice = "start with sqlserver://HOST:PORT/ instead"
+        yield InvalidInput("pymssql lacks these TLS parameters", advice)
+    else:
+        yield from check_login(target, user_alone=True, password_alone=True)
 
 
 def _port(target: Target) -> int | None:

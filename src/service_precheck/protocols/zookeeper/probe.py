@@ -15,7 +15,7 @@ from collections.abc import Iterator
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import InvalidInput, NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
@@ -173,37 +173,41 @@ def znode(target: Target) -> str:
     return target.text("path") or ("" if target.path == "/" else percent_decoded(target.path))
 
 
-def _check(target: Target) -> tuple[str, ...]:
-    mistakes = [*security.check_login(target), *_check_path(target)]
+def _check(target: Target) -> Iterator[InvalidInput]:
+    yield from security.check_login(target)
+    yield from _check_path(target)
     if target.query:
-        mistakes.append("a ZooKeeper target has no query; remove the part after ?")
+        yield InvalidInput("a ZooKeeper target has no query", "remove the part after ?")
     voters, count = int(target.number("voters") or 0), len(target.hosts)
     if voters and target.text("mode") != "any":
         problem = "#voters= counts all leaders and followers, so it cannot be combined with #mode="
-        mistakes.append(f"{problem}; remove one of them")
+        yield InvalidInput(problem, "remove one of them")
     # A host name may have the addresses of several servers.
     if voters > count and all(is_address(host) for host, _ in target.hosts):
         few = f"#voters={voters} needs {voters} servers, but the target has {count}"
-        mistakes.append(f"{few}; add hosts, or use a lower number")
+        yield InvalidInput(few, "add hosts, or use a lower number")
     if ":" in target.login_user:
-        mistakes.append(security.COLON_IN_USER)
-    return tuple(mistakes)
+        yield security.COLON_IN_USER
 
 
-def _check_path(target: Target) -> Iterator[str]:
+def _check_path(target: Target) -> Iterator[InvalidInput]:
     """Apply the most important rules of ZooKeeper's `PathUtils.validatePath`."""
     path = znode(target) or "/"
     parts = path[1:].split("/")
     if target.text("path") and target.path not in ("", "/"):
-        yield "the target has two paths: after the hosts and as #path=; remove one of them"
+        yield InvalidInput(
+            "the target has two paths: after the hosts and as #path=", "remove one of them"
+        )
     elif not path.isprintable():
-        yield "the path contains a control character; remove it"
+        yield InvalidInput("the path contains a control character", "remove it")
     elif not path.startswith("/"):
-        yield f"the path must start at the root; write /{path}"
+        yield InvalidInput("the path must start at the root", f"write /{path}")
     elif path != "/" and not all(parts):
-        yield f"the path {path!r} has an empty part; write /{'/'.join(filter(None, parts))}"
+        yield InvalidInput(
+            f"the path {path!r} has an empty part", f"write /{'/'.join(filter(None, parts))}"
+        )
     elif {".", ".."} & set(parts):
-        yield f"the path {path!r} contains . or ..; write the path from the root"
+        yield InvalidInput(f"the path {path!r} contains . or ..", "write the path from the root")
 
 
 SCHEMES = (

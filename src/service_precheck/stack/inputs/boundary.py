@@ -20,7 +20,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path, PurePath
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.system import signals
 from service_precheck.targets.masking import mask
 
@@ -329,4 +329,4 @@ def _as_mistake(given: str, verb: str) -> Iterator[None]:
     except OSError as error:
         problem = f"cannot {verb} the file: {error.strerror}"
         remedy = "name a path without links" if isinstance(error, BeyondBoundary) else ""
-        raise UsageError((Mistake(mask(given), problem, remedy),)) from error
+        raise invalid(problem, remedy, given=mask(given)) from error

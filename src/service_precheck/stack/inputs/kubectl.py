@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from itertools import chain
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.kubernetes.objects import parts
 from service_precheck.stack.model.api.documents import Document
@@ -78,7 +78,7 @@ class Kubectl:
         program = programs.find("kubectl")
         if program is None:
             remedy = "install it, and put it on the PATH"
-            raise UsageError((Mistake("", "cannot find kubectl", remedy),))
+            raise invalid("cannot find kubectl", remedy)
         limits = programs.Limits(TIMEOUT_SECONDS[words[0]], MAX_MEMORY_BYTES, MAX_OUTPUT_BYTES)
         try:
             command = [program, *words, *map(_with_absolute_path, self.options)]
@@ -86,7 +86,7 @@ class Kubectl:
         except programs.LimitExceeded as error:
             return Reply(error=str(error))
         except OSError as error:
-            raise UsageError((Mistake("", f"cannot run kubectl: {error.strerror}"),)) from None
+            raise invalid(f"cannot run kubectl: {error.strerror}") from None
         if done.status == 0 and words[0] == "get" and not done.output.startswith("{"):
             return Reply(error="its output is not JSON")
         if done.status == 0:
@@ -124,7 +124,7 @@ def read_cluster(kubectl: Kubectl, more_kinds: Sequence[str] = ()) -> tuple[Stac
     if required.error:
         problem = f"kubectl failed: {without_values(required.error)}"
         remedy = "check that kubectl get pods works, and that you have the role view"
-        raise UsageError((Mistake("", problem, remedy),))
+        raise invalid(problem, remedy)
     objects = chain.from_iterable(reply.objects for reply in replies)
     stack = Stack(resource for resource in objects if not _is_part_of_workload(resource))
     failed = zip(optional_kinds, optional, strict=True)

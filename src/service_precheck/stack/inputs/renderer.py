@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import PurePath
 from typing import TypeVar
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.system import programs
 
 from .boundary import scratch, within_limits
@@ -67,7 +67,7 @@ class Renderer:
         if done.status and self._run_once([program, "--help"], [], variables, limits).status:
             problem = f"{PurePath(program).name} does not start outside the repository"
             remedy = "if it comes from a version manager such as mise or asdf, set a global version"
-            raise UsageError((Mistake("", problem, remedy),))
+            raise invalid(problem, remedy)
         return done
 
     def _run_once(

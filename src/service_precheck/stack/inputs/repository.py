@@ -11,7 +11,7 @@ from enum import Enum, auto
 from functools import cached_property
 from pathlib import Path
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.stack.inputs.argo_cd.spec import applications
 from service_precheck.stack.inputs.flux.folders import cluster_folder
 from service_precheck.stack.inputs.flux.helm_releases import HelmController
@@ -214,7 +214,7 @@ class _Repository:
         # The other operands would hide that the first command of a pipeline has failed.
         if file == STDIN and len(self._boundary.operands) > 1:
             problem = "there are no Kubernetes objects in standard input"
-            raise UsageError((Mistake("", problem, "check the command that renders them"),))
+            raise invalid(problem, "check the command that renders them")
 
     def _add_folder(self, top: Path) -> None:
         for path in self._files.walk(top, self.skipped_inputs, enters_kustomizations=True):

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import yaml
 
-from service_precheck.core.errors import Mistake, UsageError, closest
+from service_precheck.core.errors import UsageError, closest, invalid
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing.grammar import parse_all
@@ -114,7 +114,7 @@ def read_settings(operands: Boundary) -> Settings:
 
 
 def _error(problem: str, advice: str, source: str) -> UsageError:
-    return UsageError((Mistake("", problem, advice, source),))
+    return invalid(problem, advice, source)
 
 
 class _Reader:

@@ -14,7 +14,7 @@ from posixpath import basename
 from service_precheck.catalogue.lookup import (
     login_rules,
 )
-from service_precheck.core.errors import Mistake, UsageError, suggestion
+from service_precheck.core.errors import InvalidInput, UsageError, suggestion
 from service_precheck.core.project import documentation
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.paths import full_kind
@@ -45,7 +45,7 @@ _DEFAULT_CONDITIONS = {
 }
 
 
-def suggest(arguments: Sequence[str]) -> Mistake | None:
+def suggest(arguments: Sequence[str]) -> InvalidInput | None:
     """Return a mistake with the targets to write, or None if the arguments are not a command.
 
     The command may be one argument or several, and may follow options of the gate.
@@ -64,7 +64,7 @@ def suggest(arguments: Sequence[str]) -> Mistake | None:
     return None
 
 
-def suggest_for_variables(environment: Mapping[str, str]) -> Mistake | None:
+def suggest_for_variables(environment: Mapping[str, str]) -> InvalidInput | None:
     """Return a mistake with the targets to write, if variables contain those of another tool."""
     advice = _Advice()
     for name, value in environment.items():
@@ -119,16 +119,16 @@ class _Advice:
         # True if the next command gets the output of a check.
         self._reads_output = False
 
-    def mistake(self, problem: str) -> Mistake:
+    def mistake(self, problem: str) -> InvalidInput:
         """Return the mistake that shows the targets."""
         if not self.targets:
-            return Mistake("", problem, SPECIAL["udp"] if _UDP in self.left_out else _PAGE)
+            return InvalidInput(problem, SPECIAL["udp"] if _UDP in self.left_out else _PAGE)
         remedy = suggestion(*dict.fromkeys(self.targets))
         if self.left_out:
             remedy += f" (this leaves out {', '.join(dict.fromkeys(self.left_out))})"
         if changes := safer_waits(self.targets):
             remedy += f"; but in a long-running pod, {', and '.join(changes)}"
-        return Mistake("", problem, remedy)
+        return InvalidInput(problem, remedy)
 
     def add_command(self, command: Command, *, has_loop: bool) -> None:
         """Add the targets for a command. `has_loop` is True if its script retries anything."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.stack.inputs.settings import FILE_NAME, Pattern, Settings, WrittenTarget
 from service_precheck.stack.model.api.sources import EnvFrom, EnvVar
 from service_precheck.stack.model.containers.gates import is_gate, written_targets
@@ -99,7 +99,7 @@ def _written_check(target: WrittenTarget, container: ResolvedContainer) -> Targe
         if not shared_mount(path, container) and not path.startswith(_COMMON_FOLDERS):
             problem = f"{container.workload} has no volume with a file that this target names"
             advice = "mount one in its container, because the gate cannot read its image"
-            raise UsageError((Mistake("", problem, advice, target.source),))
+            raise invalid(problem, advice, target.source)
     if _may_be_postgresql(target.text):
         names += (name for name in LIBPQ_VARIABLES if name in container.declarations)
     variables: list[EnvVar] = []
@@ -128,7 +128,7 @@ def _variables_for(name: str, target: WrittenTarget, container: ResolvedContaine
     if variables is None or (is_password and any(item.value for item in variables)):
         problem = f"the gate of {container.workload} cannot share the variable {name}"
         advice = "read it from a Secret with a fixed name, and use the same one in all containers"
-        raise UsageError((Mistake("", problem, advice, target.source),))
+        raise invalid(problem, advice, target.source)
     return variables
 
 
@@ -142,7 +142,7 @@ def _sources_for(name: str, target: WrittenTarget, container: ResolvedContainer)
     if not sources:
         problem = f"{container.workload} has no variable {name}"
         advice = "use one of the application's variables"
-        raise UsageError((Mistake("", problem, advice, target.source),))
+        raise invalid(problem, advice, target.source)
     return sources
 
 

@@ -10,10 +10,9 @@ from dataclasses import dataclass, replace
 from enum import IntEnum
 
 from service_precheck.catalogue.lookup import tls_schemes
-from service_precheck.core.errors import port_only
+from service_precheck.core.errors import InvalidInput, invalid, port_only
 from service_precheck.targets.options.security import TLS
 from service_precheck.targets.target import Scheme, listed_parameters, quoted
-from service_precheck.targets.values import Wrong
 
 # No list of all drivers' parameters is complete, so these patterns judge the unknown ones. They
 # match names in lower case, without punctuation.
@@ -132,7 +131,9 @@ class Demands:
             return replace(self, tls=Tls.VERIFIED)
         return self
 
-    def mistakes(self, scheme: Scheme, unknown: Mapping[str, str], url: str) -> Iterator[str]:
+    def mistakes(
+        self, scheme: Scheme, unknown: Mapping[str, str], url: str
+    ) -> Iterator[InvalidInput]:
         """Yield a mistake for each demand that a target of this scheme would not honour.
 
         `unknown` contains the parameters in `url` that the gate does not know, with their values.
@@ -145,8 +146,10 @@ class Demands:
                 yield cannot_honour(shown)
             elif needed > self.tls:
                 yield (
-                    f"the gate does not know {shown}, which seems to demand TLS; "
-                    f"{_how_to_verify(scheme)}, or remove the parameter"
+                    InvalidInput(
+                        f"the gate does not know {shown}, which seems to demand TLS",
+                        f"{_how_to_verify(scheme)}, or remove the parameter",
+                    )
                 )
 
     def _tls_mode(self, scheme: Scheme) -> list[str]:
@@ -163,12 +166,12 @@ class Demands:
         return [f"tls={modes[self.tls]}"]
 
 
-def cannot_honour(setting: str) -> str:
-    """Return the mistake for a setting such as `?sslcrl=`: "what is wrong; what to do instead"."""
-    return (
-        f"the gate cannot honour the security setting in {setting}; "
+def cannot_honour(setting: str) -> InvalidInput:
+    """Return the mistake for a setting such as `?sslcrl=`."""
+    return InvalidInput(
+        f"the gate cannot honour the security setting in {setting}",
         "remove it for the gate, which then connects without this protection, "
-        f"or {port_only('TLS or the login')}"
+        f"or {port_only('TLS or the login')}",
     )
 
 
@@ -198,12 +201,14 @@ def may_demand(name: str, value: object) -> bool:
 
 
 def reject_contradictions(parameters: Iterable[tuple[str, str]]) -> None:
-    """Raise Wrong if a security setting has two values. Drivers disagree about which one counts."""
+    """Raise UsageError if a security setting has two values. Drivers disagree on which wins."""
     first: dict[str, str] = {}
     for written, value in parameters:
         name = _letters(written)
         if _ABOUT_SECURITY.search(name) and first.setdefault(name, value) != value:
-            raise Wrong("a security setting appears twice, with different values; keep one of them")
+            raise invalid(
+                "a security setting appears twice, with different values", "keep one of them"
+            )
 
 
 def take(parameters: dict[str, str], *synonyms: str) -> str:

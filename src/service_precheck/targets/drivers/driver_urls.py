@@ -11,12 +11,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from service_precheck.core.errors import split_advice
+from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import GROUP_OPTIONS, as_member
 from service_precheck.targets.options.security import CUT_LOGIN, LOGIN
-from service_precheck.targets.problems import Problem, Rejected, rejected
 from service_precheck.targets.target import (
     Scheme,
     cut_password,
@@ -25,7 +24,6 @@ from service_precheck.targets.target import (
     unknown_notes,
     written_login,
 )
-from service_precheck.targets.values import Wrong
 
 from .logins import precedes_url
 
@@ -107,7 +105,7 @@ class DriverAddress:
     path_needs_user: bool = False
     creates_database: bool = False
     migration_table: str = ""
-    needs: dict[str, str] = field(default_factory=dict)
+    needs: dict[str, InvalidInput] = field(default_factory=dict)
     unknown: dict[str, str] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)
 
@@ -115,16 +113,16 @@ class DriverAddress:
 def split(url: str) -> DriverAddress:
     """Split `//USER:PASSWORD@HOST:PORT,HOST/PATH`, and leave out the query.
 
-    Raises Wrong if the password contains a slash or a question mark.
+    Raises UsageError if the password contains a slash or a question mark.
     """
     rest = url.removeprefix("//").partition("?")[0]
     authority, _, path = rest.partition("/")
     login, _, hosts = authority.rpartition("@")
     user, _, password = login.partition(":")
     if password and "@" in path:
-        raise Wrong(CUT_LOGIN)
-    if message := cut_password(authority, url.partition("?")[2]):
-        raise Wrong(message)
+        raise UsageError(CUT_LOGIN)
+    if error := cut_password(authority, url.partition("?")[2]):
+        raise UsageError(error)
     return DriverAddress(
         [host for host in hosts.split(",") if host],
         percent_decoded(user),
@@ -134,10 +132,10 @@ def split(url: str) -> DriverAddress:
 
 
 def pairs(url: str) -> list[tuple[str, str]]:
-    """Return the names and decoded values of all parameters in the query of a URL. Raises Wrong."""
+    """Return the names and decoded values of the parameters in a URL. Raises UsageError."""
     query = url.partition("?")[2]
-    if message := second_query(query):
-        raise Wrong(message)
+    if error := second_query(query):
+        raise UsageError(error)
     given = (pair.partition("=") for pair in query.split("&") if pair)
     return [(percent_decoded(name), percent_decoded(value)) for name, _, value in given]
 
@@ -245,7 +243,7 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
     """Return the target or group that requires the same as a driver's URL, and notes for the log.
 
     The target is "" if the text is not for a known driver. `environment` may contain the
-    variables of libpq. Raises Rejected.
+    variables of libpq. Raises UsageError.
     """
     url, *given = text.split("#")
     if url.startswith((*SQL_SERVER, "jdbc:oracle:")):
@@ -257,10 +255,7 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
     if not _is_for_driver(url) and not _inherits_from_libpq(name, rest, environment):
         return "", []
     module = schemes.protocol(schemes.DRIVERS[name])
-    try:
-        address: DriverAddress = module.read(name, driver, rest, environment)
-    except Wrong as error:
-        raise rejected(*split_advice(str(error))) from None
+    address: DriverAddress = module.read(name, driver, rest, environment)
     if not address.scheme:
         address.scheme = name.partition("+")[0]
     return as_target(address, given, driver=driver, url=url)
@@ -276,7 +271,8 @@ def as_target(
         names.add("user")
     if "insecure" in names:
         names.add("ca")
-    _reject([problem for option, problem in address.needs.items() if option not in names])
+    if errors := [error for option, error in address.needs.items() if option not in names]:
+        raise UsageError(*errors)
     scheme = schemes.built_in(address.scheme)
     assert scheme is not None
     _reject_misplaced_options(address, scheme)
@@ -305,7 +301,7 @@ def _reject_misplaced_options(address: DriverAddress, scheme: Scheme) -> None:
     """Reject `?migration=`. If the gate ignored it, the application would start too early."""
     for name in _WAIT_FOR_SCHEMA:
         if name in address.unknown and scheme.option(name):
-            raise rejected(f"?{name}= is not a parameter of the URL", f"write #{name}= at its end")
+            raise invalid(f"?{name}= is not a parameter of the URL", f"write #{name}= at its end")
 
 
 def _adapt_to_migrations(address: DriverAddress, options: set[str]) -> None:
@@ -331,7 +327,7 @@ def _drop_path_without_login(address: DriverAddress, options: set[str]) -> None:
 def _security_options(
     address: DriverAddress, scheme: Scheme, given: list[str], url: str
 ) -> list[str]:
-    """Return the options that honour the demands of a URL. Raises Rejected if none can."""
+    """Return the options that honour the demands of a URL. Raises UsageError if none can."""
     demands = address.demands
     if demands is None:
         return []
@@ -340,18 +336,13 @@ def _security_options(
         demands = demands.overridden_by(["tls=require"])
     if scheme.option("ca"):
         demands = demands.overridden_by(given)
-    _reject(list(demands.mistakes(scheme, address.unknown, url)))
+    if errors := list(demands.mistakes(scheme, address.unknown, url)):
+        raise UsageError(*errors)
     options = demands.options(scheme)
     if any(option.startswith(("ca=", "server-name=", "min-days=")) for option in given):
         # These imply `#tls`.
         return _without_conflicts(options, ["tls"])
     return options
-
-
-def _reject(mistakes: list[str]) -> None:
-    """Raise Rejected if there are mistakes: "what is wrong; what to write instead"."""
-    if mistakes:
-        raise Rejected(*(Problem(*split_advice(sentence)) for sentence in mistakes))
 
 
 def _driver(url: str) -> tuple[str, str, str]:

@@ -4,9 +4,9 @@ For the gate, the login ends at the last `@` before the first `/`, `?` or `#`. S
 elsewhere, and so may the author of a password that is not encoded.
 """
 
+from service_precheck.core.errors import invalid
 from service_precheck.targets import schemes
 from service_precheck.targets.options.security import ENCODE_LOGIN, UNENCODED_LOGIN
-from service_precheck.targets.problems import rejected
 
 _SQL = ("postgresql", "mysql")
 _AMQP = ("amqp", "amqps")
@@ -22,7 +22,7 @@ def precedes_url(text: str, marks: str = ",;| ") -> bool:
 
 
 def check_unambiguous(text: str) -> tuple[str, ...]:
-    """Raise Rejected if a URL's login may end elsewhere. Return notes if some drivers differ."""
+    """Raise UsageError if a URL's login may end elsewhere. Return notes if some drivers differ."""
     start, separator, rest = text.partition("://")
     url = rest.partition("#")[0]
     if not separator or "#" in start or precedes_url(url):
@@ -37,7 +37,9 @@ def check_unambiguous(text: str) -> tuple[str, ...]:
     if "," in login.partition("@")[2]:
         # In `app:X@a,app:Y@b`, the first host would become a part of the password.
         advice = "write one login, before the first host; in a password, write @ as %40"
-        raise rejected("the URL seems to contain a login for each of several hosts", advice, "@")
+        raise invalid(
+            "the URL seems to contain a login for each of several hosts", advice, part="@"
+        )
 
     prefix, _, scheme = start.lower().rpartition(":")
     # Java's drivers usually get the login in parameters.
@@ -52,7 +54,7 @@ def check_unambiguous(text: str) -> tuple[str, ...]:
     else:
         return ()
     if differs or _is_cut(name, authority, rest.removeprefix(authority)):
-        raise rejected(UNENCODED_LOGIN, ENCODE_LOGIN, "@")
+        raise invalid(UNENCODED_LOGIN, ENCODE_LOGIN, part="@")
     return _notes(name, login)
 
 

@@ -1,17 +1,17 @@
 """The kind of value of `#json=`, for the schemes that read JSON."""
 
-from service_precheck.core.errors import split_advice
+from service_precheck.core.errors import UsageError, invalid
 from service_precheck.net.json_rules import JsonRule
-from service_precheck.targets.values import ValueKind, Wrong
+from service_precheck.targets.values import ValueKind
 
 
 def _json_rule(text: str) -> str:
     try:
         JsonRule(text)
-    except ValueError as error:
-        message, advice = split_advice(str(error))
-        advice = advice or "use a value like status:UP, count:>0 or nodes[0].id"
-        raise Wrong(f"{message}; {advice}") from error
+    except UsageError as error:
+        found = error.errors[0]
+        example = "use a value like status:UP, count:>0 or nodes[0].id"
+        raise invalid(found.problem, found.correction or example) from None
     return text
 
 

@@ -5,18 +5,17 @@ from contextlib import suppress
 from ipaddress import ip_address, ip_network
 from urllib.parse import unquote, urlsplit
 
-from service_precheck.core.errors import split_advice
+from service_precheck.core.errors import UsageError, invalid
 from service_precheck.core.secrets import keep_secret
 from service_precheck.net.addresses import Proxy, is_address, is_name, plain_host
-from service_precheck.targets.problems import rejected
 from service_precheck.targets.target import MAX_UNMASKED_LENGTH, Option, Target
-from service_precheck.targets.values import ValueKind, Wrong
+from service_precheck.targets.values import ValueKind
 
 from . import credentials
 
 
 def _parse(url: str, source: str = "the value") -> Proxy:
-    """Return the proxy in a decoded URL, and mask its login. Raises Wrong."""
+    """Return the proxy in a decoded URL, and mask its login. Raises UsageError."""
     # Remove the login first. A `/` or `?` in the password would turn the user into the host.
     login, _, address = url.partition("://")[2].rpartition("@")
     user, _, password = login.partition(":")
@@ -32,7 +31,7 @@ def _parse(url: str, source: str = "the value") -> Proxy:
         if url.lower().startswith("http://") and is_host and port != 0:
             authorization = credentials.basic(user, password) if login else ""
             return Proxy(host, port or 80, authorization)
-    raise Wrong(f"{source} is not the URL of an HTTP proxy; use http://HOST:PORT")
+    raise invalid(f"{source} is not the URL of an HTTP proxy", "use http://HOST:PORT")
 
 
 def _read(text: str) -> str:
@@ -73,7 +72,7 @@ def variable_for(environment: Mapping[str, str], host: str, port: int, tls: bool
 def choose(
     option: str, environment: Mapping[str, str], host: str, port: int, tls: bool
 ) -> Proxy | None:
-    """Return the proxy that the value of `#proxy` selects for a server, if any. Raises Wrong."""
+    """Return the proxy that `#proxy` selects for a server, if any. Raises UsageError."""
     if option != "env":
         return _parse(option) if option else None
     if not (name := variable_for(environment, host, port, tls)):
@@ -83,9 +82,9 @@ def choose(
 
 
 def check_variables(target: Target, environment: Mapping[str, str], tls: bool) -> None:
-    """Raise Rejected if `#proxy=env` selects a variable with an invalid URL."""
+    """Raise UsageError if `#proxy=env` selects a variable with an invalid URL."""
     try:
         for host, port in target.hosts:
             choose(target.text("proxy"), environment, host, port, tls)
-    except Wrong as error:
-        raise rejected(*split_advice(str(error)), "#proxy=") from None
+    except UsageError as error:
+        raise UsageError(error.errors[0]._replace(part="#proxy=")) from None

@@ -1,16 +1,20 @@
 """The options for columns and privileges, which PostgreSQL and MySQL share."""
 
 import re
+from collections.abc import Iterable
 
+from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import LINE, ValueKind, Wrong, choice
+from service_precheck.targets.values import LINE, ValueKind, choice
 
 
 def split_column(text: str) -> tuple[str, str]:
-    """Return the table and the column in TABLE.COLUMN, with their quotes. Raises Wrong."""
+    """Return the table and the column in TABLE.COLUMN, with their quotes. Raises UsageError."""
     found = re.fullmatch(r'(.*?[^.])\.((?:"[^"]*")+|[^.",]+)', text)
     if not found or "," in found[1]:
-        raise Wrong(f"{text!r} is not one column of a table; write #column=TABLE.COLUMN for each")
+        raise invalid(
+            f"{text!r} is not one column of a table", "write #column=TABLE.COLUMN for each"
+        )
     return found[1], found[2]
 
 
@@ -19,9 +23,9 @@ def _read_column(text: str) -> object:
     return LINE.read(text)
 
 
-def _check_privilege(target: Target) -> tuple[str, ...]:
+def _check_privilege(target: Target) -> Iterable[InvalidInput]:
     if "insert" in target.texts("privilege") and not target.texts("table"):
-        return ("#privilege=insert needs a table; add #table=NAME",)
+        return (InvalidInput("#privilege=insert needs a table", "add #table=NAME"),)
     return ()
 
 

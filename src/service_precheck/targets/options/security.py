@@ -5,8 +5,10 @@ Each protocol has its own way to send a login.
 
 import base64
 import re
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 
+from service_precheck.core.errors import InvalidInput
 from service_precheck.core.secrets import keep_secret
 from service_precheck.targets.target import Option, Target, enclosed
 from service_precheck.targets.values import (
@@ -31,12 +33,12 @@ def _has(target: Target, table: tuple[Option, ...]) -> bool:
     return all(target.scheme.option(row.name) is row for row in table)
 
 
-def _check_tls_options(target: Target) -> tuple[str, ...]:
+def _check_tls_options(target: Target) -> Iterable[InvalidInput]:
     whole = _has(target, TLS_OPTIONS) or _has(target, TLS_OPTIONS_BESIDE_KEY)
     return check_tls_choice(target) if whole else ()
 
 
-def _check_password_options(target: Target) -> tuple[str, ...]:
+def _check_password_options(target: Target) -> Iterable[InvalidInput]:
     # Only the scheme knows whether a login needs both a user and a password.
     whole = _has(target, PASSWORD_OPTIONS)
     return check_login(target, user_alone=True, password_alone=True) if whole else ()
@@ -125,53 +127,57 @@ BEHIND_PROXY = (
     "the proxy's port is open even without that server"
 )
 # In `app:p@ss/word@db`, the host would be `ss`.
-CUT_LOGIN = "the password contains a / that is not encoded; write %2F"
+CUT_LOGIN = InvalidInput("the password contains a / that is not encoded", "write %2F")
 UNENCODED_LOGIN = "the login seems to contain an @, /, ? or # that is not encoded"
 ENCODE_LOGIN = "write %40 (also after the host), %2F, %3F or %23, or use #password-file=PATH"
 # HTTP Basic logins and ZooKeeper logins end the user's name at the first colon.
-COLON_IN_USER = "the user contains a colon; write only the name, and add #password-file=PATH"
+COLON_IN_USER = InvalidInput(
+    "the user contains a colon", "write only the name, and add #password-file=PATH"
+)
 # The options to add to a target that needs a login.
 LOGIN = "#user=NAME#password-env=VARIABLE"
 # This text describes a mistake in a target. It is also the hint if a server requires a password.
-USER_ALONE = "the user needs a password; add #password-file=PATH or #password-env=NAME"
+USER_ALONE = InvalidInput(
+    "the user needs a password", "add #password-file=PATH or #password-env=NAME"
+)
 
 
 def check_login(
     target: Target, *, user_alone: bool = False, password_alone: bool = False
-) -> tuple[str, ...]:
+) -> Iterator[InvalidInput]:
     """Return what is wrong with the login of a target.
 
     `user_alone` allows a user without a password, `password_alone` a password without a user. If
     the scheme has no option `user`, the password needs no user, and a user before the host is a
     mistake.
     """
-    messages = []
     if target.scheme.option("user") is None:
         user, password_alone = "", True
         if target.user:
-            messages.append("this service has no users; write only :PASSWORD@ before the host")
+            yield InvalidInput("this service has no users", "write only :PASSWORD@ before the host")
     else:
         user = target.login_user
         if target.user and target.text("user"):
-            messages.append("the target has a user before the host and in #user=; keep one of them")
+            yield InvalidInput(
+                "the target has a user before the host and in #user=", "keep one of them"
+            )
     passwords = _password_sources(target)
     if len(passwords) > 1:
-        messages.append("the target has more than one password; keep one of them")
+        yield InvalidInput("the target has more than one password", "keep one of them")
     if passwords and not user and not password_alone:
-        messages.append(f"{passwords[0]} needs a user; add #user=NAME")
+        yield InvalidInput(f"{passwords[0]} needs a user", "add #user=NAME")
     if user and not passwords and not user_alone:
-        messages.append(USER_ALONE)
+        yield USER_ALONE
     if "@" in target.path and target.scheme.name in ("postgresql", "mongodb"):
         # The names of databases rarely contain an @, and %40 is still possible there.
-        messages.append(CUT_LOGIN)
+        yield CUT_LOGIN
     if not user.isprintable():
-        messages.append("the user contains a character that is not printable; remove it")
+        yield InvalidInput("the user contains a character that is not printable", "remove it")
     if not target.password.isprintable():
-        messages.append(
-            "the password contains a line break or another character that is not printable; pass "
-            "it with #password-env=NAME, or remove the character if it is not part of the password"
+        yield InvalidInput(
+            "the password contains a line break or another character that is not printable",
+            "pass it with #password-env=NAME, or remove the character if it does not belong there",
         )
-    return tuple(messages)
 
 
 def _password_sources(target: Target) -> list[str]:
@@ -184,7 +190,7 @@ def _password_sources(target: Target) -> list[str]:
 
 def check_needs_login(
     target: Target, names: tuple[str, ...], path: str, *, certificate: bool = False
-) -> tuple[str, ...]:
+) -> Iterable[InvalidInput]:
     """Return a mistake for each option in `names` that the target has, if it has no login.
 
     `path` describes an object in the target's path that needs a login, too, such as "a database".
@@ -201,15 +207,15 @@ def check_needs_login(
     if path:
         given.append(path)
     missing = "#user=NAME" if target.has_password() else LOGIN
-    return tuple(f"{what} needs a user; add {missing}" for what in given)
+    return tuple(InvalidInput(f"{what} needs a user", f"add {missing}") for what in given)
 
 
-def check_data_key(target: Target) -> tuple[str, ...]:
+def check_data_key(target: Target) -> Iterable[InvalidInput]:
     """Return a mistake if `#key=` seems to name the certificate's key."""
     is_file = re.fullmatch(r"/.*\.(key|pem)", target.text("key"))
     if is_file and target.text("cert") and not target.text("cert-key"):
         advice = "write #cert-key= instead of #key=, or write both if you do mean the data"
-        return (f"#key= names a key in the data, not the certificate's key; {advice}",)
+        return (InvalidInput("#key= names a key in the data, not the certificate's key", advice),)
     return ()
 
 
@@ -231,26 +237,30 @@ def wants_tls(target: Target) -> bool:
     return any(name in names and value is not False for name, value in target.given)
 
 
-def check_tls_choice(target: Target) -> tuple[str, ...]:
+def check_tls_choice(target: Target) -> Iterator[InvalidInput]:
     """Return what is wrong with the TLS options of a target, including `#tls`."""
     mode = dict(target.given).get("tls")
     if mode in (False, "off", "prefer") and wants_tls(target):
         other = "#aws-iam" if ("aws-iam", True) in target.given else "another TLS option"
         if mode == "prefer":
             message = f"#tls=prefer does not check the certificate, but {other} does"
-            return (f"{message}; remove #tls=prefer",)
-        return (f"#tls= turns TLS off, but {other} needs it; remove one of them",)
-    messages = []
+            yield InvalidInput(message, "remove #tls=prefer")
+        else:
+            yield InvalidInput(f"#tls= turns TLS off, but {other} needs it", "remove one of them")
+        return
     if target.text(cert_key_option(target)) and not target.text("cert"):
-        messages.append(f"#{cert_key_option(target)}= needs a certificate; add #cert=PATH")
+        yield InvalidInput(f"#{cert_key_option(target)}= needs a certificate", "add #cert=PATH")
     if target.flag("insecure") and target.text("ca"):
-        messages.append("#insecure accepts any certificate, so #ca= has no effect; remove one")
+        yield InvalidInput("#insecure accepts any certificate, so #ca= has no effect", "remove one")
     name = target.text("server-name")
     if not (name.isascii() and name.isprintable()) or name.startswith(".") or len(name) > 253:
-        messages.append("#server-name= is neither a name nor an address; use the name in ASCII")
+        yield InvalidInput(
+            "#server-name= is neither a name nor an address", "use the name in ASCII"
+        )
     if any(not text.isascii() or len(text) > 255 or "," in text for text in target.texts("alpn")):
-        messages.append("#alpn= takes one ASCII name (255 bytes); write #alpn=h2#alpn=http/1.1")
-    return tuple(messages)
+        yield InvalidInput(
+            "#alpn= takes one ASCII name (255 bytes)", "write #alpn=h2#alpn=http/1.1"
+        )
 
 
 def mask_header(value: str) -> str:

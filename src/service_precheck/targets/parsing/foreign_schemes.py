@@ -5,8 +5,7 @@ import re
 from service_precheck.catalogue.lookup import substitute_for
 from service_precheck.catalogue.rows import Substitute
 from service_precheck.catalogue.services import SERVICES
-from service_precheck.core.errors import suggestion
-from service_precheck.targets.problems import Problem
+from service_precheck.core.errors import InvalidInput, suggestion
 
 # Schemes for which we cannot build a target from the URL.
 SPECIAL = {
@@ -38,7 +37,7 @@ def our_scheme(name: str) -> str:
     return ""
 
 
-def substituted(message: str, scheme: str, rest: str) -> Problem | None:
+def substituted(message: str, scheme: str, rest: str) -> InvalidInput | None:
     """Return a problem whose advice is a scheme's substitute, if it has one.
 
     `rest` follows the URL's `://`. The advice names what the substitute does not check.
@@ -56,7 +55,7 @@ def substituted(message: str, scheme: str, rest: str) -> Problem | None:
     if substitute.port is None:
         omitted += ", the port that clients use"
     remark = f" (this does not check {omitted}, a login, or what the path names)"
-    return Problem(message, suggestion(example), corrected=corrected, remark=remark)
+    return InvalidInput(message, suggestion(example), corrected=corrected, remark=remark)
 
 
 def _filled(substitute: Substitute, host: str, port: str | None) -> str:

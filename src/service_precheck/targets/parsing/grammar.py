@@ -9,13 +9,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 
-from service_precheck.core.errors import Mistake, MistakeKind, UsageError
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
 from service_precheck.targets.drivers import driver_urls, logins
 from service_precheck.targets.groups import GROUP_START, Group, GroupKind, Node, leaves, map_leaves
-from service_precheck.targets.masking import secrets_in
-from service_precheck.targets.problems import Problem, Rejected, rejected
+from service_precheck.targets.masking import for_display, redacted, secrets_in
 from service_precheck.targets.target import MAX_TARGET_LENGTH, Given, Target
-from service_precheck.targets.values import Wrong
 
 from . import variables
 from .group_reader import GroupReader
@@ -54,7 +52,7 @@ def parse_all(
     """
     read = _read_with_skips if allows_skipping else _read_argument
     members: list[Node] = []
-    mistakes: list[Mistake] = []
+    mistakes: list[InvalidInput] = []
     for text, place in texts:
         try:
             members.append(read(text, environment or {}, probed=probed))
@@ -62,18 +60,18 @@ def parse_all(
                 _reject_exec(members[-1])
             if probed and not elsewhere:
                 _check_files(members[-1])
-        except Rejected as error:
+        except UsageError as error:
             shown = text if len(text) <= MAX_TARGET_LENGTH else ""
-            mistakes += (found.to_mistake(shown, place) for found in error.problems[:MAX_MISTAKES])
+            mistakes += (for_display(found, shown, place) for found in error.errors[:MAX_MISTAKES])
             # The next texts may be the rest of an unclosed group, or even of a password in it.
-            if len(mistakes) >= MAX_MISTAKES or mistakes[-1].kind is MistakeKind.UNCLOSED_GROUP:
+            if len(mistakes) >= MAX_MISTAKES or mistakes[-1].kind is ErrorKind.UNCLOSED_GROUP:
                 break
         if len(members) > MAX_TARGETS:
             message = f"there are more than {MAX_TARGETS} targets"
-            mistakes.append(Mistake("", message, "split them between several gates"))
+            mistakes.append(InvalidInput(message, "split them between several gates"))
             break
     if mistakes:
-        raise UsageError(tuple(mistakes))
+        raise UsageError(*mistakes)
     return Group(GroupKind.ALL, len(members), _with_distinct_names(members))
 
 
@@ -82,7 +80,7 @@ def _read_with_skips(argument: str, environment: Mapping[str, str], *, probed: b
     read = partial(_read_argument, probed=probed)
     try:
         return read(argument, environment)
-    except Rejected:
+    except UsageError:
         if "#on-timeout=" not in argument or len(argument) > MAX_TARGET_LENGTH:
             raise
         if len(variables.REFERENCE.findall(argument)) > variables.MAX_REFERENCES:
@@ -96,7 +94,7 @@ def _read_with_skips(argument: str, environment: Mapping[str, str], *, probed: b
 
 
 def _read_argument(argument: str, environment: Mapping[str, str], *, probed: bool) -> Node:
-    """Return the tree of a text that may contain variables. Raises Rejected."""
+    """Return the tree of a text that may contain variables. Raises UsageError."""
     text = argument.strip()
     _check_length(text)
     reject_bare_percent(text)
@@ -104,33 +102,32 @@ def _read_argument(argument: str, environment: Mapping[str, str], *, probed: boo
     secrets = variables.secret_values(text, environment, _shown)
     try:
         node = _read(expanded, environment if probed else None)
-    except Rejected as error:
-        hidden = _with_parts(secrets)
-        raise Rejected(*(problem.without(hidden) for problem in error.problems)) from None
+    except UsageError as error:
+        raise UsageError(*redacted(error.errors, _with_parts(secrets))) from None
     if argument.endswith("\n") and "#" not in argument and "(" not in argument:
         # Kubernetes or a shell may have put a variable here, which the application gets untrimmed.
         advice = f"remove it, or write >- in YAML; {variables.ECHO_ADDS_LINE_BREAK}"
-        raise rejected("the target ends with a line break", advice, "\n")
+        raise invalid("the target ends with a line break", advice, part="\n")
     return map_leaves(node, lambda leaf: replace(leaf, secrets=(*leaf.secrets, *secrets)))
 
 
 def _reject_exec(node: Node) -> None:
     if any(target.scheme.name == "exec" for target in leaves(node)):
         advice = "put this target into an init container of your own"
-        raise rejected("an annotation cannot run a program", advice, "exec")
+        raise invalid("an annotation cannot run a program", advice, part="exec")
 
 
 def _check_files(node: Node) -> None:
-    """Raise Rejected for a mistake in the files that the options of a target name."""
+    """Raise UsageError for a mistake in the files that the options of a target name."""
     for target in leaves(node):
         for option in target.given_options:
             if option.read_files is None:
                 continue
             try:
                 option.read_files(target)
-            except Wrong as error:
-                problem = Problem.from_sentence(str(error), "", f"#{option.name}=")
-                raise Rejected(problem.without(target.secrets)) from None
+            except UsageError as error:
+                found = error.errors[0]._replace(part=f"#{option.name}=")
+                raise UsageError(*redacted([found], target.secrets)) from None
 
 
 def _with_parts(secrets: Iterable[str]) -> tuple[str, ...]:
@@ -145,15 +142,15 @@ def _shown(text: str) -> str:
     """Return all that the output would show about a text: its target, or else its mistakes."""
     try:
         return str(_read(text, None))
-    except Rejected as error:
-        return str([problem.to_mistake(text, "") for problem in error.problems])
+    except UsageError as error:
+        return str([for_display(problem, text, "") for problem in error.errors])
 
 
 def _check_length(text: str) -> None:
     if not text:
-        raise rejected("the target is empty", "write a name, HOST:PORT or a URL")
+        raise invalid("the target is empty", "write a name, HOST:PORT or a URL")
     if len(text) > MAX_TARGET_LENGTH:
-        raise rejected(
+        raise invalid(
             f"the target has {len(text)} characters, but at most {MAX_TARGET_LENGTH} are allowed",
             "write several targets as several arguments or lines",
         )
@@ -163,10 +160,10 @@ def _read(text: str, environment: Mapping[str, str] | None, *, translate: bool =
     """Return the tree of a text without variables. `environment` is as in `read_target`."""
     _check_length(text)
     if "\n" in text:
-        raise rejected("the target has several lines", "write one target in each argument")
+        raise invalid("the target has several lines", "write one target in each argument")
     if not text.isprintable():
         part = next(character for character in text if not character.isprintable())
-        raise rejected("a character is not printable", "remove it, or percent-encode it", part)
+        raise invalid("a character is not printable", "remove it, or percent-encode it", part=part)
 
     def read_member(member: str) -> Node:
         try:
@@ -174,8 +171,8 @@ def _read(text: str, environment: Mapping[str, str] | None, *, translate: bool =
             if translate:
                 return _read_url(member, environment)
             return read_target(member, environment)
-        except Rejected as error:
-            raise Rejected(*(replace(found, member=member) for found in error.problems)) from None
+        except UsageError as error:
+            raise UsageError(*(found._replace(member=member) for found in error.errors)) from None
 
     if GROUP_START.match(text):
         return GroupReader(text, read_member).read()

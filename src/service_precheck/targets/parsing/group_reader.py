@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from urllib.parse import unquote
 
-from service_precheck.core.errors import MistakeKind
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
 from service_precheck.net.addresses import one_spelling
 from service_precheck.targets.drivers.driver_urls import is_dotnet
 from service_precheck.targets.groups import (
@@ -16,7 +16,6 @@ from service_precheck.targets.groups import (
     from_member,
     map_leaves,
 )
-from service_precheck.targets.problems import Problem, Rejected, rejected
 from service_precheck.targets.target import COMMON, OUTERMOST, Target
 
 from .option_reader import read_options
@@ -28,7 +27,7 @@ _MEMBER = re.compile(f"(?:{REFERENCE.pattern}|[^,)])+")
 
 
 class GroupReader:
-    """Reads a group from left to right, and raises Rejected at the first mistake.
+    """Reads a group from left to right, and raises UsageError at the first mistake.
 
     `read_target` reads the text of a member that is not a group. If the text still has variables,
     `expand` replaces those in a group's own number and options.
@@ -46,7 +45,7 @@ class GroupReader:
         node = self._node(0, negated=False)
         if self._rest:
             advice = "remove it, or write %29 for a ) in a member, as in count(*%29"
-            raise rejected("text follows the end of the group", advice, self._rest)
+            raise invalid("text follows the end of the group", advice, part=self._rest)
         return node
 
     def _node(self, depth: int, *, negated: bool) -> Node:
@@ -57,7 +56,7 @@ class GroupReader:
             return self._target(negated=negated)
         if depth >= MAX_DEPTH:
             message = f"the groups are nested more than {MAX_DEPTH} levels deep"
-            raise rejected(message, "use fewer levels", start)
+            raise invalid(message, "use fewer levels", part=start)
         self._take(opening[0])
         kind = GroupKind(opening[1])
         need = self._number() if kind == GroupKind.ATLEAST else 1
@@ -80,7 +79,7 @@ class GroupReader:
     def _members(self, kind: GroupKind, depth: int, *, negated: bool) -> tuple[Node, ...]:
         """Read members up to the closing parenthesis."""
         if self._take(")"):
-            raise rejected(f"{kind}() has no members", f"write {kind}(TARGET, ...)")
+            raise invalid(f"{kind}() has no members", f"write {kind}(TARGET, ...)")
         members = []
         while ")" in self._rest:
             members.append(self._node(depth, negated=negated))
@@ -88,15 +87,19 @@ class GroupReader:
                 return tuple(members)
             if self._rest and not self._take(","):
                 advice = "add it, or write %29 for a ) in a member"
-                raise rejected("a comma is missing", advice, self._rest)
+                raise invalid("a comma is missing", advice, part=self._rest)
         advice = "add the missing ), or put the whole group in quotes if YAML has split it"
-        raise Rejected(Problem(f"{kind}( is not closed", advice, kind=MistakeKind.UNCLOSED_GROUP))
+        raise UsageError(
+            InvalidInput(f"{kind}( is not closed", advice, kind=ErrorKind.UNCLOSED_GROUP)
+        )
 
     def _number(self) -> int:
         written, comma, rest = self._rest.partition(",")
         found = re.fullmatch(" *([0-9]{1,6}) *", self._expand(written))
         if not found or not comma:
-            raise rejected("atleast( needs a number first", "write atleast(2, A, B, C)", self._rest)
+            raise invalid(
+                "atleast( needs a number first", "write atleast(2, A, B, C)", part=self._rest
+            )
         self._rest = rest
         return int(found[1])
 
@@ -105,14 +108,14 @@ class GroupReader:
         self._take(text)
         if not text:
             advice = "add one, or remove the comma"
-            raise rejected("a member of the group is missing", advice, self._rest)
+            raise invalid("a member of the group is missing", advice, part=self._rest)
         self._rest = self._rest.lstrip()
         self._check_password(text)
         self._check_body(text)
         self._check_connection_string(text)
         try:
             node = self._read_target(from_member(text))
-        except Rejected:
+        except UsageError:
             # The member may be invalid only because a comma has cut it.
             self._check_comma(text)
             raise
@@ -129,7 +132,7 @@ class GroupReader:
         before, at, _ = self._rest.partition("@")
         if is_cut and at and " " not in before and "://" not in before:
             message = "the password contains a , or ) that is not encoded"
-            raise rejected(message, "write %2C or %29, or use #password-file=PATH", member)
+            raise invalid(message, "write %2C or %29, or use #password-file=PATH", part=member)
 
     def _check_body(self, member: str) -> None:
         """Reject a `,` or `)` after a member if it has cut the JSON in `#body=`."""
@@ -139,14 +142,14 @@ class GroupReader:
         closed = outline.count("}") + outline.count("]")
         if opened > closed and option.startswith(("body={", "body=[")):
             message = "a , or ) ends this member of the group inside its #body="
-            raise rejected(message, "write %2C or %29, or use #body-file=PATH", self._rest)
+            raise invalid(message, "write %2C or %29, or use #body-file=PATH", part=self._rest)
 
     def _check_connection_string(self, member: str) -> None:
         """Reject a comma that may have cut a string of .NET, and with it a password or its TLS."""
         if re.match(",[^ ]", self._rest) and is_dotnet(from_member(member)):
             message = "a comma can end a member of the group, or belong to its connection string"
             advice = "for a member add a space after it; for the string write %2C"
-            raise rejected(message, advice, self._rest)
+            raise invalid(message, advice, part=self._rest)
 
     def _check_comma(self, member: str) -> None:
         """Reject a comma after a member if it may belong to the member, not to the group."""
@@ -160,7 +163,7 @@ class GroupReader:
             part = "option" if "#" in member else "URL"
             message = f"a comma can end a member of the group, or belong to its {part}"
             advice = f"for a member add a space after it; for the {part} write %2C"
-            raise rejected(message, advice, self._rest)
+            raise invalid(message, advice, part=self._rest)
 
     def _take(self, text: str) -> bool:
         """Skip spaces. If `text` follows, skip it too and return True."""
@@ -179,24 +182,24 @@ def _negated(target: Target, text: str) -> Target:
     scheme, flag = target.scheme, target.scheme.not_implies
     for option in target.given_options:
         if not option.negatable:
-            raise rejected(f"#{option.name}= does not work in not()", "remove not()", text)
+            raise invalid(f"#{option.name}= does not work in not()", "remove not()", part=text)
     count = len({(name, repr(value)) for name, value in target.given if name in scheme.objects})
     if count > 1:
         message = (
             f"the target names {count} objects, so not() would be ready as soon as one is gone"
         )
         advice = "write one target for each object, and put them in not(any(A, B))"
-        raise rejected(message, advice, text)
+        raise invalid(message, advice, part=text)
     if (target.number("successes") or 1) > 1:
         message = "#successes has no effect in not(), where one proof is enough"
-        raise rejected(message, "remove #successes", text)
+        raise invalid(message, "remove #successes", part=text)
     if not flag or target.flag(flag):
         return target
     others = (pair for pair in target.given if pair[0] != flag)
     target = replace(target, given=(*others, (flag, True)))
-    if sentences := scheme.mistakes(target):
-        sentence = sentences[0].replace(f"#{flag}", "not()")
-        raise Rejected(Problem.from_sentence(sentence, "remove not()", text))
+    if errors := scheme.mistakes(target):
+        problem = f"not() implies #{flag}, but {errors[0].problem}"
+        raise invalid(problem, errors[0].correction, part=text)
     return target
 
 
@@ -206,25 +209,27 @@ def _check_group(group: Group, text: str) -> None:
     for name in (option.name for option in OUTERMOST):
         if any(name in dict(member.given) for member in group.members):
             message = f"a member of a group cannot have #{name}"
-            raise rejected(message, "write it after the outermost group", f"#{name}")
+            raise invalid(message, "write it after the outermost group", part=f"#{name}")
     if not 1 <= group.need <= count:
         message = f"{group.need} is out of range for a group of {count}"
-        raise rejected(message, f"use a number from 1 to {count}", text)
+        raise invalid(message, f"use a number from 1 to {count}", part=text)
     if group.kind == GroupKind.NOT:
         _check_not(group.members, text)
     if group.kind in (GroupKind.QUORUM, GroupKind.ATLEAST) and (twice := repeated(group.members)):
         message = f"{group.kind}() contains member {twice} twice, so it would count twice"
         advice = "name each server once, and put several of its databases in one all(...)"
-        raise rejected(message, advice, text)
+        raise invalid(message, advice, part=text)
 
 
 def _check_not(members: tuple[Node, ...], text: str) -> None:
     member, *others = members
     if others:
         advice = "write not(any(A, B)) if all of them must be gone"
-        raise rejected(f"not() takes one member, not {len(members)}", advice, text)
+        raise invalid(f"not() takes one member, not {len(members)}", advice, part=text)
     if isinstance(member, Group) and member.kind == GroupKind.NOT:
-        raise rejected("not(not(TARGET)) means the same as TARGET", "write only the target", text)
+        raise invalid(
+            "not(not(TARGET)) means the same as TARGET", "write only the target", part=text
+        )
     if can_be_gone(member):
         return
     if isinstance(member, Group):
@@ -234,7 +239,7 @@ def _check_not(members: tuple[Node, ...], text: str) -> None:
     else:
         reason = f"{member.scheme.name}:// cannot prove that its target is gone"
         advice = "use exec:// with a command that fails when it is gone"
-    raise rejected(f"not() can never be ready here: {reason}", advice, text)
+    raise invalid(f"not() can never be ready here: {reason}", advice, part=text)
 
 
 def repeated(members: Iterable[Node]) -> int | None:

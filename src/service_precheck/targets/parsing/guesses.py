@@ -7,12 +7,11 @@ import re
 from collections.abc import Mapping
 
 from service_precheck.catalogue.services import SERVICES
-from service_precheck.core.errors import MistakeKind, closest
+from service_precheck.core.errors import ErrorKind, InvalidInput, closest
 from service_precheck.system import extras
 from service_precheck.targets import dialects, schemes
 from service_precheck.targets.groups import GroupKind
 from service_precheck.targets.masking import mask
-from service_precheck.targets.problems import Problem
 from service_precheck.targets.target import COMMON, Form, Option, Scheme
 from service_precheck.targets.values import FLAG
 
@@ -104,50 +103,54 @@ def expected_form(scheme: Scheme) -> str:
     return f"write {scheme.name}://{_FORMS[Form(scheme.form)]}{service}"
 
 
-def several_urls(scheme: Scheme) -> Problem:
+def several_urls(scheme: Scheme) -> InvalidInput:
     """Return the problem of a text with several URLs, of which the first has this scheme."""
     if scheme.form == Form.HOSTS:
-        return Problem("the scheme is repeated", expected_form(scheme), "://")
-    return Problem("these are several targets", _ONE_TARGET_EACH, "://")
+        return InvalidInput("the scheme is repeated", expected_form(scheme), part="://")
+    return InvalidInput("these are several targets", _ONE_TARGET_EACH, part="://")
 
 
-def _habit(text: str) -> Problem | None:
-    matches = (Problem(message, fix) for start, message, fix in _HABITS if re.match(start, text))
+def _habit(text: str) -> InvalidInput | None:
+    matches = (
+        InvalidInput(message, fix) for start, message, fix in _HABITS if re.match(start, text)
+    )
     return next(matches, None)
 
 
-def without_scheme(address: str) -> Problem | None:
+def without_scheme(address: str) -> InvalidInput | None:
     """Return the problem of an invalid address without `://`, if it is a common first guess."""
     if problem := _habit(address):
         return problem
     if found := re.fullmatch(r"(?:/dev/tcp/)?(\w[\w.-]*+)(?=.*/)[:/](\d+)(?:/tcp)?", address):
         corrected = f"{found[1]}:{found[2]}"
-        return Problem("a port takes no slash", "write HOST:PORT", corrected=corrected)
+        return InvalidInput("a port takes no slash", "write HOST:PORT", corrected=corrected)
     # In `kafka:9092/x`, kafka is a host.
     found = re.fullmatch(r"(\w+)(?::/?|//)(\D.*)", address)
     if found and (scheme := schemes.built_in(found[1].lower())):
         corrected = f"{scheme.name}://{'/' if scheme.form == Form.PATH else ''}{found[2]}"
         message = f":// is missing after {scheme.name}"
-        return Problem(message, expected_form(scheme), corrected=corrected)
+        return InvalidInput(message, expected_form(scheme), corrected=corrected)
     for pattern, name in _LIKELY_SCHEMES.items():
         if re.match(pattern, address):
             return _path_without_scheme(address, name)
     if "@" in address:
-        return Problem("a login needs a scheme", "write SCHEME://USER:PASSWORD@HOST:PORT")
+        return InvalidInput("a login needs a scheme", "write SCHEME://USER:PASSWORD@HOST:PORT")
     return None
 
 
-def _path_without_scheme(address: str, scheme: str) -> Problem:
+def _path_without_scheme(address: str, scheme: str) -> InvalidInput:
     message = "a path needs a scheme"
     is_relative = address.startswith((".", "~"))
     corrected = "" if is_relative else f"{scheme}://{address.removeprefix('//')}"
     if scheme == "file":
         advice = "write file:///ABSOLUTE/PATH"
-        return Problem(message, advice, corrected=corrected, kind=MistakeKind.PATH_WITHOUT_SCHEME)
-    return Problem(message, f"start it with {scheme}://", corrected=corrected)
+        return InvalidInput(
+            message, advice, corrected=corrected, kind=ErrorKind.PATH_WITHOUT_SCHEME
+        )
+    return InvalidInput(message, f"start it with {scheme}://", corrected=corrected)
 
 
-def unknown_scheme(address: str) -> Problem:
+def unknown_scheme(address: str) -> InvalidInput:
     """Return the problem of an address in which the text before `://` is not a scheme."""
     start, _, rest = address.partition("://")
     if start and (problem := _habit(start)):
@@ -156,20 +159,20 @@ def unknown_scheme(address: str) -> Problem:
     is_shown = start in mask(address)
     message = f"there is no scheme {start!r}" if is_shown else "there is no such scheme"
     if name in foreign_schemes.SPECIAL:
-        return Problem(message, foreign_schemes.SPECIAL[name])
+        return InvalidInput(message, foreign_schemes.SPECIAL[name])
     for service in (name, name.partition("+")[0]):
         if problem := foreign_schemes.substituted(message, service, rest):
             return problem
     if re.fullmatch(_KINDS, name):
-        return Problem(message, f"write kube://{name}/NAME", corrected=f"kube://{name}/{rest}")
+        return InvalidInput(message, f"write kube://{name}/NAME", corrected=f"kube://{name}/{rest}")
     names = schemes.names()
     if meant := _meant_scheme(name, names):
-        return Problem(message, f"did you mean {meant}://?", corrected=f"{meant}://{rest}")
+        return InvalidInput(message, f"did you mean {meant}://?", corrected=f"{meant}://{rest}")
     advice = (
         "write HOST:PORT to check only the port (this does not check TLS, a login or a database), "
         f"or use one of {', '.join(names)}. For a SQLAlchemy dialect, {extras.dialect_remedy()}"
     )
-    return Problem(message, advice)
+    return InvalidInput(message, advice)
 
 
 def _meant_scheme(name: str, names: tuple[str, ...]) -> str:
@@ -185,7 +188,7 @@ def _meant_scheme(name: str, names: tuple[str, ...]) -> str:
     return closest(name, dialects.KNOWN, 0.9)
 
 
-def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None) -> Problem:
+def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None) -> InvalidInput:
     """Return the problem of an option that is not in the table. A group has no `scheme`."""
     name = re.split("[=:]", text, maxsplit=1)[0]
     owner = f"{scheme.name}://" if scheme else "a group"
@@ -198,7 +201,7 @@ def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None
         # The name may be the rest of a secret that contains a #.
         message = f"{owner} has no such option"
         advice = f"write %23 for a # in a value, or use one of {', '.join(table)}"
-    return Problem(message, advice, f"#{text}", kind=MistakeKind.UNKNOWN_OPTION)
+    return InvalidInput(message, advice, part=f"#{text}", kind=ErrorKind.UNKNOWN_OPTION)
 
 
 def _option_advice(name: str, table: Mapping[str, Option], scheme: Scheme | None) -> str:

@@ -5,8 +5,8 @@ from contextlib import suppress
 from itertools import pairwise
 from urllib.parse import unquote
 
+from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.targets.groups import GROUP_OPTIONS
-from service_precheck.targets.problems import Problem, Rejected, rejected
 from service_precheck.targets.target import (
     COMMON,
     Given,
@@ -15,39 +15,39 @@ from service_precheck.targets.target import (
     password_start,
     swallows_target,
 )
-from service_precheck.targets.values import FLAG, Wrong
+from service_precheck.targets.values import FLAG
 
 from .guesses import unknown_option
 
 
 def read_options(texts: list[str], scheme: Scheme | None) -> Given:
-    """Return the options with their values. A group has no `scheme`. Raises Rejected."""
+    """Return the options with their values. A group has no `scheme`. Raises UsageError."""
     options = (*scheme.options, *COMMON) if scheme else GROUP_OPTIONS
     table = {option.name: option for option in options}
     given: list[tuple[str, object]] = []
-    problems: list[Problem] = []
+    problems: list[InvalidInput] = []
     for previous, text in pairwise(["", *texts]):
         name = text.partition("=")[0]
         if name not in table:
             problems.append(unknown_option(text, table, scheme))
         elif swallows_target(text, previous):
-            raise rejected(
+            raise invalid(
                 f"the value of #{name} contains a space, and perhaps another target after it",
                 "write one target per line (in YAML, use | instead of >) or per argument. "
                 "If the space belongs to the value, write it as %20",
-                f"#{text}",
+                part=f"#{text}",
             )
         elif not table[name].many and name in dict(given):
             both = "" if table[name] in COMMON else ", or write two targets to check both"
             advice = f"keep one of them{both}"
-            problems.append(Problem(f"#{name} appears twice", advice, f"#{text}"))
+            problems.append(InvalidInput(f"#{name} appears twice", advice, part=f"#{text}"))
         else:
             try:
                 given += ((name, value) for value in _read_values(table[name], text))
-            except Rejected as error:
-                problems += error.problems
+            except UsageError as error:
+                problems += error.errors
     if problems:
-        raise Rejected(*problems)
+        raise UsageError(*problems)
     _check_combination(dict(given))
     return tuple(given)
 
@@ -56,12 +56,12 @@ def _check_combination(given: dict[str, object]) -> None:
     """Reject common options that are valid alone, but not together."""
     if "on-timeout" in given and "timeout" not in given:
         advice = f"write #timeout=2m#on-timeout={given['on-timeout']}"
-        raise rejected("#on-timeout needs a time limit", advice, "#on-timeout")
+        raise invalid("#on-timeout needs a time limit", advice, part="#on-timeout")
     if given.get("optional") and given.get("on-lost") == "leave":
-        raise rejected(
+        raise invalid(
             "#optional and #on-lost=leave contradict each other",
             "remove #on-lost=leave if the application works without this target, or else #optional",
-            "#on-lost",
+            part="#on-lost",
         )
 
 
@@ -69,25 +69,26 @@ def _read_values(option: Option, text: str) -> tuple[object, ...]:
     name, equals, encoded = text.partition("=")
     expected = f"write #{name}={option.kind.shape}"
     if not equals and option.kind.shape != FLAG.shape:
-        raise rejected("the value is missing", expected, f"#{text}")
+        raise invalid("the value is missing", expected, part=f"#{text}")
     value = decode(encoded)
     try:
         return option.read(value)
-    except Wrong as error:
+    except UsageError as error:
         # The error may quote the value, as the output of a valid target would. It must not do so
         # if the value may be the rest of a login or a query. `@.` belongs to JSONPath.
         if option.secret or password_start(value) or re.search(r"&|@(?!\.)|[?;]\w+=", value):
-            raise rejected(f"the value of #{name} is not valid", expected, f"#{text}") from None
-        raise Rejected(Problem.from_sentence(str(error), expected, f"#{text}")) from None
+            raise invalid(f"the value of #{name} is not valid", expected, part=f"#{text}") from None
+        found = error.errors[0]
+        raise invalid(found.problem, found.correction or expected, part=f"#{text}") from None
 
 
 def decode(text: str) -> str:
-    """Return a text without its percent-encoding. Raises Rejected if that is not valid."""
+    """Return a text without its percent-encoding. Raises UsageError if that is not valid."""
     if re.search("%(?![0-9A-Fa-f]{2})", text):
         message = "a % is not followed by two hexadecimal digits"
-        raise rejected(message, "encode a percent sign as %25", text)
+        raise invalid(message, "encode a percent sign as %25", part=text)
     if "%00" in text:
-        raise rejected("the text contains a NUL character", "remove %00", text)
+        raise invalid("the text contains a NUL character", "remove %00", part=text)
     with suppress(UnicodeDecodeError):
         return unquote(text, errors="strict")
-    raise rejected("the percent-encoded text is not UTF-8", "encode it as UTF-8", text)
+    raise invalid("the percent-encoded text is not UTF-8", "encode it as UTF-8", part=text)

@@ -8,15 +8,14 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 
-from service_precheck.core.errors import MistakeKind
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import Node
-from service_precheck.targets.problems import Problem, Rejected
 from service_precheck.targets.target import VARIABLE_NAME
 
 from .variables import REFERENCE, expand
 
-# Reads a text with these environment variables. Raises Rejected.
+# Reads a text with these environment variables. Raises UsageError.
 Read = Callable[[str, Mapping[str, str]], Node]
 
 # Such a number is a valid host, port, login, path or duration, and a valid end of an IP address.
@@ -40,10 +39,10 @@ _OPEN_ADDRESS = re.compile(
 _NAMED_VARIABLE = re.compile(f"-env=({VARIABLE_NAME})")
 
 
-def own_mistakes(text: str, environment: Mapping[str, str], read: Read) -> list[Problem]:
+def own_mistakes(text: str, environment: Mapping[str, str], read: Read) -> list[InvalidInput]:
     """Return the problems that a single target has, whatever its variables contain.
 
-    Raises Rejected for a mistake in the syntax of a variable.
+    Raises UsageError for a mistake in the syntax of a variable.
     """
     names = (*REFERENCE.findall(text), *_NAMED_VARIABLE.findall(text))
     numbers = {name: str(number) for number, name in enumerate(names, _FIRST_NUMBER)}
@@ -71,28 +70,28 @@ def _further_examples(address: str) -> Iterator[tuple[str, str]]:
             yield from ((name, value) for value in _WHOLE)
 
 
-def _problems(text: str, environment: Mapping[str, str], read: Read) -> list[Problem]:
+def _problems(text: str, environment: Mapping[str, str], read: Read) -> list[InvalidInput]:
     """Return a text's problems, except those that a variable in an option may have caused."""
     try:
         read(text, environment)
-    except Rejected as error:
-        return [found for found in error.problems if not _may_come_from_option(found, text)]
+    except UsageError as error:
+        return [found for found in error.errors if not _may_come_from_option(found, text)]
     return []
 
 
-def _may_come_from_option(problem: Problem, text: str) -> bool:
-    if problem.kind is MistakeKind.UNKNOWN_OPTION:
+def _may_come_from_option(error: InvalidInput, text: str) -> bool:
+    if error.kind is ErrorKind.UNKNOWN_OPTION:
         return False
     for option in filter(REFERENCE.search, text.split("#")[1:]):
         name = option.partition("=")[0]
-        if problem.kind is MistakeKind.COMBINATION or problem.part.startswith(f"#{name}="):
+        if error.kind is ErrorKind.COMBINATION or error.part.startswith(f"#{name}="):
             return True
     return False
 
 
 def _in_options(
-    text: str, example: Mapping[str, str], read: Read, actual: list[Problem]
-) -> list[Problem]:
+    text: str, example: Mapping[str, str], read: Read, actual: list[InvalidInput]
+) -> list[InvalidInput]:
     """Return the problems of a target's options, if no possible scheme accepts them."""
     _, mark, options = text.partition("#")
     results = []
@@ -102,17 +101,17 @@ def _in_options(
         if not problems:
             return []
         results.append(problems)
-    if any(found.kind is MistakeKind.UNKNOWN_OPTION for found in actual):
+    if any(found.kind is ErrorKind.UNKNOWN_OPTION for found in actual):
         # Only the real scheme can suggest the right name.
         return actual
     return min(results, key=_count_unknown_first)
 
 
-def _is_confirmed(problem: Problem, actual: list[Problem]) -> bool:
+def _is_confirmed(error: InvalidInput, actual: list[InvalidInput]) -> bool:
     """Return False if perhaps only the example address does not fit the options."""
-    if problem.kind is not MistakeKind.COMBINATION:
+    if error.kind is not ErrorKind.COMBINATION:
         return True
-    return any(found.message == problem.message for found in actual)
+    return any(found.problem == error.problem for found in actual)
 
 
 def _example_addresses(text: str) -> Iterator[str]:
@@ -133,6 +132,6 @@ def _possible_schemes(text: str) -> Iterator[str]:
     yield from schemes.names()
 
 
-def _count_unknown_first(problems: list[Problem]) -> tuple[int, int]:
-    unknown = [found for found in problems if found.kind is MistakeKind.UNKNOWN_OPTION]
+def _count_unknown_first(problems: list[InvalidInput]) -> tuple[int, int]:
+    unknown = [found for found in problems if found.kind is ErrorKind.UNKNOWN_OPTION]
     return len(unknown), len(problems)

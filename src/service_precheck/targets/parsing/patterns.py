@@ -3,8 +3,8 @@
 import re
 from collections.abc import Iterator
 
+from service_precheck.core.errors import invalid
 from service_precheck.targets.groups import GROUP_START
-from service_precheck.targets.problems import rejected
 
 _OPERATORS = frozenset(("like", "ilike", "similar"))
 # An escape of an ASCII character, or a % before a variable. The parser already rejects a single
@@ -13,7 +13,7 @@ _ESCAPE = re.compile(r"%((?!40[^\W\d_])[0-7][0-9A-Fa-f]|\$\(|env\()")
 
 
 def reject_bare_percent(text: str) -> None:
-    """Raise Rejected if a query has a needless escape in a pattern. `text` has its variables."""
+    """Raise UsageError if a query has a needless escape in a pattern. `text` has its variables."""
     needed = ("23", "25", "29", "2C") if GROUP_START.match(text) else ("23", "25")
     for option in text.split("#")[1:]:
         # A tool that encodes a whole query also encodes its spaces.
@@ -24,7 +24,7 @@ def reject_bare_percent(text: str) -> None:
         if any(code.upper() not in needed for code in _ESCAPE.findall(" ".join(patterns))):
             message = "a % in a LIKE pattern would be decoded together with the next two characters"
             advice = "write %25 for the wildcard %; write a space or another character as it is"
-            raise rejected(message, advice, f"#{option}")
+            raise invalid(message, advice, part=f"#{option}")
 
 
 def _patterns(query: str) -> Iterator[str]:

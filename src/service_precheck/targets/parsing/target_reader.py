@@ -1,23 +1,23 @@
 """Read one target in the gate's own syntax.
 
 Only a word before `://` is a scheme. Each `#` starts an option, because no protocol sends that part
-of a URL. The functions in this module raise Rejected.
+of a URL. The functions in this module raise UsageError.
 """
 
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from service_precheck.core.errors import MistakeKind, origin
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid, origin
 from service_precheck.core.secrets import Secrets
 from service_precheck.net.addresses import is_address, is_name, one_spelling, read_port
 from service_precheck.system import extras
 from service_precheck.system.environment import secret_problem
 from service_precheck.targets import schemes
 from service_precheck.targets.drivers.logins import precedes_url
+from service_precheck.targets.masking import redacted
 from service_precheck.targets.options import proxies
 from service_precheck.targets.options.security import ENCODE_LOGIN, UNENCODED_LOGIN, wants_tls
-from service_precheck.targets.problems import Problem, Rejected, rejected
 from service_precheck.targets.target import (
     IN_PATH,
     Form,
@@ -48,25 +48,25 @@ def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
         name = "tcp" if has_port else "dns"
         rest = address
     if " #" in text:
-        raise rejected("there is a space before a #", "remove it", " #")
+        raise invalid("there is a space before a #", "remove it", part=" #")
     scheme = _load_scheme(name, address)
     if text.count("://") > 1 and _has_second_url(rest, options):
-        raise Rejected(guesses.several_urls(scheme))
+        raise UsageError(guesses.several_urls(scheme))
     try:
         target = _read_parts(Target(scheme, bare=not separator), rest, options)
     except Exception as error:
-        if isinstance(error, Rejected) or scheme.name in schemes.BUILT_IN or scheme.has_driver:
+        if isinstance(error, UsageError) or scheme.name in schemes.BUILT_IN or scheme.has_driver:
             raise
         package = schemes.package_of(name.lower())
         message = f"the package {package}, which adds {name}://, has a defect: {origin(error)}"
-        raise rejected(message, "report it to the authors of the package") from None
+        raise invalid(message, "report it to the authors of the package") from None
     if environment is None:
         return target
     problems = list(_missing_secrets(target, environment))
     if missing := extras.missing("this target", scheme.requires(target)):
-        problems.insert(0, Problem(missing.problem, missing.remedy))
+        problems.insert(0, InvalidInput(missing.problem, missing.remedy))
     if problems:
-        raise Rejected(*problems)
+        raise UsageError(*problems)
     if proxies.PROXY in scheme.options:
         proxies.check_variables(target, environment, wants_tls(target))
     return target
@@ -84,9 +84,9 @@ def _load_scheme(name: str, address: str) -> Scheme:
     except schemes.Unusable as error:
         is_missing = isinstance(error.__cause__, ImportError)
         advice = "install it with its dependencies" if is_missing else "report this to its authors"
-        raise rejected(f"the package that adds {name}:// does not load: {error}", advice) from None
+        raise invalid(f"the package that adds {name}:// does not load: {error}", advice) from None
     if scheme is None:
-        raise Rejected(guesses.unknown_scheme(address))
+        raise UsageError(guesses.unknown_scheme(address))
     return scheme
 
 
@@ -94,38 +94,38 @@ def _read_parts(target: Target, rest: str, options: list[str]) -> Target:
     """Fill an empty target with its address and options. Code of other packages runs here."""
     scheme = target.scheme
     # If an @ follows the host, other messages might repeat a part of a password as a path.
-    cut_login = Problem(UNENCODED_LOGIN, ENCODE_LOGIN, "@")
+    cut_login = InvalidInput(UNENCODED_LOGIN, ENCODE_LOGIN, part="@")
     may_be_cut = scheme.form != Form.PATH and "@" in _split_authority(rest)[1]
     if any("@" in option.partition("=")[0] for option in options):
-        raise Rejected(cut_login)
-    problems: tuple[Problem, ...] = ()
+        raise UsageError(cut_login)
+    problems: tuple[InvalidInput, ...] = ()
     try:
         target = _with_address(target, rest)
-    except Rejected as error:
+    except UsageError as error:
         if target.bare and (guess := guesses.without_scheme(rest)):
-            raise Rejected(guess) from None
-        problems = (cut_login,) if may_be_cut else error.problems
+            raise UsageError(guess) from None
+        problems = (cut_login,) if may_be_cut else error.errors
     try:
         with Secrets() as secrets:
             given = read_options(options, scheme)
-    except Rejected as error:
-        raise Rejected(*problems, *error.problems) from None
+    except UsageError as error:
+        raise UsageError(*problems, *error.errors) from None
     if problems:
-        raise Rejected(*problems)
+        raise UsageError(*problems)
     target = replace(target, given=given, secrets=tuple(secrets.values))
     if problems := _check(target):
-        raise Rejected(cut_login) if may_be_cut else Rejected(*problems)
+        raise UsageError(cut_login) if may_be_cut else UsageError(*problems)
     return replace(target, notes=scheme.notes(target)) if scheme.notes else target
 
 
-def _check(target: Target) -> tuple[Problem, ...]:
+def _check(target: Target) -> tuple[InvalidInput, ...]:
     """Return the problems that the scheme finds. They may quote what a valid target would show."""
-    advice = f"see the options of {target.scheme.name}://"
-    problems = []
-    for sentence in target.scheme.mistakes(target):
-        problem = Problem.from_sentence(sentence, advice).without(target.secrets)
-        problems.append(replace(problem, kind=MistakeKind.COMBINATION))
-    return tuple(problems)
+    try:
+        errors = target.scheme.mistakes(target)
+    except UsageError as error:
+        errors = error.errors
+    errors = tuple(found._replace(kind=ErrorKind.COMBINATION) for found in errors)
+    return redacted(errors, target.secrets)
 
 
 def _split_authority(rest: str) -> tuple[str, str]:
@@ -146,20 +146,22 @@ def _with_address(target: Target, rest: str) -> Target:
     if password_start(target.path):
         advice = "use #password-file=PATH" if scheme.option("password-file") else "remove it"
         message = "the path contains a password, which the output would show"
-        raise rejected(message, f"{advice}; only a ? starts the parameters of a URL", target.path)
+        raise invalid(
+            message, f"{advice}; only a ? starts the parameters of a URL", part=target.path
+        )
     return target
 
 
 def _check_file_path(scheme: Scheme, path: str) -> None:
     if not path.startswith("/"):
-        raise rejected("the path is not absolute", guesses.expected_form(scheme), path)
+        raise invalid("the path is not absolute", guesses.expected_form(scheme), part=path)
     if " " in path:
         advice = "write each argument as #arg=" if scheme.option("arg") else "write %20 for it"
-        raise rejected("the path contains a space", advice, path[path.index(" ") :])
+        raise invalid("the path contains a space", advice, part=path[path.index(" ") :])
     for mark in IN_PATH.decode():
         if mark in path:
             advice = f"name one file, or write %{ord(mark):02X} if it is a part of the name"
-            raise rejected(f"{mark!r} is not a wildcard", advice, mark)
+            raise invalid(f"{mark!r} is not a wildcard", advice, part=mark)
 
 
 def _with_url(target: Target, authority: str, tail: str) -> Target:
@@ -171,16 +173,16 @@ def _with_url(target: Target, authority: str, tail: str) -> Target:
     if scheme.form in (Form.NAME, Form.HOST_PORT):
         expected = guesses.expected_form(scheme)
         if at:
-            raise rejected(f"{scheme.name}:// takes no login", expected, authority)
+            raise invalid(f"{scheme.name}:// takes no login", expected, part=authority)
         if tail not in ("", "/"):
-            raise rejected(f"{scheme.name}:// takes no path", expected, tail)
+            raise invalid(f"{scheme.name}:// takes no path", expected, part=tail)
         return target
     if found := re.search("[^!-~].*", tail):
         message = "the path or query contains a space or a character that is not ASCII"
-        raise rejected(message, "percent-encode it, as in %20 for a space", found[0])
+        raise invalid(message, "percent-encode it, as in %20 for a space", part=found[0])
     path, _, query = tail.partition("?")
-    if sentence := cut_password(authority, query):
-        raise Rejected(Problem.from_sentence(sentence, ENCODE_LOGIN))
+    if error := cut_password(authority, query):
+        raise UsageError(error)
     user, _, password = map(decode, login.partition(":"))
     if not path:
         path = "/"
@@ -191,16 +193,16 @@ def _with_hosts(target: Target, where: str, tail: str) -> Target:
     scheme = target.scheme
     if "," in where and scheme.form != Form.HOSTS:
         advice = "write any(A, B) with a target for each host, or all(A, B) if all must be ready"
-        raise rejected(f"{scheme.name}:// takes one host", advice, where)
+        raise invalid(f"{scheme.name}:// takes one host", advice, part=where)
     if where.endswith(":") and tail.startswith("//"):
-        raise rejected("the target has two schemes", guesses.expected_form(scheme), where)
+        raise invalid("the target has two schemes", guesses.expected_form(scheme), part=where)
     if scheme.option("unix-socket") and re.match("(/|%2[Ff]|unix:/).*sock", where + tail):
         advice = f"write {scheme.name}://localhost#unix-socket=PATH"
-        raise rejected("a Unix socket is not a host", advice, where + tail)
+        raise invalid("a Unix socket is not a host", advice, part=where + tail)
     hosts = [_host_and_port(target, place) for place in where.split(",")]
     distinct = {(one_spelling(host), port) for host, port in hosts}
     if len(distinct) < len(hosts):
-        raise rejected("a host appears twice", "name each host once", where)
+        raise invalid("a host appears twice", "name each host once", part=where)
     host, port = hosts[0]
     return replace(target, host=host, port=port or None, more=tuple(hosts[1:]))
 
@@ -215,18 +217,18 @@ def _host_and_port(target: Target, where: str) -> tuple[str, int]:
     host, after = _split_ipv6(where) if where.startswith("[") else _split_host(where, expected)
     if scheme.form == Form.NAME:
         if after:
-            raise rejected("a name lookup takes no port", expected, after)
+            raise invalid("a name lookup takes no port", expected, part=after)
         if is_address(host):
-            raise rejected("this is an address, not a name", "write ADDRESS:PORT to check a port")
+            raise invalid("this is an address, not a name", "write ADDRESS:PORT to check a port")
         if target.bare and host.isdecimal():
-            raise rejected("this is a port without a host", expected)
+            raise invalid("this is a port without a host", expected)
         return host, 0
     port = read_port(after[1:]) if after else scheme.port
     if port is not None:
         return host, port
     if after[1:]:
-        raise rejected("the port is not valid", "use a number from 1 to 65535", after)
-    raise rejected("the port is missing", expected)
+        raise invalid("the port is not valid", "use a number from 1 to 65535", part=after)
+    raise invalid("the port is missing", expected)
 
 
 def _split_ipv6(where: str) -> tuple[str, str]:
@@ -234,7 +236,7 @@ def _split_ipv6(where: str) -> tuple[str, str]:
     found = re.fullmatch(r"\[([^]%]*(?:%[\w.-]+)?)\](:.*|)", where.replace("%25", "%"))
     if not (found and ":" in found[1] and is_address(found[1])):
         advice = "use a value like [2001:db8::1]:80"
-        raise rejected("the text in brackets is not an IPv6 address", advice, where)
+        raise invalid("the text in brackets is not an IPv6 address", advice, part=where)
     return found[1], found[2]
 
 
@@ -242,23 +244,23 @@ def _split_host(where: str, expected: str) -> tuple[str, str]:
     """Return the name or IPv4 address in `HOST:PORT`, and the text after it."""
     host, colon, port = where.partition(":")
     if colon and is_address(where):
-        raise rejected("an IPv6 address needs brackets", "write [ADDRESS]:PORT", where)
+        raise invalid("an IPv6 address needs brackets", "write [ADDRESS]:PORT", part=where)
     if not host:
-        raise rejected("the host is missing", expected, where)
+        raise invalid("the host is missing", expected, part=where)
     if not host.isascii():
-        raise rejected("the host name is not ASCII", "write it in its xn-- form", where)
+        raise invalid("the host name is not ASCII", "write it in its xn-- form", part=where)
     if not is_name(host) or host.startswith("-"):
         advice = "use letters, digits and hyphens: at most 63 between two dots, and 253 in all"
-        raise rejected("the host name is not valid", advice, where)
+        raise invalid("the host name is not valid", advice, part=where)
     if re.fullmatch(r"\d+\.[\d.]+", host) and not is_address(host):
-        raise rejected("the IP address is not valid", "use four numbers from 0 to 255", where)
+        raise invalid("the IP address is not valid", "use four numbers from 0 to 255", part=where)
     return host, colon + port
 
 
-def _missing_secrets(target: Target, environment: Mapping[str, str]) -> Iterator[Problem]:
+def _missing_secrets(target: Target, environment: Mapping[str, str]) -> Iterator[InvalidInput]:
     """Yield a problem for each secret that a probe could not get."""
     if target.password == "***":  # noqa: S105
-        yield Problem(
+        yield InvalidInput(
             "the password is only a mask of three asterisks",
             "write the real password (in SQLAlchemy, url.render_as_string(hide_password=False))",
         )
@@ -278,5 +280,5 @@ def _missing_secrets(target: Target, environment: Mapping[str, str]) -> Iterator
             advice += ", or remove the option if the login needs no password"
         elif name == "password-env" and not environment[variable]:
             advice += f"; to allow an empty password, write USER:env({variable})@HOST instead"
-        is_unset = variable not in environment
-        yield Problem(message, advice, f"#{name}=", kind=MistakeKind.VARIABLE, is_unset=is_unset)
+        kind = ErrorKind.VARIABLE if variable in environment else ErrorKind.UNSET
+        yield InvalidInput(message, advice, part=f"#{name}=", kind=kind)

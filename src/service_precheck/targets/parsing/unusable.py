@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import Masked, Mistake, MistakeKind
+from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageError
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.groups import (
@@ -20,7 +20,6 @@ from service_precheck.targets.groups import (
     skippable_leaves,
 )
 from service_precheck.targets.masking import mask
-from service_precheck.targets.problems import Problem, Rejected
 from service_precheck.targets.target import NOBODY, Form, Given, Scheme, Target
 
 from .group_reader import GroupReader
@@ -34,7 +33,7 @@ _KEPT_OPTIONS = frozenset(option.name for option in GROUP_OPTIONS)
 def _fail(target: Target, _: Attempt) -> Verdict:
     mistake = target.unusable
     assert mistake is not None
-    return Verdict(Cause.LOCAL, mistake.wrong, mistake.right, final=True, inconclusive=True)
+    return Verdict(Cause.LOCAL, mistake.problem, mistake.correction, final=True, inconclusive=True)
 
 
 # `gone` allows such a target in `not(...)`.
@@ -49,10 +48,10 @@ class SkippingReader:
         self._read = read
         self._read_unprobed = read_unprobed
         # The reason why each target is unusable, by the target's `path`.
-        self._rejections: dict[str, Rejected] = {}
+        self._rejections: dict[str, UsageError] = {}
 
     def read(self, text: str) -> Node:
-        """Return the tree of a text. Raises Rejected for a mistake that is not skipped."""
+        """Return the tree of a text. Raises UsageError for a mistake that is not skipped."""
         if GROUP_START.match(text):
             node = GroupReader(text, self._read_target, self._expand).read()
         else:
@@ -66,14 +65,14 @@ class SkippingReader:
     def _read_target(self, text: str) -> Node:
         try:
             return self._read(text, self._environment)
-        except Rejected as error:
+        except UsageError as error:
             rejection = error
         if problems := own_mistakes(text, self._environment, self._read):
-            raise Rejected(*problems)
+            raise UsageError(*problems)
         # The number keeps these targets apart, so that a quorum may contain several.
         number = str(len(self._rejections))
         self._rejections[number] = rejection
-        warning = self._warning(text, rejection.problems)
+        warning = self._warning(text, rejection.errors)
         return Target(_SCHEME, path=number, given=self._kept_options(text), unusable=warning)
 
     def _kept_options(self, text: str) -> Given:
@@ -84,24 +83,24 @@ class SkippingReader:
         return read_options(kept, None)
 
     def _expand(self, text: str) -> str:
-        """Replace the variables in a text that the output shows. Raises Rejected for a secret."""
+        """Replace the variables in a text that the output shows. Raises UsageError for a secret."""
         secret_values(text, self._environment, shown=str)
         return expand(text, self._environment)
 
-    def _warning(self, text: str, problems: tuple[Problem, ...]) -> Mistake:
+    def _warning(self, text: str, problems: tuple[InvalidInput, ...]) -> InvalidInput:
         """Explain why a target is unusable, without quoting a value."""
         name = self._display_name(text)
-        for problem in problems:
-            if problem.kind is MistakeKind.VARIABLE:
-                return Mistake(name, problem.message, problem.advice)
+        for error in problems:
+            if error.kind in (ErrorKind.UNSET, ErrorKind.VARIABLE):
+                return InvalidInput(error.problem, error.correction, given=name)
         variables = sorted(self._environment.keys() & REFERENCE.findall(text))
         suspects = " or ".join(variables) if variables else "an environment variable"
         advice = "to see why, run `precheck check` with this target and the same variables"
-        return Mistake(name, f"the gate cannot use the value of {suspects}", advice)
+        return InvalidInput(f"the gate cannot use the value of {suspects}", advice, given=name)
 
     def _display_name(self, text: str) -> Masked:
         """Return the target's usual name, or else its address as written, without the login."""
-        with suppress(Rejected):
+        with suppress(UsageError):
             return Masked(self._read_unprobed(text, self._environment).name)
         address = text.partition("#")[0]
         return mask(re.sub("://[^/?]*@", "://", address))

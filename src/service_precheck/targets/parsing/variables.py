@@ -11,7 +11,7 @@ its place.
 import re
 from collections.abc import Callable, Mapping
 
-from service_precheck.core.errors import MistakeKind, similar
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid, similar
 from service_precheck.net.addresses import is_address
 from service_precheck.system.environment import secret_problem
 from service_precheck.targets import schemes
@@ -24,7 +24,6 @@ from service_precheck.targets.drivers.driver_urls import (
     is_dotnet,
 )
 from service_precheck.targets.groups import GROUP_START, as_member, from_member
-from service_precheck.targets.problems import Problem, Rejected, rejected
 from service_precheck.targets.target import (
     IN_PATH,
     MAX_TARGET_LENGTH,
@@ -64,20 +63,20 @@ _STAND_IN = "qzstandinzq"
 
 
 def expand(text: str, environment: Mapping[str, str]) -> str:
-    """Return a target or group with values in place of its variables. Raises Rejected."""
+    """Return a target or group with values in place of its variables. Raises UsageError."""
     if found := _MISSPELT.search(REFERENCE.sub("x", text.partition("#")[0])):
         advice = "write env(NAME), without quotes, spaces or a default inside"
-        raise rejected("this is not the syntax of a variable", advice, found[0])
+        raise invalid("this is not the syntax of a variable", advice, part=found[0])
     if len(REFERENCE.findall(text)) > MAX_REFERENCES:
         message = f"the target uses variables more than {MAX_REFERENCES} times"
-        raise rejected(message, "write several targets as several arguments or lines")
+        raise invalid(message, "write several targets as several arguments or lines")
     expanded, problems = _expand(text, environment)
     if problems:
-        raise Rejected(*problems)
+        raise UsageError(*problems)
     return expanded
 
 
-def _expand(text: str, environment: Mapping[str, str]) -> tuple[str, list[Problem]]:
+def _expand(text: str, environment: Mapping[str, str]) -> tuple[str, list[InvalidInput]]:
     done, end = "", 0
     problems = []
     for variable in REFERENCE.finditer(text):
@@ -130,7 +129,7 @@ def _encode(value: str, before: str, after: str) -> str:
 
 def _check_variable(
     variable: re.Match[str], environment: Mapping[str, str], before: str, after: str
-) -> Problem | None:
+) -> InvalidInput | None:
     """Return the problem of a variable between these parts of a target, if it has one."""
     name, part = variable[1], variable[0] + after
     prefix = variable[0].partition("(")[0]
@@ -141,22 +140,22 @@ def _check_variable(
     subject = f"the environment variable {shown}"
     if prefix == "$" and before.endswith("$"):
         message = f"$$({shown}) is for Kubernetes manifests, which turn it into $({shown})"
-        return Problem(message, f"write env({shown}), which works everywhere", part)
+        return InvalidInput(message, f"write env({shown}), which works everywhere", part=part)
     if before.endswith("-env="):
         message = "this option takes the name of a variable, not its value"
-        return Problem(message, f"write {shown} without {prefix}( )", part)
+        return InvalidInput(message, f"write {shown} without {prefix}( )", part=part)
     if name not in environment:
         advice = _how_to_set(name, environment)
         may_be_function = prefix == "env" and not name.isupper() and not _is_raw(before, after)
         if _ends_in_argument(before) or may_be_function:
             advice += f" (if it is not a variable, write {prefix}%28{shown}))"
-        return Problem(
-            f"{subject} is not set", advice, part, kind=MistakeKind.VARIABLE, is_unset=True
-        )
+        return InvalidInput(f"{subject} is not set", advice, part=part, kind=ErrorKind.UNSET)
     return _check_value(environment[name], subject, part, before, after)
 
 
-def _check_value(value: str, subject: str, part: str, before: str, after: str) -> Problem | None:
+def _check_value(
+    value: str, subject: str, part: str, before: str, after: str
+) -> InvalidInput | None:
     """Return the problem of a variable that is set. `subject` and `part` are for the message."""
     is_raw = _is_raw(before, after)
     # With an empty value, most targets would check something else.
@@ -168,16 +167,18 @@ def _check_value(value: str, subject: str, part: str, before: str, after: str) -
         if _is_in_address(before, after):
             advice = "set it to a host or a URL"
         advice += ", or remove it from the target"
-        return Problem(f"{subject} {reason}", advice, part, kind=MistakeKind.VARIABLE)
+        return InvalidInput(f"{subject} {reason}", advice, part=part, kind=ErrorKind.VARIABLE)
     if is_raw and value != value.strip():
         # The application would get the value as it is, and fail after the gate has opened.
         message = f"{subject} starts or ends with white space or a line break"
         advice = f"remove it from the value; {ECHO_ADDS_LINE_BREAK}"
-        return Problem(message, advice, part, kind=MistakeKind.VARIABLE)
+        return InvalidInput(message, advice, part=part, kind=ErrorKind.VARIABLE)
     return None
 
 
-def _check_start(variable: re.Match[str], before: str, value: str, after: str) -> Problem | None:
+def _check_start(
+    variable: re.Match[str], before: str, value: str, after: str
+) -> InvalidInput | None:
     """Return a problem if a value would make a target a program, a group or a negation.
 
     The value is the application's setting. Changing it must not give control of the gate.
@@ -188,7 +189,7 @@ def _check_start(variable: re.Match[str], before: str, value: str, after: str) -
     what = "a group or a negation" if start[0].endswith("(") else "a program"
     message = f"the environment variable {variable[1]} contains {what}, not an address"
     advice = "set it to a host or a URL; to pass whole targets in a variable, use PRECHECK_TARGETS"
-    return Problem(message, advice, variable[0] + after, kind=MistakeKind.VARIABLE)
+    return InvalidInput(message, advice, part=variable[0] + after, kind=ErrorKind.VARIABLE)
 
 
 def _how_to_set(name: str, environment: Mapping[str, str]) -> str:
@@ -199,7 +200,7 @@ def _how_to_set(name: str, environment: Mapping[str, str]) -> str:
 
 
 def reject_shell_variable(text: str) -> None:
-    """Raise Rejected if a part of a target's address is `$NAME`, `${NAME}` or `$(cat FILE)`."""
+    """Raise UsageError if a part of a target's address is `$NAME`, `${NAME}` or `$(cat FILE)`."""
     address = text.partition("#")[0]
     words = re.findall(r"(?<![^/:@,?&= ])\$[^/:@,?&= ]+", address)
     found = [word for word in words if word.startswith("${") or word.isupper()]
@@ -208,13 +209,13 @@ def reject_shell_variable(text: str) -> None:
         message = "no shell has replaced the variable after the $"
         advice = "write env(NAME), which service-precheck replaces itself"
         corrected = re.sub(r"\$\{?(\w+)\}?", r"env(\1)", address)
-        raise Rejected(Problem(message, advice, found[0], corrected=corrected))
+        raise UsageError(InvalidInput(message, advice, part=found[0], corrected=corrected))
 
 
 def secret_values(
     text: str, environment: Mapping[str, str], shown: Callable[[str], str]
 ) -> set[str]:
-    """Return the values of the secret variables in a text. Raises Rejected if one would show.
+    """Return the values of the secret variables in a text. Raises UsageError if one would show.
 
     `shown` returns the output about a target. So the rule needs no list of places.
     """
@@ -231,10 +232,10 @@ def secret_values(
             advice = "use it where the gate masks it, such as in a password or in #header="
             if member.endswith("-file="):
                 advice = f"write the path of a file here, or for a password #password-env={name}"
-            raise rejected(
+            raise invalid(
                 f"the variable {name} looks like a secret, and the output would show it here",
                 f"{advice}; if it is not a secret, use another variable",
-                variable[0] + after,
+                part=variable[0] + after,
             )
         values.add(value)
     # As in `keep_secret`, almost every text contains a shorter value.

@@ -119,7 +119,7 @@ def test_no_login(ask: Ask, db: MariaDB) -> None:
 def test_refused_login(ask: Ask, db: MariaDB, user: str, password: str) -> None:
     """If the password is wrong or the user is unknown, the cause is `auth-refused`."""
     verdict = ask(f"mysql://{user}:{password}@{db.place}")
-    not_ready(verdict, "auth-refused", "1045: Access denied", "" if password else USER_ALONE)
+    not_ready(verdict, "auth-refused", "1045: Access denied", "" if password else str(USER_ALONE))
     assert not driver(db, user=user, password=password)
 
 

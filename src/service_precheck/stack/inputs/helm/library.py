@@ -6,7 +6,7 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.manifests import CHART_FILE
 from service_precheck.targets.masking import mask
@@ -28,7 +28,7 @@ class Library:
         except OSError as error:
             problem = f"cannot read the folder: {error.strerror}"
             remedy = "give --charts the folder that contains the charts"
-            raise UsageError((Mistake(mask(given), problem, remedy),)) from None
+            raise invalid(problem, remedy, given=mask(given)) from None
         self._entries = folders + others
 
     def closest(self, name: str, wanted: str) -> Path | None:

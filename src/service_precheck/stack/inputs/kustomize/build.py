@@ -10,7 +10,7 @@ from enum import Enum
 from itertools import chain
 from pathlib import PurePath
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.kubernetes.objects import Json, part, text
 from service_precheck.stack.inputs.documents import InvalidYaml, load, with_metadata
 from service_precheck.stack.inputs.helm.render import Helm
@@ -212,4 +212,4 @@ def _command(layer: Layer) -> tuple[str, str]:
             return path, subcommand
     problem = "cannot render a kustomization without kustomize or kubectl"
     advice = "install one of them, and put it on the PATH"
-    raise UsageError((Mistake("", problem, advice, layer.source),))
+    raise invalid(problem, advice, layer.source)

@@ -32,13 +32,13 @@ def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
 
 def _rejections(found: GateCall, workload: Workload) -> Iterator[Finding]:
     for mistake in found.mistakes:
-        problem = f"the gate rejects its input: {mistake.wrong}"
+        problem = f"the gate rejects its input: {mistake.problem}"
         if mistake.given:
             problem += f" ({mistake.given!r})"
-        yield Finding(Level.ERROR, Rule.TARGET, workload, problem, mistake.right)
+        yield Finding(Level.ERROR, Rule.TARGET, workload, problem, mistake.correction)
     for mistake in found.skipped:
-        problem = f"the gate will start without a target: {mistake.wrong}"
-        yield Finding(Level.WARNING, Rule.TARGET, workload, problem, mistake.right)
+        problem = f"the gate will start without a target: {mistake.problem}"
+        yield Finding(Level.WARNING, Rule.TARGET, workload, problem, mistake.correction)
 
 
 def _missing_node_name(found: GateCall, container: ResolvedContainer) -> Iterator[Finding]:

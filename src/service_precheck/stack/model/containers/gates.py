@@ -19,7 +19,7 @@ from service_precheck.command_line import (
     starts_with_tool,
     with_advice,
 )
-from service_precheck.core.errors import Masked, Mistake, MistakeKind, UsageError
+from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageError
 from service_precheck.core.runtime import Runtime
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import GATES, is_injected
@@ -60,10 +60,10 @@ class GateCall:
 
     options: dict[str, object]
     targets: tuple[Node, ...]
-    mistakes: tuple[Mistake, ...]
+    mistakes: tuple[InvalidInput, ...]
     unknown: tuple[str, ...]
     partial: tuple[Node, ...]
-    skipped: tuple[Mistake, ...] = ()
+    skipped: tuple[InvalidInput, ...] = ()
     hidden_urls: tuple[tuple[str, Target], ...] = ()
 
     @property
@@ -245,8 +245,8 @@ class _Reader:
                 nodes, _ = _parse([(text, place)], made_up | {start[1]: _MADE_UP_URL})
                 yield from ((start[1], node) for node in nodes if isinstance(node, Target))
 
-    def _mistakes_in_options(self) -> list[Mistake]:
-        found = (mistake for mistake in self._parsed.mistakes if not mistake.is_unset)
+    def _mistakes_in_options(self) -> list[InvalidInput]:
+        found = (error for error in self._parsed.mistakes if error.kind is not ErrorKind.UNSET)
         return [mistake for mistake in found if self._is_final(mistake.given)]
 
     def _unknown_variables(self, use: re.Pattern[str]) -> tuple[str, ...]:
@@ -271,19 +271,19 @@ class _Reader:
             made_up["HOME"] = os.devnull
         return made_up
 
-    def _is_skipped(self, mistake: Mistake, made_up: dict[str, str]) -> bool:
+    def _is_skipped(self, mistake: InvalidInput, made_up: dict[str, str]) -> bool:
         """Return True if the gate would accept the target with this mistake, and only warn."""
         entries = [(text, place) for text, place in self._entries if place == mistake.place]
         targets, _ = _parse(entries, made_up, probed=True, allows_skipping=True)
         return any(leaf.unusable for node in targets for leaf in leaves(node))
 
-    def _unset_variables(self, made_up: dict[str, str]) -> list[Mistake]:
+    def _unset_variables(self, made_up: dict[str, str]) -> list[InvalidInput]:
         """Return the mistakes about variables that nothing sets."""
         with_variables = (entry for entry in self._entries if re.search("[(#]", entry[0]))
         _, mistakes = _parse(with_variables, made_up, probed=True)
-        return [mistake for mistake in mistakes if mistake.is_unset]
+        return [mistake for mistake in mistakes if mistake.kind is ErrorKind.UNSET]
 
-    def _with_common_cause(self, mistakes: list[Mistake]) -> Sequence[Mistake]:
+    def _with_common_cause(self, mistakes: list[InvalidInput]) -> Sequence[InvalidInput]:
         """Return other mistakes if the whole command line is not meant for the gate."""
         if is_injected(self._container.spec):
             return mistakes
@@ -321,7 +321,7 @@ def _parse(
     probed: bool = False,
     allows_skipping: bool = False,
     allows_exec: bool = True,
-) -> tuple[tuple[Node, ...], tuple[Mistake, ...]]:
+) -> tuple[tuple[Node, ...], tuple[InvalidInput, ...]]:
     """Return either the targets, or the mistakes in them."""
     try:
         root = parse_all(
@@ -333,7 +333,7 @@ def _parse(
             allows_exec=allows_exec,
         )
     except UsageError as error:
-        return (), error.mistakes
+        return (), error.errors
     return root.members, ()
 
 
@@ -359,7 +359,7 @@ def _with_known_hosts(
     return nodes
 
 
-def _unknown_options(entry: _Entry) -> list[Mistake]:
+def _unknown_options(entry: _Entry) -> list[InvalidInput]:
     """Return the mistakes about unknown options, whatever a target's variables contain."""
     target, place = entry
     scheme, separator, _ = target.partition("://")
@@ -367,7 +367,7 @@ def _unknown_options(entry: _Entry) -> list[Mistake]:
         return []
     _, mistakes = _parse([(REFERENCE.sub(r"___\1___", target), place)], None)
     return [
-        Mistake(Masked(_STAND_IN.sub(r"env(\1)", found.given)), found.wrong, found.right, place)
+        found._replace(given=Masked(_STAND_IN.sub(r"env(\1)", found.given)), position=None)
         for found in mistakes
-        if found.kind is MistakeKind.UNKNOWN_OPTION
+        if found.kind is ErrorKind.UNKNOWN_OPTION
     ]

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.reader import Reader
 from service_precheck.stack.inputs.repository import Inputs
@@ -136,7 +136,7 @@ def _culprits(found: list[Surprise], survey: Survey, reader: Reader) -> list[Slo
         resource = found[0].resource
         problem = f"no file was written, because the gates would also change {resource}"
         remedy = "run without --write, and add the Component yourself"
-        raise UsageError((Mistake("", problem, remedy, resource.source),))
+        raise invalid(problem, remedy, resource.source)
     return culprits
 
 

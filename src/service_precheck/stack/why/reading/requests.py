@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
@@ -87,7 +87,7 @@ class Requests:
             if error:
                 problem = f"kubectl failed: {without_values(error)}"
                 remedy = "check that kubectl get pods works, and that you have the role view"
-                raise UsageError((Mistake("", problem, remedy),))
+                raise invalid(problem, remedy)
 
     def _adopt_default_namespace(self) -> None:
         """Take `home` from the first replies, and file them under that name."""

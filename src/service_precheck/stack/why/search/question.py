@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from service_precheck.core.errors import Mistake, UsageError, closest
+from service_precheck.core.errors import UsageError, closest, invalid
 from service_precheck.kubernetes.kinds import built_in, split_kind
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import RELEASES, Object
@@ -241,4 +241,4 @@ def _error(cluster: Cluster, problem: str, remedy: str) -> UsageError:
     namespace = "of kubectl's context"
     if cluster.home:
         namespace = cluster.home
-    return UsageError((Mistake("", f"{problem} in the namespace {namespace}", remedy),))
+    return invalid(f"{problem} in the namespace {namespace}", remedy)

@@ -1,4 +1,4 @@
-"""Split a connection string of .NET, and find its protocol. The functions raise Wrong.
+"""Split a connection string of .NET, and find its protocol. The functions raise UsageError.
 
 See "Connection string syntax" in ADO.NET's documentation. Any word may be a part of a password, so
 messages contain only our own keywords and the numbers of settings.
@@ -8,11 +8,10 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from service_precheck.core.errors import port_only
+from service_precheck.core.errors import UsageError, invalid, port_only
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.drivers.demands import OFF, cannot_honour, may_demand
 from service_precheck.targets.drivers.driver_urls import is_dotnet_redis, literal
-from service_precheck.targets.values import Wrong
 
 from .keywords import DATABASES, OF_OTHER_APIS, OF_WINDOWS, PROTOCOLS, REDIS, WIDESPREAD, Keywords
 
@@ -53,12 +52,12 @@ def read(text: str) -> ConnectionString:
     if named := re.match("dotnet:([A-Za-z]+):", text):
         protocol, text = named[1], text[named.end() :]
         if protocol not in PROTOCOLS:
-            raise Wrong(f"the protocol after dotnet: is unknown; {_HOW_TO_NAME}")
+            raise invalid("the protocol after dotnet: is unknown", _HOW_TO_NAME)
     settings = _split_at_commas(text) if is_redis else _split_at_semicolons(text)
     if any(setting.keyword in OF_OTHER_APIS for setting in settings):
-        raise Wrong(
-            "the gate does not read the connection strings of ODBC or OLE DB; "
-            "write a URL like SCHEME://USER@HOST:PORT/DATABASE#password-env=VARIABLE"
+        raise invalid(
+            "the gate does not read the connection strings of ODBC or OLE DB",
+            "write a URL like SCHEME://USER@HOST:PORT/DATABASE#password-env=VARIABLE",
         )
     if not protocol:
         protocol = _infer(settings, {"redis": REDIS} if is_redis else DATABASES)
@@ -71,7 +70,9 @@ def reject_settings_in(options: list[str], protocol: str) -> None:
     for option in options:
         for name in re.findall(rf"{separator}([\w -]++)=", option):
             if PROTOCOLS[protocol].accepts(plain(name)):
-                raise Wrong("a setting follows a #; write options last, and %23 for a # in a value")
+                raise invalid(
+                    "a setting follows a #", "write options last, and %23 for a # in a value"
+                )
 
 
 def plain(word: str) -> str:
@@ -86,10 +87,10 @@ def _split_at_semicolons(text: str) -> list[Setting]:
         number = len(settings) + 1
         found = _SETTING.match(rest)
         if not found:
-            raise Wrong(
-                f"{_place(number)} is not valid; "
+            raise invalid(
+                f"{_place(number)} is not valid",
                 'write NAME=VALUE, or NAME="VALUE" if the value has a semicolon, a = or a quote, '
-                "and %23 for a #"
+                "and %23 for a #",
             )
         settings.append(Setting(plain(found[1]), percent_decoded(_unquoted(found[2])), number))
         rest = rest[found.end() :]
@@ -113,9 +114,9 @@ def _split_at_commas(text: str) -> list[Setting]:
             settings.append(Setting(plain(name), value, number))
             follows_password |= plain(name).endswith("password")
         elif name and follows_password:
-            raise Wrong(
-                "a host follows the password, so it may be a part of the password; "
-                "write the hosts first, and use a password without a comma"
+            raise invalid(
+                "a host follows the password, so it may be a part of the password",
+                "write the hosts first, and use a password without a comma",
             )
         elif name:
             hosts.append(name)
@@ -135,7 +136,7 @@ def _infer(settings: list[Setting], protocols: Mapping[str, Keywords]) -> str:
             possible &= accepting
             has_evidence |= setting.keyword not in WIDESPREAD
     if len(possible) != 1 or not has_evidence:
-        raise Wrong(f"this connection string of .NET does not show its protocol; {_HOW_TO_NAME}")
+        raise invalid("this connection string of .NET does not show its protocol", _HOW_TO_NAME)
     return possible.pop()
 
 
@@ -152,7 +153,7 @@ def _interpret(settings: list[Setting], protocol: str) -> ConnectionString:
     for setting in settings:
         name = keywords.parameter(setting.keyword)
         if _PASSWORD.search(setting.value) and not name.endswith("password"):
-            raise Wrong(f"the password is inside {_place(setting.number)}; separate the two")
+            raise invalid(f"the password is inside {_place(setting.number)}", "separate the two")
         if not name:
             unused[setting.keyword] = setting
         elif setting.value:
@@ -163,7 +164,7 @@ def _interpret(settings: list[Setting], protocol: str) -> ConnectionString:
         if setting.value:
             found.notes += _ignore(setting, keywords)
     if "host" not in found.parameters:
-        raise Wrong("the connection string names no server; add Server=HOST, or HOST for Redis")
+        raise invalid("the connection string names no server", "add Server=HOST, or HOST for Redis")
     return found
 
 
@@ -171,21 +172,23 @@ def _ignore(setting: Setting, keywords: Keywords) -> list[str]:
     """Return the notes for a setting that the gate does not use, unless it may demand security."""
     place = _place(setting.number)
     if re.search("#[a-z-]+=", setting.value):
-        raise Wrong(f"{place} contains an option; write options after env(NAME), not in its value")
+        raise invalid(
+            f"{place} contains an option", "write options after env(NAME), not in its value"
+        )
     if setting.keyword in OF_WINDOWS and setting.value.lower() not in OFF:
-        raise Wrong(
-            "the gate cannot honour a login with a Windows account; "
-            f"use User ID= and Password= instead, or {port_only('the login or the database')}"
+        raise invalid(
+            "the gate cannot honour a login with a Windows account",
+            f"use User ID= and Password= instead, or {port_only('the login or the database')}",
         )
     if setting.keyword in keywords.unsupported.split() and setting.value.lower() not in OFF:
-        raise Wrong(cannot_honour(f"{setting.keyword}="))
+        raise UsageError(cannot_honour(f"{setting.keyword}="))
     if keywords.accepts(setting.keyword):
         return []
     if may_demand(setting.keyword, setting.value):
-        raise Wrong(cannot_honour(place))
+        raise UsageError(cannot_honour(place))
     if any(known.parameter(setting.keyword) for known in PROTOCOLS.values()):
         # Without this port, user or database, the gate might open too early.
-        raise Wrong(f"{place} is for the driver of another protocol; use this driver's keyword")
+        raise invalid(f"{place} is for the driver of another protocol", "use this driver's keyword")
     return [f"the gate does not know {place}, and ignores it"]
 
 

@@ -4,17 +4,15 @@ A string for a database becomes a driver's URL first, so the readers of URLs jud
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from urllib.parse import quote, urlencode
 
 from service_precheck.catalogue.lookup import default_port
-from service_precheck.core.errors import split_advice
+from service_precheck.core.errors import ErrorKind, UsageError, invalid
 from service_precheck.targets.drivers import driver_urls
 from service_precheck.targets.drivers.demands import OFF, Demands, Tls, cannot_honour
 from service_precheck.targets.drivers.driver_urls import DriverAddress, with_port
-from service_precheck.targets.problems import Problem, Rejected
 from service_precheck.targets.target import quoted
-from service_precheck.targets.values import Wrong
 
 from . import strings
 from .strings import plain
@@ -56,19 +54,18 @@ _REDIS_TLS_PORT = "6380"
 
 
 def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]]:
-    """Return the target or group for a string with options, and notes. Raises Rejected."""
+    """Return the target or group for a string with options, and notes. Raises UsageError."""
     string, *options = text.split("#")
     try:
         found = strings.read(string)
         strings.reject_settings_in(options, found.protocol)
-        if found.protocol == "redis":
-            address = _redis(found.parameters)
-            target, notes = driver_urls.as_target(address, options, driver="dotnet", url="")
-        else:
-            url = _URL_WRITERS[found.protocol](found.parameters)
-            target, notes = driver_urls.translate("#".join((url, *options)), environment)
-    except Wrong as error:
-        raise Rejected(Problem(*split_advice(str(error)), quotes_input=False)) from None
+        address = _WRITERS[found.protocol](found.parameters)
+    except UsageError as error:
+        raise UsageError(error.errors[0]._replace(kind=ErrorKind.OWN_WORDS)) from None
+    if isinstance(address, str):
+        target, notes = driver_urls.translate("#".join((address, *options)), environment)
+    else:
+        target, notes = driver_urls.as_target(address, options, driver="dotnet", url="")
     return target, [*notes, *found.notes]
 
 
@@ -77,13 +74,15 @@ def _postgresql(given: dict[str, str]) -> str:
     if "user" in given and "dbname" not in given:
         if re.search("[:=]", given["user"]):
             # The output shows the name of the database.
-            raise Wrong("the user's name may contain a password; separate them, or add Database=")
+            raise invalid(
+                "the user's name may contain a password", "separate them, or add Database="
+            )
         given["dbname"] = given["user"]
     if mode := given.get("sslmode"):
         given["sslmode"] = _choose("SSL Mode", mode, _POSTGRESQL_MODES)
     is_direct = given.pop("sslnegotiation", "").lower() == "direct"
     if is_direct and given.get("sslmode", "prefer") in ("disable", "allow", "prefer"):
-        raise Wrong("SSL Negotiation=Direct needs TLS; write SSL Mode=Require or VerifyFull")
+        raise invalid("SSL Negotiation=Direct needs TLS", "write SSL Mode=Require or VerifyFull")
     trust = given.pop("trustservercertificate", "").lower()
     if trust in OFF and given.get("sslmode") == "require":
         # Npgsql 8 ignores this keyword, but older versions do not.
@@ -97,7 +96,7 @@ def _postgresql(given: dict[str, str]) -> str:
 
 def _mysql(given: dict[str, str]) -> str:
     if given.pop("protocol", "tcp").lower() not in _MYSQL_TRANSPORTS:
-        raise Wrong("the gate connects only over TCP or a Unix socket; remove Protocol=")
+        raise invalid("the gate connects only over TCP or a Unix socket", "remove Protocol=")
     server = given.pop("host")
     if server.startswith("/"):
         given["socket"], server = server, "localhost"
@@ -113,7 +112,7 @@ def _mysql(given: dict[str, str]) -> str:
 def _sql_server(given: dict[str, str]) -> str:
     source = _DATA_SOURCE.fullmatch(given.pop("host"))
     if not source:
-        raise Wrong("the server is not a TCP address; write Server=HOST or Server=HOST,PORT")
+        raise invalid("the server is not a TCP address", "write Server=HOST or Server=HOST,PORT")
     host, given["instancename"], given["port"] = source.groups("")
     given["servername"] = "localhost" if host.lower() in (".", "(local)") else host
     # Microsoft.Data.SqlClient has this default since version 4.
@@ -125,9 +124,6 @@ def _sql_server(given: dict[str, str]) -> str:
     return f"sqlserver://?{_query(given)}"
 
 
-_URL_WRITERS = {"postgresql": _postgresql, "mysql": _mysql, "sqlserver": _sql_server}
-
-
 def _redis(given: dict[str, str]) -> DriverAddress:
     address = DriverAddress([], given.get("user", ""), given.get("password", ""))
     address.path = given.get("db", "")
@@ -136,7 +132,7 @@ def _redis(given: dict[str, str]) -> DriverAddress:
     port = ""
     if address.scheme == "rediss":
         if not re.search("tls12|none", given.get("sslprotocols", "none").lower()):
-            raise Wrong(cannot_honour("sslProtocols="))
+            raise UsageError(cannot_honour("sslProtocols="))
         address.demands = Demands(Tls.VERIFIED, server_name=given.get("sslhost", ""))
         port = _REDIS_TLS_PORT
     if "sentinel" in given:
@@ -148,19 +144,27 @@ def _redis(given: dict[str, str]) -> DriverAddress:
     return address
 
 
+_WRITERS: dict[str, Callable[[dict[str, str]], str | DriverAddress]] = {
+    "postgresql": _postgresql,
+    "mysql": _mysql,
+    "sqlserver": _sql_server,
+    "redis": _redis,
+}
+
+
 def _hosts(text: str) -> list[str]:
     hosts = [host.strip() for host in text.split(",")]
     if any(not host or host.isdecimal() for host in hosts):
-        raise Wrong("a host is empty or only a number; write commas only between hosts")
+        raise invalid("a host is empty or only a number", "write commas only between hosts")
     return hosts
 
 
 def _choose(keyword: str, value: str, meanings: Mapping[str, str]) -> str:
-    """Return the meaning of a keyword's value. Raises Wrong."""
+    """Return the meaning of a keyword's value. Raises UsageError."""
     for known, meaning in meanings.items():
         if plain(known) == plain(value):
             return meaning
-    raise Wrong(f"the value of {keyword} is unknown; use one of {', '.join(meanings)}")
+    raise invalid(f"the value of {keyword} is unknown", f"use one of {', '.join(meanings)}")
 
 
 def _query(parameters: Mapping[str, str]) -> str:

@@ -65,7 +65,7 @@ def _wait(options: Mapping[str, Any]) -> ExitStatus:
     parsed = read_gate_arguments(words + VERBOSITY.get(options["verbosity"], []), os.environ)
     try:
         if parsed.mistakes:
-            raise UsageError(tuple(parsed.mistakes))
+            raise UsageError(*parsed.mistakes)
         require_known([options["database"]], list(connections), "--database")
         project = read_project(allows_skipping=True)
     except UsageError as error:
