@@ -28,7 +28,7 @@ PLAIN, USUAL, PORT_CHECK = "without options", "usual command", "nc -z"
 HOST, WRONG_PASSWORD = "127.0.0.1", "old-pass-word"
 # A program that has not succeeded after this time reports "not ready".
 WAIT_SECONDS = 5
-# The exit statuses of the gate and wait4x for "ready" and "not ready". Others mean a mistake here.
+# The exit statuses of the gate and wait4x for "ready" and "not ready". Others mean an error here.
 STATUSES = dict.fromkeys((GATE, PLAIN, WAIT4X), (0, 1, 124))
 TABLE, INSERT = "CREATE TABLE orders (id int)", "INSERT INTO orders VALUES (1)"
 

@@ -150,7 +150,7 @@ def test_each_subcommand(bare: Environment) -> None:
         ("postgresql://app:secret@127.0.0.1:1/shop?channel_binding=require", CRYPTO),
         ("kube://service/db#kubeconfig=/etc/kubeconfig", CLI),
         ("job migrate", CLI),
-        ("'until nc -z db 5432; do sleep 1; done'", "1 mistake in the input"),
+        ("'until nc -z db 5432; do sleep 1; done'", "1 error in the input"),
     ],
 )
 def test_errors_come_before_waiting(bare: Environment, target: str, message: str) -> None:

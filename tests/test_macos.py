@@ -294,7 +294,7 @@ def test_two_monitors_share_their_probes(cli: list[str], enter: Enter) -> None:
         assert b'"db"' in reply.read()
 
 
-def test_a_port_in_use_is_a_mistake(cli: list[str], enter: Enter) -> None:
+def test_a_port_in_use_is_an_error(cli: list[str], enter: Enter) -> None:
     """`precheck monitor` reports a port that another program uses."""
     port = enter(Server(hang, host="::")).port
     done = run("monitor", f"--port={port}", "127.0.0.1:1", command=cli)

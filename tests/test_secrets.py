@@ -582,7 +582,7 @@ def test_a_url_in_a_wrong_place(words: tuple[str, ...]) -> None:
     ],
 )
 def test_a_secret_instead_of_its_path(text: str) -> None:
-    """A value that is clearly not a path is a mistake, and the message does not show it."""
+    """A value that is clearly not a path is an error, and the message does not show it."""
     assert found(rejection(text)) == []
     assert "a path" in rejection(text)
 

@@ -56,7 +56,7 @@ def test_the_gate_names_the_problem(start: str, precheck: list[str]) -> None:
         assert (done.status, done.stderr) == (2, refusal)
 
 
-def test_lint_finds_the_same_mistakes(precheck: list[str]) -> None:
+def test_lint_finds_the_same_errors(precheck: list[str]) -> None:
     """`lint` prints the same as on Linux."""
     words = ("lint", str(ROOT / "tests/stack/stacks"))
     there, here = (run(*words, command=command) for command in (precheck, CLI))

@@ -188,7 +188,7 @@ def gate() -> str:
 
 
 def rules() -> str:
-    return table(("rule", "mistake"), ((code(rule), text) for rule, text in DESCRIPTIONS.items()))
+    return table(("rule", "problem"), ((code(rule), text) for rule, text in DESCRIPTIONS.items()))
 
 
 def subcommands() -> str:

@@ -1,7 +1,7 @@
 """The gate's options, and the reader of command lines.
 
 The commands in `cli` read their own arguments with it, and `stack` those of the gates in manifests.
-It prints nothing, opens no file, and collects the mistakes instead of stopping at the first one.
+It prints nothing, opens no file, and collects the errors instead of stopping at the first one.
 """
 
 import argparse
@@ -71,7 +71,7 @@ SUBCOMMANDS = {
     "monitor": "watch targets while an application runs, and serve status pages",
     "explain": "show what a target means, without sending anything",
     "why": "name the cause that keeps workloads in a cluster from being up",
-    "lint": "find mistakes about waiting in manifests",
+    "lint": "find problems in how workloads wait for their dependencies",
     "graph": "show who needs whom, and in which order a stack can start",
     "suggest": "write the gates that manifests lack",
     "policy": "print the admission policy that adds gates to annotated pods",
@@ -85,7 +85,7 @@ SUBCOMMANDS = {
 # The subcommands that do not hold anything back.
 NON_BLOCKING_SUBCOMMANDS = SUBCOMMANDS.keys() - {"check", "wait"}
 # The commands of these tools may consist of valid targets, such as "nslookup db". Other commands
-# contain a mistake anyway. Only these two cases load the parser for shell.
+# contain an error anyway. Only these two cases load the parser for shell.
 _TOOL_NAMES = (
     *("bash", "cqlsh", "curl", "dig", "getent", "http", "job", "job-we", "job-wr", "kubectl"),
     *("mysqladmin", "npx", "nslookup", "pg_isready", "pod", "pod-we", "pod-wr", "psql"),
@@ -181,13 +181,13 @@ class Arguments:
     options: the value of each option, by its name.
     operands: each other word before `--` with its place, such as "argument 2".
     command: the words after `--`.
-    mistakes: the mistakes in the options and in the command. The operands are not checked.
+    errors: the errors in the options and in the command. The operands are not checked.
     """
 
     options: dict[str, Any]
     operands: list[tuple[str, str]] = field(default_factory=list)
     command: tuple[str, ...] = ()
-    mistakes: list[InvalidInput] = field(default_factory=list)
+    errors: list[InvalidInput] = field(default_factory=list)
     wants_help: bool = False
     wants_version: bool = False
 
@@ -255,7 +255,7 @@ def before_command(arguments: Sequence[str]) -> Sequence[str]:
 def read_gate_arguments(arguments: Sequence[str], environment: Mapping[str, str]) -> Arguments:
     """Read the command line of the gate.
 
-    With targets, `--help` and `--version` are mistakes, because exit status 0 would mean that the
+    With targets, `--help` and `--version` are errors, because exit status 0 would mean that the
     targets are ready. `db:5432 node --version` only lacks its `--`.
     """
     parsed = read_arguments(arguments, GATE, GATE_OPTIONS, environment)
@@ -264,14 +264,14 @@ def read_gate_arguments(arguments: Sequence[str], environment: Mapping[str, str]
         name = Masked("--help" if parsed.wants_help else "--version")
         advice = "use it alone, or put -- before the command that it belongs to"
         problem = "this option does not work with targets"
-        parsed.mistakes.append(InvalidInput(problem, advice, given=name))
+        parsed.errors.append(InvalidInput(problem, advice, given=name))
         parsed.wants_help = parsed.wants_version = False
     if "--" in arguments and not any(parsed.command[:1]):
         advice = "write -- COMMAND [ARG...]; if it is a variable, check that it is set"
-        parsed.mistakes.append(InvalidInput("the command after -- is empty", advice))
+        parsed.errors.append(InvalidInput("the command after -- is empty", advice))
     elif parsed.command and parsed.options["ready-file"]:
         problem = "with --ready-file, the gate keeps running, and never starts the command after --"
-        parsed.mistakes.append(InvalidInput(problem, "remove one of them"))
+        parsed.errors.append(InvalidInput(problem, "remove one of them"))
     return parsed
 
 
@@ -286,7 +286,7 @@ def read_arguments(
     try:
         namespace, rest = _parser(program, tuple(table)).parse_known_args(words)
     except argparse.ArgumentError as error:
-        parsed.mistakes.append(_malformed_option(error, program, table))
+        parsed.errors.append(_malformed_option(error, program, table))
     else:
         given = vars(namespace)
         _read_rest(rest, parsed, program, table)
@@ -307,7 +307,7 @@ def starts_with_tool(parsed: Arguments) -> bool:
 
 
 def misplaced_commands(parsed: Arguments) -> list[InvalidInput]:
-    """Return a mistake if valid targets form a command, such as `alembic upgrade head`.
+    """Return an error if valid targets form a command, such as `alembic upgrade head`.
 
     The gate would wait forever for hosts with these names.
     """
@@ -328,7 +328,7 @@ def misplaced_commands(parsed: Arguments) -> list[InvalidInput]:
 
 
 def foreign_exec(parsed: Arguments) -> list[InvalidInput]:
-    """Return a mistake for `exec COMMAND`, which is the syntax of wait4x and of shells."""
+    """Return an error for `exec COMMAND`, which is the syntax of wait4x and of shells."""
     if len(parsed.operands) < 2 or parsed.operands[0][0] != "exec":
         return []
     advice = (
@@ -339,7 +339,7 @@ def foreign_exec(parsed: Arguments) -> list[InvalidInput]:
 
 
 def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> InvalidInput | None:
-    """Return a mistake if the first target of a gate is a subcommand of `precheck`."""
+    """Return an error if the first target of a gate is a subcommand of `precheck`."""
     if not parsed.operands or parsed.operands[0][0] not in SUBCOMMANDS:
         return None
     subcommand, place = parsed.operands[0]
@@ -354,7 +354,7 @@ def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> InvalidInput | 
 
 
 def foreign_start(parsed: Arguments) -> InvalidInput | None:
-    """Return a mistake if the first target is valid, but looks like another tool's syntax."""
+    """Return an error if the first target is valid, but looks like another tool's syntax."""
     if not parsed.operands:
         return None
     word, place = parsed.operands[0]
@@ -368,14 +368,14 @@ def foreign_start(parsed: Arguments) -> InvalidInput | None:
     return None
 
 
-def with_advice(mistakes: Sequence[InvalidInput], arguments: Sequence[str]) -> list[InvalidInput]:
-    """Return the mistakes of a gate, with advice if it got a command without `--`."""
+def with_advice(errors: Sequence[InvalidInput], arguments: Sequence[str]) -> list[InvalidInput]:
+    """Return the errors of a gate, with advice if it got a command without `--`."""
     advice = "to run it as a command, put -- before it; to wait for the file, "
     return [
-        mistake._replace(correction=advice + mistake.correction)
-        if mistake.kind is ErrorKind.PATH_WITHOUT_SCHEME and arguments and "--" not in arguments
-        else mistake
-        for mistake in mistakes
+        error._replace(correction=advice + error.correction)
+        if error.kind is ErrorKind.PATH_WITHOUT_SCHEME and arguments and "--" not in arguments
+        else error
+        for error in errors
     ]
 
 
@@ -412,7 +412,7 @@ def _read_rest(words: list[str], parsed: Arguments, program: str, table: Sequenc
             parsed.wants_version = True
         elif word.startswith("-") and word != "-":
             error = _unknown_option(typed, parsed, program, table)
-            parsed.mistakes.append(error._replace(place=place))
+            parsed.errors.append(error._replace(place=place))
             if not number:
                 # This is the rest of a word like `-vp`, so the place of its value is unknown.
                 return
@@ -424,7 +424,7 @@ def _read_rest(words: list[str], parsed: Arguments, program: str, table: Sequenc
 def _unknown_option(
     word: str, parsed: Arguments, program: str, table: Sequence[Option]
 ) -> InvalidInput:
-    """Return the mistake about an unknown option, without its value."""
+    """Return the error about an unknown option, without its value."""
     name = re.split(r"[=\s]", word)[0]
     advice = _foreign_advice(name, table)
     similar = closest(name.lstrip("-"), ["help", *(option.name for option in table)], 0.5)
@@ -462,7 +462,7 @@ def _foreign_advice(name: str, table: Sequence[Option]) -> str:
 def _malformed_option(
     error: argparse.ArgumentError, program: str, table: Sequence[Option]
 ) -> InvalidInput:
-    """Return the mistake for an error of argparse, whose own text repeats the input."""
+    """Return our error for one of argparse, whose own text repeats the input."""
     names = (error.argument_name or "").split("/")
     for option in table:
         if (name := f"--{option.name}") in names and option.kind is not FLAG:
@@ -489,6 +489,6 @@ def _read_values(option: Option, texts: Sequence[str], place: str, parsed: Argum
                 advice = "remove the option to wait forever"
             problem = f"--{option.name}: {problem}"
             kind = ErrorKind.UNSET if "$(" in text else ErrorKind.OTHER
-            parsed.mistakes.append(InvalidInput(problem, advice, place, given=shown, kind=kind))
+            parsed.errors.append(InvalidInput(problem, advice, place, given=shown, kind=kind))
     if values:
         parsed.options[option.name] = tuple(values) if option.many else values[-1]

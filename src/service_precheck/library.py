@@ -2,7 +2,7 @@
 
 They work in any thread, install no signal handler and print nothing. They run attempts in daemon
 threads. When the call returns, idle threads end at once, and busy threads end after their current
-attempt. Mistakes in the input raise `UsageError` before the first probe.
+attempt. Errors in the input raise `UsageError` before the first probe.
 """
 
 from __future__ import annotations
@@ -82,7 +82,7 @@ def wait(
     failed. If `#on-timeout=start` has skipped a target, the call logs a warning, and lists the
     target in `outcome.started_without`.
 
-    Raises `UsageError` for a mistake in the arguments, `WaitTimeout` when time runs out, and
+    Raises `UsageError` for invalid arguments, `WaitTimeout` when time runs out, and
     `DependencyFailed` when a dependency has failed.
     """
     return wait_for(
@@ -101,7 +101,7 @@ def check(*targets: str) -> Outcome:
 
     This function raises no exception if a target is not ready. Read `outcome.ready` and
     `outcome.states` instead. The options `#successes=` and `#on-timeout=` have no effect here.
-    Raises `UsageError` for a mistake in the arguments.
+    Raises `UsageError` for invalid arguments.
     """
     return look(parsed(targets))
 
@@ -169,7 +169,7 @@ def _settings(timeout: float | None, interval: float | None, keep_waiting: bool)
 
 def require_positive(**arguments: float) -> None:
     """Raise UsageError if an argument is not greater than zero."""
-    mistakes = tuple(
+    errors = tuple(
         InvalidInput(
             "must be greater than zero",
             f"use {name}=30 for 30 seconds",
@@ -178,8 +178,8 @@ def require_positive(**arguments: float) -> None:
         for name, value in arguments.items()
         if not _is_positive(name, value)
     )
-    if mistakes:
-        raise UsageError(*mistakes)
+    if errors:
+        raise UsageError(*errors)
 
 
 def _is_positive(name: str, seconds: float) -> bool:
@@ -190,7 +190,7 @@ def _is_positive(name: str, seconds: float) -> bool:
 
 
 def parsed(targets: tuple[object, ...], *, allows_skipping: bool = False) -> Group:
-    """Return the group of all targets, and log their notes. Raises UsageError for mistakes."""
+    """Return the group of all targets, and log their notes. Raises UsageError."""
     if not targets:
         raise invalid("no target was given", 'write wait("db:5432", ...)')
     texts = []

@@ -32,7 +32,7 @@ SERVERS = ("s3s://127.0.0.1:1", "postgresql://app@127.0.0.1:1", "mysql://app@127
     ],
 )
 def test_contradictions(target: str, advice: str) -> None:
-    """A setting that would expose or replace the token is a mistake."""
+    """A setting that would expose or replace the token is an error."""
     with pytest.raises(UsageError, match=advice):
         grammar.parse(f"{target}#aws-iam")
 

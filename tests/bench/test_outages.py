@@ -42,8 +42,8 @@ def test_an_alert_counts_only_for_a_silent_port(severity: str | None, delay: flo
     assert replace(OUTAGE, reports=reports, alerts=alerts).report_delay() == delay
 
 
-def test_each_mistake_misses_its_goal() -> None:
-    """A right report meets all goals. One mistake of each kind misses all of them."""
+def test_each_error_misses_its_goal() -> None:
+    """A right report meets all goals. One error of each kind misses all of them."""
 
     def results(*records: Record) -> set[bool]:
         return {text.endswith("; met") for row in goal_rows(records) for text in row.verdicts()}

@@ -93,7 +93,7 @@ def test_the_table_shows_missed_outages(tmp_path: Path) -> None:
 
 
 def test_the_table_of_migrations_adds_up_all_rounds(tmp_path: Path) -> None:
-    """A mistake in a single round appears, with its step. A step without mistakes has no row."""
+    """An error in a single round appears, with its step. A step without errors has no row."""
     samples = stored(
         tmp_path,
         Row("migrations/early/install", "", "pods", {GATE: [0, 0], WAIT4X: [0, 1]}),

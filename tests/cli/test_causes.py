@@ -42,7 +42,7 @@ def test_several_as_copied_from_a_log() -> None:
     assert done.stdout == "\n".join(pages)
 
 
-def test_an_unknown_cause_is_a_mistake() -> None:
+def test_an_unknown_cause_is_an_error() -> None:
     """For an unknown cause, the message suggests the most similar one.
 
     Standard output stays empty.

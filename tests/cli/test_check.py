@@ -160,8 +160,8 @@ def test_a_variable_names_the_file_with_targets(enter: Enter, tmp_path: Path) ->
         (("--output", "live", "db:1"), "use text or json"),
     ],
 )
-def test_mistakes_are_exit_2(arguments: tuple[str, ...], said: str) -> None:
-    """If there is a mistake, `precheck check` probes no target.
+def test_errors_are_exit_2(arguments: tuple[str, ...], said: str) -> None:
+    """If there is an error, `precheck check` probes no target.
 
     The message goes to standard error.
     """

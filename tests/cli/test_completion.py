@@ -167,7 +167,7 @@ def test_choices_come_from_the_tables(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("arguments", [(), ("fish",), ("bash", "zsh")])
-def test_other_shells_are_a_mistake(arguments: tuple[str, ...]) -> None:
+def test_other_shells_are_an_error(arguments: tuple[str, ...]) -> None:
     """For another shell, the message lists the supported ones.
 
     Standard output stays empty, because a shell may run it.

@@ -87,7 +87,7 @@ def test_the_causes_of_the_added_scheme(enter: Enter, installed: dict[str, str])
 
 
 def test_the_options_of_the_added_scheme(installed: dict[str, str], tmp_path: Path) -> None:
-    """`precheck explain`, shell completion and messages about mistakes include the options that the
+    """`precheck explain`, shell completion and messages about errors include the options that the
     package defines."""
     done = run("explain", "smtp://127.0.0.1", command=PRECHECK, env=installed)
     assert done.status == 0, done.stderr
@@ -154,7 +154,7 @@ def test_a_package_that_does_not_load(tmp_path: Path, module: str, words: str) -
     ],
 )
 def test_a_package_that_fails_to_read_a_target(tmp_path: Path, defect: str, words: str) -> None:
-    """If the package's code fails while the gate reads a target, the gate reports a mistake.
+    """If the package's code fails while the gate reads a target, the gate reports an error.
 
     It names the package and the place, but does not repeat the exception's text, which may contain
     a secret.
@@ -170,7 +170,7 @@ SMTP = Scheme(
         "127.0.0.1:1", target, "127.0.0.1:x", command=PIP, env=broken_package(tmp_path, module)
     )
     assert done.status == 2, done.stderr
-    assert "2 mistakes in the input" in done.stderr
+    assert "2 errors in the input" in done.stderr
     place = words.replace("{}", tmp_path.name)
     assert f"the package mail-check, which adds smtp://, has a defect: {place}" in done.stderr
     assert "report it to the authors of the package" in done.stderr
@@ -217,7 +217,7 @@ def test_a_probe_that_ignores_its_deadline(tmp_path: Path) -> None:
     assert "the probe of smtp:// may ignore attempt.deadline" in done.stdout
 
 
-def test_without_the_package_the_scheme_is_a_mistake() -> None:
+def test_without_the_package_the_scheme_is_an_error() -> None:
     """Without the package, `smtp://` is an unknown scheme."""
     done = run("smtp://127.0.0.1", command=PIP)
     assert done.status == 2

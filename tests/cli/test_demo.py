@@ -99,9 +99,7 @@ def test_a_signal_ends_the_demo_and_its_gate(
 
 
 @pytest.mark.parametrize("arguments", [["--duration", "soon"], ["x"]])
-def test_mistakes_in_the_options_of_the_demo(
-    gate: Callable[..., Gate], arguments: list[str]
-) -> None:
+def test_errors_in_the_options_of_the_demo(gate: Callable[..., Gate], arguments: list[str]) -> None:
     """A wrong option ends the demo with status 2. The message shows the right option."""
     done = gate("demo", *arguments, command=CLI).wait()
     assert done.status == 2

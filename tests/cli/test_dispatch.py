@@ -50,7 +50,7 @@ def test_every_subcommand_has_help(subcommand: str) -> None:
 
 
 @pytest.mark.slow
-def test_no_subcommand_is_a_mistake_that_helps() -> None:
+def test_no_subcommand_is_an_error_that_helps() -> None:
     """Without a subcommand, `precheck` prints its help to standard error, and exits with 2."""
     done = precheck()
     assert (done.status, done.stdout) == (2, "")
@@ -101,15 +101,15 @@ def test_a_target_instead_of_a_subcommand_runs_the_gate(words: tuple[str, ...]) 
 @pytest.mark.parametrize("host", ["cache", "mongo", "monitoring"])
 def test_a_host_that_resembles_a_subcommand_runs_the_gate(host: str) -> None:
     """A word is a misspelt subcommand only if it is one edit away from the subcommand."""
-    assert precheck(host, "x:99999").stderr.startswith("service-precheck: 1 mistake in the input")
+    assert precheck(host, "x:99999").stderr.startswith("service-precheck: 1 error in the input")
 
 
 @pytest.mark.slow
-def test_mistakes_in_a_target_are_those_of_the_gate() -> None:
+def test_errors_in_a_target_are_those_of_the_gate() -> None:
     """A word with a dot, colon or slash is never a subcommand, even if it is wrong."""
     done = precheck("check:x")
     assert done.status == 2
-    assert done.stderr.startswith("service-precheck: 1 mistake in the input")
+    assert done.stderr.startswith("service-precheck: 1 error in the input")
 
 
 @pytest.mark.slow
@@ -147,7 +147,7 @@ def test_full_or_closed_output_changes_no_status(words: list[str], status: int) 
 
 
 @pytest.mark.slow
-def test_a_host_after_h_is_a_mistake() -> None:
+def test_a_host_after_h_is_an_error() -> None:
     """`-h HOST` belongs to another tool. A script must not take the help for a successful check."""
     done = precheck("check", "pg_isready", "-h", "db")
     assert (done.status, done.stdout) == (2, "")
@@ -173,7 +173,7 @@ def test_importing_changes_no_signal_handler() -> None:
 def test_unusable_standard_error_changes_no_status(
     redirection: str, target: str, status: int
 ) -> None:
-    """A mistake or a note that cannot be printed does not crash a subcommand."""
+    """An error or a note that cannot be printed does not crash a subcommand."""
     command = ["/bin/sh", "-c", f'exec "$@" {redirection}', "sh", *CLI]
     assert run("explain", target, command=command).status == status
 
@@ -207,8 +207,8 @@ def test_the_gate_runs_no_subcommand(line: str, subcommand: str) -> None:
 
 def test_a_subcommand_in_a_container() -> None:
     """The gate is the image's entry point, so the advice shows how to replace it."""
-    mistake = misplaced_subcommand(read_gate_arguments(["check", "db:1"], {}), Runtime.CONTAINER)
-    assert "docker run --entrypoint precheck IMAGE check" in str(mistake)
+    error = misplaced_subcommand(read_gate_arguments(["check", "db:1"], {}), Runtime.CONTAINER)
+    assert "docker run --entrypoint precheck IMAGE check" in str(error)
 
 
 @pytest.mark.system

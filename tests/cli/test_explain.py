@@ -290,7 +290,7 @@ def test_server_and_absolute_are_respected(pod: Path) -> None:
 
 
 @pytest.mark.parametrize("missing", ["nowhere.conf", "."])
-def test_unreadable_resolv_conf_is_a_mistake(missing: str, tmp_path: Path) -> None:
+def test_unreadable_resolv_conf_is_an_error(missing: str, tmp_path: Path) -> None:
     """If `precheck explain` cannot read the given resolv.conf, it fails.
 
     It does not use this machine's file instead.
@@ -301,8 +301,8 @@ def test_unreadable_resolv_conf_is_a_mistake(missing: str, tmp_path: Path) -> No
     assert "cannot read" in done.stderr
 
 
-def test_mistakes_are_exit_2() -> None:
-    """`precheck explain` reports mistakes with the same messages as the gate."""
+def test_errors_are_exit_2() -> None:
+    """`precheck explain` reports errors with the same messages as the gate."""
     done = told("db:0", "htp://x")
     assert done.status == 2
     assert done.stderr.count("precheck explain: ") == 2

@@ -54,7 +54,7 @@ def test_every_subcommand_has_a_page(subcommand: str, capsys: Capture) -> None:
     [("kafak", "did you mean kafka?"), ("", "help wait"), ("mysql://a:hunter2@db", "help wait")],
 )
 def test_an_unknown_topic(topic: str, advice: str, capsys: Capture) -> None:
-    """An unknown topic is a mistake. It may be a target with a password."""
+    """An unknown topic is an error. It may be a target with a password."""
     assert dispatch.run(["help", topic], {}) == 2
     error = capsys.readouterr().err
     assert advice in error

@@ -1,4 +1,4 @@
-"""`precheck monitor`: its log, its mistakes, and its end."""
+"""`precheck monitor`: its log, its errors, and its end."""
 
 from __future__ import annotations
 
@@ -181,9 +181,9 @@ def test_a_group_is_not_down_before_its_members_have_answered(enter: Enter) -> N
         (("db:1", "--", "true"), "cannot run a command"),
     ],
 )
-def test_mistakes(arguments: tuple[str, ...], message: str) -> None:
-    """After a mistake in the command line, the monitor exits with status 2 and names the
-    mistake."""
+def test_errors(arguments: tuple[str, ...], message: str) -> None:
+    """After an error in the command line, the monitor exits with status 2 and names the
+    error."""
     done = run("monitor", *arguments, command=CLI)
     assert (done.status, done.stdout) == (2, "")
     assert message in done.stderr

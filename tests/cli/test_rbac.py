@@ -163,7 +163,7 @@ def test_custom_kind_is_looked_up(tmp_path: Path) -> None:
         (("kube://jobb/a",), "write kube://job/a"),
     ],
 )
-def test_mistakes(arguments: tuple[str, ...], message: str) -> None:
+def test_errors(arguments: tuple[str, ...], message: str) -> None:
     """Wrong arguments end the command with status 2, and a message explains them."""
     done = rbac(*arguments)
     assert done.status == 2

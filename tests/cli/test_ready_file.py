@@ -40,8 +40,8 @@ def test_the_file_follows_the_gate(tmp_path: Path) -> None:
         ("{}/ready localhost -- true", "never starts the command"),
     ],
 )
-def test_mistakes(tmp_path: Path, words: str, problem: str) -> None:
-    """A mistake gives status 2, shows no secret, and deletes nothing."""
+def test_errors(tmp_path: Path, words: str, problem: str) -> None:
+    """An error gives status 2, shows no secret, and deletes nothing."""
     (tmp_path / "notes").write_text("mine")
     with Gate("--ready-file", *words.format(tmp_path).split()) as gate:
         done = gate.wait()

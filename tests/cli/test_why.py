@@ -80,8 +80,8 @@ def test_options_reach_kubectl(tmp_path: Path) -> None:
         ("-o yaml", "use text, json or mermaid"),
     ],
 )
-def test_mistakes(tmp_path: Path, words: str, message: str) -> None:
-    """For a mistake, `why` prints what to write instead, and exits with status 2."""
+def test_errors(tmp_path: Path, words: str, message: str) -> None:
+    """For an error, `why` prints what to write instead, and exits with status 2."""
     install_kubectl(tmp_path, "04")
     done = why(tmp_path, *words.split())
     assert (done.status, done.stdout) == (2, "")

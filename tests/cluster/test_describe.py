@@ -98,7 +98,7 @@ def test_gate_that_gave_up(namespace: Namespace) -> None:
 
 
 def test_gate_with_an_invalid_target(namespace: Namespace) -> None:
-    """If a gate has an invalid target, `kubectl describe` shows the mistake and the corrected
+    """If a gate has an invalid target, `kubectl describe` shows the error and the corrected
     target."""
     namespace.apply(shop(f"mysq://mysql.{namespace.name}.svc"))
-    wait_for_output(namespace, "pod-describe-mistake", *DESCRIBE)
+    wait_for_output(namespace, "pod-describe-error", *DESCRIBE)

@@ -145,7 +145,7 @@ def test_no_line_becomes_an_option_or_a_command(own: Namespace) -> None:
     def described() -> str:
         return own.kubectl("describe", "pod", "shop")
 
-    until(lambda: "3 mistakes in the input" in described(), described)
+    until(lambda: "3 errors in the input" in described(), described)
     for number in (2, 3, 4):
         assert f"{WAIT_FOR}:{number}" in described()
     assert own.get("pod", "shop")["status"]["phase"] == "Pending"

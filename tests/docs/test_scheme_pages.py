@@ -25,7 +25,7 @@ NAMES = (*schemes.BUILT_IN, "mssql")
 TARGET = re.compile(r"(?:[a-z0-9+:]+://|(?:all|any|quorum|atleast|not)\()\S")
 # In sentences, `tcp://HOST:PORT`, `not(...)` and `any(A, B)` show a pattern, not a real target.
 PATTERN = re.compile(r"\b(?:HOST|NAME|A)\b|\.\.\.")
-# The first target is an example of a mistake. The second needs the package in
+# The first target is an example of an error. The second needs the package in
 # examples/custom-scheme.
 INVALID = {"neo4j://graph:7687", "smtp://mail.shop.svc:25"}
 VARIABLES = {
@@ -63,7 +63,7 @@ def parse(target: str) -> None:
 
 @page_by_page
 def test_targets_are_valid(page: Path) -> None:
-    """All targets on the page are valid, except for examples of mistakes."""
+    """All targets on the page are valid, except for examples of errors."""
     text = page.read_text()
     spans = [span for span in in_sentences(text) if TARGET.match(span) and not PATTERN.search(span)]
     # The table for other tools has several targets in one cell.
@@ -138,5 +138,5 @@ def test_suggestions_are_on_their_page() -> None:
         )
         with pytest.raises(UsageError) as caught:
             grammar.parse(f"{host}://{host}")
-        (mistake,) = caught.value.errors
-        assert re.split(r" to check only| \(this", mistake.correction)[0] == suggestion(target)
+        (error,) = caught.value.errors
+        assert re.split(r" to check only| \(this", error.correction)[0] == suggestion(target)

@@ -52,7 +52,7 @@ class Facts:
     # The words for the URL's path in error messages, like "a database". Empty if the gate can check
     # the path without a login.
     path: str = ""
-    # True if the probe uses the URL's path. Otherwise, a path must be a mistake.
+    # True if the probe uses the URL's path. Otherwise, a path must be an error.
     uses_path: bool = False
     # True if a user name without a password is valid in a target.
     user_alone: bool = False

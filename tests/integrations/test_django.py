@@ -60,8 +60,8 @@ def test_silent_database(tmp_path: Path) -> None:
         assert project.manage("precheck", "--migrations", "--timeout", "300ms").status == 124
 
 
-def test_mistake(tmp_path: Path) -> None:
-    """A mistake stops the gate and the monitor, but no other command that imports the views."""
+def test_error(tmp_path: Path) -> None:
+    """An error stops the gate and the monitor, but no other command that imports the views."""
     project = DjangoProject(tmp_path, PRECHECK={"skip": ["redis"]})
     assert project.manage("check").status == 0
     done = project.manage("precheck")

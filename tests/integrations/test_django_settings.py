@@ -215,7 +215,7 @@ def test_precheck_setting() -> None:
         (cache(REDIS, ""), 'CACHES["default"]'),
     ],
 )
-def test_mistakes(values: Settings, message: str) -> None:
+def test_errors(values: Settings, message: str) -> None:
     """An error names the place or the choices, but no password."""
     with pytest.raises(UsageError) as caught:
         read(values)
@@ -250,6 +250,6 @@ def test_login_of_sentinels(password: str) -> None:
     ],
 )
 def test_unsupported_demands(values: Settings, reason: str) -> None:
-    """A security setting that no probe honours is a mistake, so the command cannot succeed."""
+    """A security setting that no probe honours is an error, so the command cannot succeed."""
     with pytest.raises(UsageError, match=reason):
         read({**database(), **values})

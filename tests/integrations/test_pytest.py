@@ -247,8 +247,8 @@ def test_skip_all_tests(run: Run, enter: Enter) -> None:
 
 
 @pytest.mark.parametrize("options", [[], ["--precheck-skip"]])
-def test_mistakes(run: Run, options: list[str]) -> None:
-    """A mistake fails the test without a traceback, and says what to write."""
+def test_errors(run: Run, options: list[str]) -> None:
+    """An error fails the test without a traceback, and says what to write."""
     remedies = {
         "": "write @pytest.mark.precheck(",
         '"db:1", time=3': "write @pytest.mark.precheck(",

@@ -135,15 +135,15 @@ def test_failed_dependency_ends_the_wait(
         wait("job:///migrate", timeout=0.2, keep_waiting=True)
 
 
-def test_error_lists_all_mistakes(enter: Enter) -> None:
-    """One error lists all mistakes, each with the number of its target. The library connects to no
+def test_error_lists_all_errors(enter: Enter) -> None:
+    """One error lists all errors, each with the number of its target. The library connects to no
     server."""
     server = enter(Server(hang))
     with pytest.raises(UsageError) as caught:
         wait(server.address, "db:0", "tpc://db:1")
     assert isinstance(caught.value, PrecheckError)
     assert not isinstance(caught.value, DependencyError)
-    assert [mistake.place for mistake in caught.value.errors] == ["target 2", "target 3"]
+    assert [error.place for error in caught.value.errors] == ["target 2", "target 3"]
     assert "tcp://" in caught.value.errors[1].correction
     assert server.connections == []
 
@@ -157,7 +157,7 @@ def test_error_lists_all_mistakes(enter: Enter) -> None:
         (("db:1",), {"timeout": float("nan")}, "timeout=nan"),
     ],
 )
-def test_impossible_arguments_are_mistakes(
+def test_impossible_arguments_are_errors(
     targets: tuple[str, ...], options: dict[str, float], message: str
 ) -> None:
     """`wait` requires at least one target, and durations that are greater than zero."""
@@ -364,7 +364,7 @@ def test_wait_async_does_not_block_the_event_loop(enter: Enter) -> None:
 
 @pytest.mark.slow
 def test_wait_async_raises_the_same_errors_as_wait(enter: Enter) -> None:
-    """`wait_async` raises UsageError for a mistake, and WaitTimeout after the time limit."""
+    """`wait_async` raises UsageError for an error, and WaitTimeout after the time limit."""
     closed = enter(Server(hang, opened=False))
 
     async def main() -> None:
@@ -454,9 +454,9 @@ def test_errors_and_results_can_be_pickled_and_copied() -> None:
     target = "redis://:hunter22@127.0.0.1:1"
     with pytest.raises(WaitTimeout) as timeout:
         wait(f"any({target}, file:///none)", timeout=0.2)
-    with pytest.raises(UsageError) as mistake:
+    with pytest.raises(UsageError) as found:
         wait(f"{target}#rol=primary")
-    for error in (timeout.value, DependencyFailed(check(target)), mistake.value):
+    for error in (timeout.value, DependencyFailed(check(target)), found.value):
         error.add_note("a note")
         pickled = pickle.dumps(error)
         assert b"hunter22" not in pickled
@@ -473,7 +473,7 @@ def test_errors_and_results_can_be_pickled_and_copied() -> None:
         "any(redis://:***@cache, db:5432)",
     ],
 )
-def test_a_masked_password_is_a_mistake(target: str) -> None:
+def test_a_masked_password_is_an_error(target: str) -> None:
     """SQLAlchemy's `str(url)` and our own messages show this mask.
 
     Tools that probe nothing still read it.

@@ -1,4 +1,4 @@
-"""The interface of `Monitor`: mistakes in its arguments, and its types."""
+"""The interface of `Monitor`: errors in its arguments, and its types."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ TARGET = "file:///etc/hostname#name=db"
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("mistake", "message"),
+    ("error", "message"),
     [
         (
             Monitor,
@@ -75,10 +75,10 @@ TARGET = "file:///etc/hostname#name=db"
         ),
     ],
 )
-def test_mistakes(mistake: Callable[[], object], message: str) -> None:
-    """Each mistake raises an error that says what to write instead, before anything starts."""
+def test_errors(error: Callable[[], object], message: str) -> None:
+    """Each error raises an error that says what to write instead, before anything starts."""
     with pytest.raises(UsageError) as raised:
-        mistake()
+        error()
     assert str(raised.value) == message
     assert running == set()
 
@@ -183,8 +183,8 @@ def page(port: int) -> bytes:
         return b""
 
 
-def test_serve_after_a_mistake() -> None:
-    """If `serve` fails, nothing runs. After the mistake is corrected, the same monitor works."""
+def test_serve_after_an_error() -> None:
+    """If `serve` fails, nothing runs. After the error is corrected, the same monitor works."""
     health, port = Monitor(TARGET), free_port()
     with pytest.raises(OSError, match="cannot listen"):
         health.serve(port, host="192.0.2.1")

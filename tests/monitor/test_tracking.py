@@ -369,7 +369,7 @@ def test_bad_limits(limits: dict[str, Any], message: str) -> None:
 
 
 def test_bad_arguments(health: Monitor) -> None:
-    """Mistakes raise an error at once, and not during an outage."""
+    """Errors raise an error at once, and not during an outage."""
     with pytest.raises(KeyError, match=r"'dbs'; did you mean 'db'. The names are db, b:1"):
         Monitor(TARGET, "b:1").track("dbs")
     with pytest.raises(KeyError, match="the names are db"):

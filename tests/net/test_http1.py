@@ -196,7 +196,7 @@ def test_invalid_responses_are_protocol(raw: bytes) -> None:
     ],
 )
 def test_incomplete_responses_are_closed_early(raw: bytes) -> None:
-    """We never mistake an incomplete response for a complete one, wherever the connection ends."""
+    """We never error an incomplete response for a complete one, wherever the connection ends."""
     assert cause(raw) == "closed-early"
 
 
@@ -275,12 +275,12 @@ def test_check_header(name: str, value: str) -> None:
     """
     # None of our error messages contains these characters by chance.
     value = f"q7Z{value}"
-    mistake = http1.check_header(name, value)
-    if not mistake:
+    error = http1.check_header(name, value)
+    if not error:
         assert name.isascii()
         assert not set(value) & set("\r\n\0")
     elif name and value not in name:
-        assert "q7Z" not in mistake.replace(name, "")
+        assert "q7Z" not in error.replace(name, "")
 
 
 def test_retry_after(now: float) -> None:

@@ -196,7 +196,7 @@ def test_comparisons(text: str, accepted: bool | None) -> None:
         ('.a == "b" and .c == "d"', "does not end at its closing quote"),
     ],
 )
-def test_mistakes(text: str, wrong: str) -> None:
+def test_errors(text: str, wrong: str) -> None:
     """A rule that could never be met as its author meant it raises UsageError."""
     with pytest.raises(UsageError) as caught:
         JsonRule(text)

@@ -422,7 +422,7 @@ def test_every_descriptor_is_closed(enter: Enter) -> None:
 def test_a_socket_that_connects_to_itself_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     """When a port is closed, the kernel may choose the same port as our source port.
 
-    The socket then connects to itself. We must not mistake this for an open port.
+    The socket then connects to itself. We must not error this for an open port.
     """
     holder = socket.create_server(("127.0.0.1", 0))
     port = holder.getsockname()[1]

@@ -102,7 +102,7 @@ depends_on: str | None = "reports"
         ("a.py", "revision = 'a'\ndown_revision = 'a'", TRUSTING, "precedes itself"),
     ],
 )
-def test_mistakes_in_a_folder(
+def test_errors_in_a_folder(
     files: str, text: str, options: str, message: str, tmp_path: Path
 ) -> None:
     """The gate never takes a folder that it does not understand for "nothing to wait for"."""
@@ -172,7 +172,7 @@ def upgrade(
 
 
 def test_computed_labels(tmp_path: Path) -> None:
-    """A label that is not a literal is a mistake only if another revision may refer to it."""
+    """A label that is not a literal is an error only if another revision may refer to it."""
     write(tmp_path, "a.py", text="revision = 'a'\nbranch_labels = (names.REPORTS,)")
     write(tmp_path, "b.py", text="revision = 'b'\ndepends_on = 'a'")
     assert needs(tmp_path, TRUSTING).revisions.heads() == {"b"}
@@ -243,8 +243,8 @@ def test_the_folder_of_another_machine_is_not_read() -> None:
         ("mysql://app@db#privilege=create", "needs a database"),
     ],
 )
-def test_mistakes_in_the_options(text: str, message: str) -> None:
-    """An option that could never work, or that would check nothing, is a mistake."""
+def test_errors_in_the_options(text: str, message: str) -> None:
+    """An option that could never work, or that would check nothing, is an error."""
     with pytest.raises(UsageError, match=message):
         grammar.parse(text)
 

@@ -34,7 +34,7 @@ def closed() -> Iterator[str]:
 
 
 def error_for(*arguments: str) -> str:
-    """Return the mistakes in a command line, without starting a process."""
+    """Return the errors in a command line, without starting a process."""
     with pytest.raises(UsageError) as error:
         understand(list(arguments), {})
     return str(error.value)
@@ -128,8 +128,8 @@ def test_a_time_limit_during_the_first_attempt(limit: str) -> None:
 
 
 @pytest.mark.slow
-def test_all_mistakes_are_reported_together() -> None:
-    """The output lists all mistakes, and shows where each of them is.
+def test_all_errors_are_reported_together() -> None:
+    """The output lists all errors, and shows where each of them is.
 
     The gate probes no target, and exits with status 2.
     """
@@ -153,7 +153,7 @@ def test_all_mistakes_are_reported_together() -> None:
         *("/nonexistent/list", "No such file", "use plain, json, live or auto"),
     ):
         assert text in done.stderr, text
-    assert "8 mistakes" in done.stderr
+    assert "8 errors" in done.stderr
     assert done.stdout == ""
 
 
@@ -161,7 +161,7 @@ def test_all_mistakes_are_reported_together() -> None:
 @pytest.mark.parametrize(
     "arguments", [("--",), ("--timeout",), ("--timeout=0", READY), ("-x", READY)]
 )
-def test_mistakes_on_the_command_line(arguments: tuple[str, ...]) -> None:
+def test_errors_on_the_command_line(arguments: tuple[str, ...]) -> None:
     """The exit status is 2 if a command or a value is missing, if the time limit is zero, or if an
     option does not exist."""
     assert run(*arguments).status == 2
@@ -245,7 +245,7 @@ def test_foreign_options_of_a_subcommand() -> None:
     ],
 )
 @pytest.mark.parametrize("words", [(), ("check",)], ids=["gate", "check"])
-def test_a_missing_variable_is_a_mistake(
+def test_a_missing_variable_is_an_error(
     words: tuple[str, ...], value: str | None, why: str
 ) -> None:
     """If a target needs an environment variable that is missing or unusable, the gate does not
@@ -285,12 +285,12 @@ def test_allow_empty() -> None:
 
 
 @pytest.mark.slow
-def test_thousands_of_mistakes() -> None:
-    """If there are thousands of mistakes, the gate shows only the first hundred, and still ends
+def test_thousands_of_errors() -> None:
+    """If there are thousands of errors, the gate shows only the first hundred, and still ends
     quickly."""
     done = run(*(f"h{number}:xy" for number in range(3000)))
     assert done.status == 2
-    assert "100 mistakes" in done.stderr
+    assert "100 errors" in done.stderr
     assert "the port is not valid" in done.stderr
 
 
@@ -441,7 +441,7 @@ def test_help_and_version_with_targets(line: str) -> None:
     """Exit status 0 would look as if the targets were ready."""
     done = run(*line.split())
     assert (done.status, done.stdout) == (2, "")
-    assert "1 mistake" in done.stderr
+    assert "1 error" in done.stderr
     assert "use it alone, or put -- before the command" in done.stderr
 
 
@@ -498,7 +498,7 @@ def test_options_override_variables(closed: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_mistake_in_a_variable() -> None:
+def test_an_error_in_a_variable() -> None:
     """A message about a wrong value names the variable that contains it."""
     done = run(READY, env={"PRECHECK_TIMEOUT": "soon", "PRECHECK_QUIET": "perhaps"})
     assert done.status == 2
@@ -542,7 +542,7 @@ def test_targets_from_all_sources(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_mistakes_have_a_line_number(tmp_path: Path) -> None:
+def test_errors_have_a_line_number(tmp_path: Path) -> None:
     """A message about a target from a file, from standard input or from the variable
     PRECHECK_TARGETS contains the number of its line."""
     listed = tmp_path / "listed"
@@ -598,7 +598,7 @@ def test_ten_megabytes_of_targets() -> None:
     ],
 )
 def test_strange_targets(text: str) -> None:
-    """Control characters, deep nesting and very long texts in a target are mistakes.
+    """Control characters, deep nesting and very long texts in a target are errors.
 
     The output shows such a target escaped and shortened.
     """
@@ -693,7 +693,7 @@ def test_a_carriage_return_ends_a_comment() -> None:
 
 @pytest.mark.slow
 def test_empty_command() -> None:
-    """An empty command can never run, so the gate reports a mistake before it waits."""
+    """An empty command can never run, so the gate reports an error before it waits."""
     done = run(READY, "--", "", "serve")
     assert done.status == 2
     assert "the command after -- is empty" in done.stderr

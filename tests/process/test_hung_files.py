@@ -54,8 +54,8 @@ def test_the_time_limit_while_a_file_hangs(words: list[str]) -> None:
     assert run(*words, "--timeout=1s", inside=[HUNG], timeout=1 + SOON).status == 124
 
 
-def test_a_mistake_while_the_termination_log_hangs() -> None:
-    """The gate reports a mistake in the input even if it cannot write the termination log."""
+def test_an_error_while_the_termination_log_hangs() -> None:
+    """The gate reports an error in the input even if it cannot write the termination log."""
     done = run("db:x", "--termination-log=/mnt/log", inside=[HUNG], timeout=SOON)
     assert done.status == 2
     assert "the port is not valid" in done.stderr

@@ -101,7 +101,7 @@ def test_closed_streams(closed: str, output: list[str]) -> None:
 
 
 @pytest.mark.parametrize(("argument", "status"), [("--help", 0), ("htp://x", 2)])
-def test_help_and_mistakes_without_output(argument: str, status: int) -> None:
+def test_help_and_errors_without_output(argument: str, status: int) -> None:
     """The exit status stays right if nobody can read the help or an error."""
     for make in (full_pipe, broken_pipe, full_device):
         _open.append(stream := make())
@@ -165,7 +165,7 @@ def test_the_termination_log_is_empty_after_success(log: Path) -> None:
     assert log.read_text() == ""
 
 
-def test_the_termination_log_contains_mistakes(log: Path) -> None:
+def test_the_termination_log_contains_errors(log: Path) -> None:
     """The termination log contains messages about invalid targets, so that the pod's status shows
     them."""
     assert run("htp://x", "--termination-log", str(log)).status == 2

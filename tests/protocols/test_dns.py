@@ -13,8 +13,8 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.system import clock
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
+from tests.helpers.errors import reports
 from tests.helpers.fixtures import Enter
-from tests.helpers.mistakes import reports
 from tests.helpers.names import Reply, ScriptedDNS
 from tests.net.dns.simulated import Set
 

@@ -18,7 +18,7 @@ from service_precheck.system import cleanup, signals, supervisor, threads
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import quoted
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 
 
 @pytest.fixture(autouse=True, params=["gate", "application"])

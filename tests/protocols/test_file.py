@@ -13,7 +13,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.protocols.file import MAX_JSON_BYTES, MAX_SEARCH_BYTES
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.process import GATE, need_root, run
 from tests.helpers.sockets import Server, say
 
@@ -298,7 +298,7 @@ def test_writable_leaves_no_trace(tmp_path: Path, ask: Ask) -> None:
     ["file:///a#writable#absent", "file:///a#writable#max-age=1m", "not(file:///a#writable)"],
 )
 def test_writable_in_a_contradiction(target: str) -> None:
-    """A target that could prove nothing is a mistake."""
+    """A target that could prove nothing is an error."""
     with pytest.raises(UsageError, match="#writable"):
         grammar.parse(target)
 

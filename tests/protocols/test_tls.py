@@ -20,8 +20,8 @@ from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.asking import Ask
+from tests.helpers.errors import reports
 from tests.helpers.fixtures import Enter
-from tests.helpers.mistakes import reports
 from tests.helpers.sockets import (
     Behaviour,
     Full,

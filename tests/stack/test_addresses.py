@@ -245,7 +245,7 @@ def hostile_stack() -> list[Json]:
 
 
 def test_model_has_no_secret() -> None:
-    """Edges, waits and the mistakes of gates contain only the addresses from a Secret."""
+    """Edges, waits and the errors of gates contain only the addresses from a Secret."""
     stack = graph_of(*hostile_stack()).stack
     shop = stack.workloads[0]
     known = [

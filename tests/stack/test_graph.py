@@ -152,8 +152,8 @@ def test_no_secrets(output: str, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("words", "message"), [((), "no file to read"), (("--cluster", "."), "either files or")]
 )
-def test_mistakes(words: tuple[str, ...], message: str) -> None:
-    """Wrong usage has status 2."""
+def test_errors(words: tuple[str, ...], message: str) -> None:
+    """Invalid input has status 2."""
     done = call("graph", *words)
     assert (done.status, done.stdout) == (2, "")
     assert message in done.stderr

@@ -1,4 +1,4 @@
-"""`precheck lint` finds mistakes about waiting in manifests, and stays quiet about healthy ones."""
+"""`precheck lint` finds errors about waiting in manifests, and stays quiet about healthy ones."""
 
 from __future__ import annotations
 
@@ -166,7 +166,7 @@ A, B = service("a"), service("b")
     ],
 )
 def test_rules(tmp_path: Path, manifests: list[Json], rules: list[str]) -> None:
-    """Each rule finds its mistake, and accepts a similar stack that works."""
+    """Each rule finds its error, and accepts a similar stack that works."""
     file = tmp_path / "stack.yaml"
     file.write_text(yaml.safe_dump_all(manifests))
     assert [finding.rule for finding in found_in(file)] == rules
@@ -251,8 +251,8 @@ def test_templates_are_skipped(tmp_path: Path) -> None:
         (("--output=xml", "-"), "use text, json or sarif"),
     ],
 )
-def test_mistakes(words: tuple[str, ...], message: str) -> None:
-    """For a mistake in its usage, `lint` exits with status 2."""
+def test_errors(words: tuple[str, ...], message: str) -> None:
+    """For an error in its usage, `lint` exits with status 2."""
     done = lint(*words)
     assert (done.status, done.stdout) == (2, "")
     assert message in done.stderr
@@ -469,10 +469,10 @@ def test_the_message_of_the_gate(words: tuple[str, ...]) -> None:
     """For arguments that the gate rejects, `lint` reports what the gate would, and nothing else."""
     with pytest.raises(UsageError) as error:
         understand(list(words), {})
-    (mistake,) = error.value.errors
+    (caught,) = error.value.errors
     (found,) = findings(graph_of(workload("a", *words), workload("b"), B))
-    assert found.problem.startswith(f"the gate rejects its input: {mistake.problem}")
-    assert found.remedy == mistake.correction
+    assert found.problem.startswith(f"the gate rejects its input: {caught.problem}")
+    assert found.remedy == caught.correction
 
 
 @pytest.mark.parametrize(

@@ -84,7 +84,7 @@ def configured(**variables: str) -> Json:
     ],
 )
 def test_kinds_of_evidence(client: Json, expected: str) -> None:
-    """Lookups, default ports, unknown clients and settings get warnings, each mistake once."""
+    """Lookups, default ports, unknown clients and settings get warnings, each error once."""
     assert_verdict(expected, client, *STORE)
 
 
@@ -136,7 +136,7 @@ def test_only_a_likely_creator_softens_an_error(other: Json, level: str) -> None
 
 
 def test_the_service_of_an_operator() -> None:
-    """Without a near miss, nothing suggests a mistake."""
+    """Without a near miss, nothing suggests an error."""
     assert_verdict("", workload("web", "db-rw:5432"), resource("x.io/v1 Cluster", "db"))
 
 
@@ -218,7 +218,7 @@ def test_the_source_of_the_targets(
 
 
 @pytest.mark.slow
-def test_the_cost_of_mistakes_is_linear() -> None:
+def test_the_cost_of_errors_is_linear() -> None:
     """Each client has a wrong name, a wrong selector and no role. The cost is a count of calls."""
 
     def calls(size: int) -> int:

@@ -34,7 +34,7 @@ def found_with(a: Json, *others: Json) -> list[str]:
     ],
 )
 def test_findings(target: str, expected: list[str]) -> None:
-    """Only a mistake that keeps the gate closed is an error."""
+    """Only an error that keeps the gate closed is an error."""
     assert found_with(workload("a", target)) == expected
 
 

@@ -40,7 +40,7 @@ def report() -> LintReport:
 
 
 def test_text_names_a_stack_only_if_others_differ(report: LintReport) -> None:
-    """A mistake in a base appears once."""
+    """An error in a base appears once."""
     error, warning, summary = show.text(report)
     assert ": error: deployment/a in live: " in error
     assert ": warning: deployment/a: " in warning

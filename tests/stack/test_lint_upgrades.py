@@ -224,7 +224,7 @@ def test_a_job_that_runs_once_and_stays() -> None:
 
 
 def test_a_misspelt_job() -> None:
-    """A time limit would only hide the mistake, so lint does not suggest one."""
+    """A time limit would only hide the error, so lint does not suggest one."""
     findings = found(job("s3-bucket"), workload("shop", "kube://job/s3-buckte"))
     assert "job" not in [finding.rule for finding in findings]
 

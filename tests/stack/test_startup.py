@@ -103,7 +103,7 @@ def test_cycle_through_an_alias() -> None:
 
 
 def test_cycle_behind_a_wrong_name() -> None:
-    """A pod under the wrong Service still counts, so that one mistake does not hide another."""
+    """A pod under the wrong Service still counts, so that one error does not hide another."""
     peers = service("peers", "zk", clusterIP="None")
     stack = workload("a", "zk-0.peers:2181"), service("a"), three("a:80"), peers
     (cycle,) = graph_of(*stack).cycles()

@@ -319,7 +319,7 @@ def test_the_first_pod_may_skip_its_wait() -> None:
 
 
 def test_a_container_that_prints_the_version_is_not_a_gate() -> None:
-    """With targets, `--version` is a mistake of a gate, or it belongs to the command."""
+    """With targets, `--version` is an error of a gate, or it belongs to the command."""
     assert not is_gate(Container(command=("service-precheck", "--version")))
     assert is_gate(Container(command=("service-precheck", "db:80", "node", "--version")))
     assert is_gate(Container(command=("service-precheck", "db:80", "--", "node", "--version")))

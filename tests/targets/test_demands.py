@@ -1,4 +1,4 @@
-"""A setting that demands security becomes an option or a mistake."""
+"""A setting that demands security becomes an option or an error."""
 
 import pytest
 
@@ -98,7 +98,7 @@ def test_honoured(url: str, same: str) -> None:
     ],
 )
 def test_rejected(url: str, message: str) -> None:
-    """The mistake names the setting or the remedy, but no secret."""
+    """The error names the setting or the remedy, but no secret."""
     with pytest.raises(UsageError) as caught:
         parse(url)
     assert message in str(caught.value)
@@ -182,7 +182,7 @@ def test_ordinary_urls_of_mongodb(ending: str) -> None:
     assert str(parse(f"mongodb://a/?{ending}")).startswith("mongodb://a:27017/")
 
 
-def test_variables_hide_no_mistake() -> None:
+def test_variables_hide_no_error() -> None:
     """A second URL does not become the name of a database."""
     with pytest.raises(UsageError, match="several targets"):
         parse_all([(f"{PG},postgresql://b", "")], {"PGSSLMODE": "require"})

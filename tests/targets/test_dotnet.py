@@ -52,7 +52,7 @@ a.redis.cache.windows.net:6380,name=x                   rediss://a.redis.cache.w
 dotnet:redis:a.b.redis.azure.net:10000                  rediss://a.b.redis.azure.net:10000
 dotnet:redis:redis:6379                                 redis://redis
 """
-MISTAKES = rf"""
+ERRORS = rf"""
 Host=db;Username=app;Password=postgres                  dotnet:postgresql:env(NAME)
 Server=db;User Id=sa;TrustServerCertificate=true        does not show its protocol
 {MY};Search Path=shop                                   does not show its protocol
@@ -109,7 +109,7 @@ def read(text: str, **variables: str) -> Node:
 
 
 def shown(text: str, **variables: str) -> str:
-    """Return the output about a text: its target with its notes, or else its mistakes."""
+    """Return the output about a text: its target with its notes, or else its errors."""
     try:
         node = read(text, **variables)
     except UsageError as error:
@@ -125,8 +125,8 @@ def test_same_target(string: str, same: str) -> None:
     assert group.spelled() == parse(f"all({same}#timeout=5s, b)").spelled()
 
 
-@pytest.mark.parametrize(("string", "message"), rows(MISTAKES))
-def test_mistakes(string: str, message: str) -> None:
+@pytest.mark.parametrize(("string", "message"), rows(ERRORS))
+def test_errors(string: str, message: str) -> None:
     """The gate does not guess a protocol, ignore a demand, or repeat a password."""
     # A variable cannot contain a group.
     for text in (string,) if string.startswith("any(") else (string, "env(A)"):

@@ -127,7 +127,7 @@ def test_explained(text: str, right: str) -> None:
     """The message shows what to write, so that nobody has to search for it."""
     with pytest.raises(UsageError) as caught:
         parse_all([(text, "")], VALUES)
-    assert any(right in mistake.correction for mistake in caught.value.errors)
+    assert any(right in error.correction for error in caught.value.errors)
 
 
 @pytest.mark.parametrize("mark", ["@", "/", "#", "?", ",", ":", "://", "$", " "])
@@ -135,6 +135,6 @@ def test_any_password_in_a_string_for_redis(mark: str) -> None:
     """No part of the password in .NET's connection string counts as a host, a path or an option."""
     with pytest.raises(UsageError) as caught:
         parse_all([(f"cache:7000,password=secret{mark}hidden,ssl=true", "")], VALUES)
-    (mistake,) = caught.value.errors
-    assert "secret" not in str(mistake)
-    assert "hidden" not in str(mistake)
+    (error,) = caught.value.errors
+    assert "secret" not in str(error)
+    assert "hidden" not in str(error)

@@ -51,7 +51,7 @@ TEXTS = st.text(
 )
 URL = "".join(sorted(set(string.printable) - set(string.whitespace) - set("#?")))
 TAILS = st.text(URL, max_size=30).filter(lambda tail: "$" not in tail)
-# An @ in the name of a parameter looks like the end of a password, so it is a mistake.
+# An @ in the name of a parameter looks like the end of a password, so it is an error.
 QUERIES = TAILS.filter(
     lambda tail: all("@" not in item.partition("=")[0] for item in tail.split("&"))
 )
@@ -141,7 +141,7 @@ def targets(draw: st.DrawFn, common: tuple[Option, ...]) -> Target:
         assume(parts["port"] not in (443, 8443, 9440))
     given = draw(given_options((*scheme.options, *common)))
     target = Target(scheme, given=given, **parts)  # type: ignore[arg-type]
-    assume(not scheme.mistakes(target))
+    assume(not scheme.errors(target))
     return target
 
 
@@ -184,7 +184,7 @@ MEMBERS: st.SearchStrategy[Node] = st.recursive(
 NODES = targets(COMMON) | groups(MEMBERS, GROUP_OPTIONS)
 
 
-def mistakes(text: str) -> tuple[InvalidInput, ...]:
+def errors(text: str) -> tuple[InvalidInput, ...]:
     with pytest.raises(UsageError) as raised:
         parse_all([(text, "argument 1")])
     return raised.value.errors
@@ -246,7 +246,7 @@ STARTS = (
 @example("", "%")
 @example("", "file:///%ff%00%")
 def test_arbitrary_text_never_crashes(start: str, text: str) -> None:
-    """Any text is a valid target, or has mistakes with printable messages."""
+    """Any text is a valid target, or has errors with printable messages."""
     found: tuple[InvalidInput, ...] = ()
     try:
         node = parse_all([(start + text, "argument 1")])
@@ -255,11 +255,11 @@ def test_arbitrary_text_never_crashes(start: str, text: str) -> None:
     else:
         assert parse_all([(member.spelled(), "") for member in node.members]) == node
         assert all(leaf.name.isprintable() for leaf in leaves(node))
-    for mistake in found:
-        assert mistake.place == "argument 1"
-        assert mistake.problem
-        assert mistake.correction
-        assert str(mistake).isprintable()
+    for caught in found:
+        assert caught.place == "argument 1"
+        assert caught.problem
+        assert caught.correction
+        assert str(caught).isprintable()
 
 
 @pytest.mark.slow
@@ -270,10 +270,10 @@ def test_ten_mebibytes() -> None:
         "any(" + "a," * (5 << 20),
         "http://u:" + "s3cr3t" * (2 << 20) + "@h",
     ):
-        (mistake,) = mistakes(text)
-        assert "65536 are allowed" in mistake.problem
-        assert len(str(mistake)) < 300
-        assert "s3cr3t" not in str(mistake)
+        (error,) = errors(text)
+        assert "65536 are allowed" in error.problem
+        assert len(str(error)) < 300
+        assert "s3cr3t" not in str(error)
     with pytest.raises(UsageError) as raised:
         parse_all(lines("a\n" * (5 << 20), "file"))
     assert "more than 10000 targets" in str(raised.value)
@@ -425,20 +425,20 @@ def test_which_scheme_a_bare_target_has() -> None:
         ("cd /app\n./start", "several lines", "one target"),
     ],
 )
-def test_each_mistake_has_a_correction(text: str, message: str, advice: str) -> None:
+def test_each_error_has_a_correction(text: str, message: str, advice: str) -> None:
     """Each message states what is wrong and what to write instead."""
-    found = mistakes(text)
-    assert any(message in mistake.problem and advice in mistake.correction for mistake in found), [
-        str(mistake) for mistake in found
+    found = errors(text)
+    assert any(message in error.problem and advice in error.correction for error in found), [
+        str(error) for error in found
     ]
-    assert all(mistake.place == "argument 1" for mistake in found)
+    assert all(error.place == "argument 1" for error in found)
 
 
-def test_all_mistakes_come_at_once() -> None:
-    """The error lists the mistakes in all targets. A group ends at its first invalid member."""
+def test_all_errors_come_at_once() -> None:
+    """The error lists the errors in all targets. A group ends at its first invalid member."""
     with pytest.raises(UsageError) as raised:
         parse_all([("a:0#foo=1", "argument 1"), ("ok", "argument 2"), ("any(b:x, c#min=y)", "f:7")])
-    assert [mistake.place for mistake in raised.value.errors] == ["argument 1"] * 2 + ["f:7"]
+    assert [error.place for error in raised.value.errors] == ["argument 1"] * 2 + ["f:7"]
     assert str(raised.value).count("\n") == 2
 
 
@@ -463,7 +463,7 @@ def test_a_file_of_targets() -> None:
 
 @pytest.mark.parametrize("password", ["Wrong #Secret9", "1Wrong # Secret9", "Wrong horse #Secret9"])
 def test_a_comment_does_not_cut_a_password(password: str) -> None:
-    """A password with a space and a # is a mistake, and the message shows no part of it."""
+    """A password with a space and a # is an error, and the message shows no part of it."""
     with pytest.raises(UsageError) as raised:
         parse_all(lines(f"postgresql://app:{password}@db/x", "f"))
     assert not any(word in str(raised.value) for word in ("Wrong", "horse", "Secret9"))
@@ -516,7 +516,7 @@ def shown_of(text: str) -> list[str]:
     try:
         parse(text)
     except UsageError as error:
-        return [str(error), *(repr(mistake) for mistake in error.errors)]
+        return [str(error), *(repr(found) for found in error.errors)]
     return []
 
 
@@ -718,11 +718,11 @@ def test_names_of_targets_with_the_same_address(texts: list[str], names: list[st
     ],
 )
 def test_no_member_counts_twice(member: str, same: str) -> None:
-    """In a group that counts its members, it is a mistake to repeat one, even in another
+    """In a group that counts its members, it is an error to repeat one, even in another
     spelling."""
     for text in (f"quorum({member}, c, {same})", f"not(atleast(2, {member}, {same}))"):
-        (mistake,) = mistakes(text)
-        assert "twice, so it would count twice" in mistake.problem
+        (error,) = errors(text)
+        assert "twice, so it would count twice" in error.problem
     for kind in ("any", "all"):
         parse(f"{kind}({member}, {same})")
 
@@ -769,7 +769,7 @@ def test_members_that_differ_count_separately(member: str, other: str) -> None:
         ),
     ],
 )
-def test_mistakes_in_several_hosts(text: str, message: str) -> None:
+def test_errors_in_several_hosts(text: str, message: str) -> None:
     """The message says what is wrong with a host in the list.
 
     If the scheme accepts only one host, the message shows the right form.
@@ -788,15 +788,15 @@ def test_mistakes_in_several_hosts(text: str, message: str) -> None:
     ],
 )
 def test_not_that_can_never_be_ready(text: str, advice: str) -> None:
-    """If nothing can prove that a member is gone, `not(...)` is a mistake.
+    """If nothing can prove that a member is gone, `not(...)` is an error.
 
     The message shows the right text.
     """
     with pytest.raises(UsageError) as raised:
         parse(text)
-    (mistake,) = raised.value.errors
-    assert mistake.problem.startswith("not() can never be ready here")
-    assert mistake.correction == advice
+    (error,) = raised.value.errors
+    assert error.problem.startswith("not() can never be ready here")
+    assert error.correction == advice
 
 
 @pytest.mark.parametrize(
@@ -816,14 +816,14 @@ def test_not_takes_one_object_for_each_target(place: str, first: str, second: st
     """One missing object does not prove that the others are gone, so each needs its own target."""
     both = place + first + second
     for text in (f"not({both})", f"not(any(a:1, {both}))"):
-        (mistake,) = mistakes(text)
-        assert "names 2 objects" in mistake.problem
+        (error,) = errors(text)
+        assert "names 2 objects" in error.problem
     parse(f"not(any({place}{first}, {place}{second}))")
     parse(f"not(any(a:1, not({both})))")
 
 
 @pytest.mark.parametrize("text", ["not(not(redis://h))", "any(a:1, not( not(b:1)#name=b))"])
 def test_double_negation(text: str) -> None:
-    """`not(not(A))` is a mistake, because it only hides A behind confusing messages."""
-    (mistake,) = mistakes(text)
-    assert mistake.problem == "not(not(TARGET)) means the same as TARGET"
+    """`not(not(A))` is an error, because it only hides A behind confusing messages."""
+    (error,) = errors(text)
+    assert error.problem == "not(not(TARGET)) means the same as TARGET"

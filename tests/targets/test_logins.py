@@ -1,4 +1,4 @@
-"""A URL is a mistake if its login may end at another `@` than the gate assumes."""
+"""A URL is an error if its login may end at another `@` than the gate assumes."""
 
 from __future__ import annotations
 

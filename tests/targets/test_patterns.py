@@ -28,7 +28,7 @@ def query_of(text: str) -> str:
         "like '%env(DAY)'",
     ],
 )
-def test_a_bare_wildcard_is_a_mistake(form: str, end: str) -> None:
+def test_a_bare_wildcard_is_an_error(form: str, end: str) -> None:
     """The server would get another pattern, and the gate could open early."""
     with pytest.raises(UsageError, match="write %25 for the wildcard"):
         query_of(form.format(START + end))
@@ -47,5 +47,5 @@ def test_encoded_queries_are_valid(end: str) -> None:
 
 
 def test_a_variable_in_a_pattern_is_valid() -> None:
-    """The gate encodes the value itself, so these escapes are not mistakes."""
+    """The gate encodes the value itself, so these escapes are not errors."""
     assert query_of(f"mysql://a@db#query={START}like '%25$(TITLE)'") == f"{START}like '%a b$'"

@@ -16,8 +16,8 @@ from service_precheck.targets.options import security
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Option, Scheme, Target
 from service_precheck.targets.values import TEXT
+from tests.helpers.errors import reports
 from tests.helpers.facts import facts_of, path_of
-from tests.helpers.mistakes import reports
 from tests.helpers.sockets import Server, hang
 
 
@@ -112,8 +112,8 @@ def test_a_tls_option_implies_tls(text: str, wants: bool) -> None:
         ("flag://u:a%C2%A0b@a", "not printable; pass it with #password-env=NAME"),
     ],
 )
-def test_mistakes(text: str, message: str) -> None:
-    """Options that contradict each other are a mistake, and so is a password without a user."""
+def test_errors(text: str, message: str) -> None:
+    """Options that contradict each other are an error, and so is a password without a user."""
     with pytest.raises(UsageError) as caught:
         parse(text)
     assert reports(caught.value, message)
@@ -132,14 +132,14 @@ NEEDS_LOGIN = [(name, asked) for name in schemes.BUILT_IN for asked in facts_of(
 def test_what_needs_a_login(name: str, asked: str) -> None:
     """The gate can check some parts of a target, like a queue, only after a login.
 
-    If the target has such a part but no user, that is a mistake. All schemes have the same message
+    If the target has such a part but no user, that is an error. All schemes have the same message
     for it.
     """
     with pytest.raises(UsageError) as caught:
         parse(f"{name}://a{asked}")
     what = asked.partition("=")
     said = facts_of(name).path if asked == "/shop" else "".join(what[:2])
-    assert [mistake.problem for mistake in caught.value.errors] == [f"{said} needs a user"]
+    assert [error.problem for error in caught.value.errors] == [f"{said} needs a user"]
     parse(f"{name}://me:pw@a{asked}")
     # Without these parts, the gate can probe the service without a login.
     parse(f"{name}://a")
@@ -151,7 +151,7 @@ URLS = [
 
 
 def accepted(name: str, tail: str) -> list[Target]:
-    """Return the targets that end with `tail` and have no mistake.
+    """Return the targets that end with `tail` and have no error.
 
     Try them with and without a login.
     """
@@ -165,7 +165,7 @@ def accepted(name: str, tail: str) -> list[Target]:
 
 
 @pytest.mark.parametrize("name", URLS)
-def test_an_unused_path_is_a_mistake(name: str) -> None:
+def test_an_unused_path_is_an_error(name: str) -> None:
     """A scheme accepts a path only if its probe uses it.
 
     Otherwise, the gate would prove less than it seems.
@@ -178,7 +178,7 @@ def test_an_unused_path_is_a_mistake(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", URLS)
-def test_an_unused_login_is_a_mistake(name: str) -> None:
+def test_an_unused_login_is_an_error(name: str) -> None:
     """A scheme accepts a password only if it can log in. Otherwise, a wrong password would pass."""
     for target in accepted(name, ""):
         assert target.scheme.option("password-file") or not target.password, (
@@ -189,7 +189,7 @@ def test_an_unused_login_is_a_mistake(name: str) -> None:
 
 @pytest.mark.parametrize("name", [name for name in URLS if name not in ("http", "https")])
 def test_an_unknown_parameter_is_reported(name: str) -> None:
-    """An unknown parameter in the query is a mistake, or the log has a note.
+    """An unknown parameter in the query is an error, or the log has a note.
 
     Only a web page may have any.
     """
@@ -206,7 +206,7 @@ def test_a_certificate_is_a_login() -> None:
 @pytest.mark.parametrize("name", schemes.BUILT_IN)
 @pytest.mark.parametrize("text", ["me@{}", "me:@{}", "{}#user=me"])
 def test_a_user_without_a_password(name: str, text: str) -> None:
-    """If every login of a scheme needs a password, a user without one is a mistake.
+    """If every login of a scheme needs a password, a user without one is an error.
 
     The message is the same in all schemes.
     """
@@ -221,11 +221,11 @@ def test_a_user_without_a_password(name: str, text: str) -> None:
         return
     with pytest.raises(UsageError) as caught:
         parse(f"{name}://{text}")
-    assert [f"{mistake.problem}; {mistake.correction}" for mistake in caught.value.errors] == [
+    assert [f"{error.problem}; {error.correction}" for error in caught.value.errors] == [
         str(security.USER_ALONE)
     ], (
-        "the missing password must be the only mistake here; call `check_login` in the scheme's "
-        "`check`, and report other mistakes in a login only if it has a password"
+        "the missing password must be the only error here; call `check_login` in the scheme's "
+        "`check`, and report other errors in a login only if it has a password"
     )
 
 
@@ -297,7 +297,7 @@ def forgetful(*options: Option) -> Scheme:
     )
 
 
-TLS_MISTAKES = {
+TLS_ERRORS = {
     "#server-name=.a": "#server-name= is neither a name nor an address",
     "#insecure#ca=/ca.pem": "#insecure accepts any certificate",
 }
@@ -308,7 +308,7 @@ TLS_MISTAKES = {
     [
         *(
             (forgetful().over_tls("own", "own://a", security.TLS_OPTIONS), *pair)
-            for pair in TLS_MISTAKES.items()
+            for pair in TLS_ERRORS.items()
         ),
         (forgetful(*security.TLS_OPTIONS_BESIDE_KEY), "#cert-key=/k.pem", "needs a certificate"),
         (forgetful(security.TLS, *security.TLS_OPTIONS), "#tls=false#ca=/ca.pem", "turns TLS off"),
@@ -325,7 +325,7 @@ def test_shared_options_bring_their_checks(
 ) -> None:
     """A scheme cannot forget the checks of the shared options.
 
-    If it calls them, too, a mistake appears once.
+    If it calls them, too, an error appears once.
     """
     monkeypatch.setattr(schemes, "load", {"own": own}.get)
     with pytest.raises(UsageError) as caught:
@@ -343,9 +343,9 @@ def test_a_part_of_a_shared_table(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.parametrize(
     "name",
-    [name for name in schemes.BUILT_IN if (mistake := schemes.load(name)) and mistake.option("ca")],
+    [name for name in schemes.BUILT_IN if (error := schemes.load(name)) and error.option("ca")],
 )
-@pytest.mark.parametrize(("tail", "message"), TLS_MISTAKES.items())
+@pytest.mark.parametrize(("tail", "message"), TLS_ERRORS.items())
 def test_every_scheme_checks_its_tls_options(name: str, tail: str, message: str) -> None:
     """Every scheme with `#ca` rejects TLS options that cannot work."""
     with pytest.raises(UsageError) as caught:

@@ -71,9 +71,9 @@ def test_a_second_question_mark(url: str) -> None:
     """A parameter must not vanish in the value of the one before it."""
     with pytest.raises(UsageError) as caught:
         parse(url)
-    (mistake,) = caught.value.errors
-    assert "the URL contains a second ?" in str(mistake)
-    assert "hunter22" not in str(mistake)
+    (error,) = caught.value.errors
+    assert "the URL contains a second ?" in str(error)
+    assert "hunter22" not in str(error)
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""`#on-timeout=start` skips the value of a variable, but no mistake in the target's own text."""
+"""`#on-timeout=start` skips the value of a variable, but no error in the target's own text."""
 
 from __future__ import annotations
 
@@ -117,8 +117,8 @@ def test_unusable_value(value: str, form: str) -> None:
         (f"any(env(A),\ndb){START}", "A is not set"),
     ],
 )
-def test_own_mistake(text: str, words: str) -> None:
-    """The parser reports such a mistake, even if a variable is missing, too."""
+def test_own_error(text: str, words: str) -> None:
+    """The parser reports such an error, even if a variable is missing, too."""
     with pytest.raises(UsageError, match=words):
         read(text)
 
@@ -147,7 +147,7 @@ def test_other_members_stay(text: str, expected: list[bool]) -> None:
     ],
 )
 def test_good_url_gets_no_blame(options: str, words: str) -> None:
-    """Options that fit no address are a mistake, also after a variable with the whole URL."""
+    """Options that fit no address are an error, also after a variable with the whole URL."""
     with pytest.raises(UsageError, match=words):
         read(f"env(URL){options}{START}", URL="postgresql://app:hunter2@db/shop")
 

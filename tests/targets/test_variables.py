@@ -71,7 +71,7 @@ def test_functions_are_not_variables(call: str) -> None:
 
 @pytest.mark.parametrize("text", ["mysql://u@a#query=SELECT my_env(id)", "mysql://u:aenv(b)@a"])
 def test_advice_for_ordinary_text(text: str) -> None:
-    """If the text hardly means a variable, the mistake shows the escape."""
+    """If the text hardly means a variable, the error shows the escape."""
     with pytest.raises(UsageError, match="write env%28"):
         read(text)
 
@@ -206,7 +206,7 @@ def test_an_empty_variable_as_a_whole_argument() -> None:
         read("exec:///usr/bin/test#arg=!#arg=-e#arg=$(EMPTY)")
 
 
-def test_an_unset_variable_in_an_argument_is_a_mistake() -> None:
+def test_an_unset_variable_in_an_argument_is_an_error() -> None:
     """Otherwise, `test ! -e` would get the name of the variable, and the gate would open."""
     with pytest.raises(UsageError, match=r"variable LOCK_1 is not set.*write \$%28LOCK_1\)"):
         read("exec:///usr/bin/test#arg=!#arg=-e#arg=$(LOCK_1)")
@@ -250,7 +250,7 @@ def test_an_unset_variable_in_an_argument_is_a_mistake() -> None:
         ("http://api/${TENANT}/x", "write 'http://api/env(TENANT)/x'"),
     ],
 )
-def test_mistakes(text: str, message: str) -> None:
+def test_errors(text: str, message: str) -> None:
     """The message shows what to write instead."""
     with pytest.raises(UsageError) as caught:
         read(text)
@@ -271,7 +271,7 @@ def test_mistakes(text: str, message: str) -> None:
         "any(a, kube://ns/pod#selector=a=env(EMPTY)#absent)",
     ],
 )
-def test_an_empty_variable_is_a_mistake(text: str) -> None:
+def test_an_empty_variable_is_an_error(text: str) -> None:
     """Without the value, the target would check something else."""
     with pytest.raises(UsageError, match="variable EMPTY is not set, or empty"):
         read(text)
@@ -320,7 +320,7 @@ def test_a_value_in_place_of_a_name() -> None:
         ("app:env(V)@tcp(db:3306)/shop", "Secret9x"),
     ],
 )
-def test_white_space_around_a_value_is_a_mistake(text: str, plain: str, value: str) -> None:
+def test_white_space_around_a_value_is_an_error(text: str, plain: str, value: str) -> None:
     """The application gets the value untrimmed, so it would fail after the gate has opened."""
     with pytest.raises(UsageError) as raised:
         parse_all([(text, "")], {"V": value.format(plain)})
@@ -329,7 +329,7 @@ def test_white_space_around_a_value_is_a_mistake(text: str, plain: str, value: s
     assert "Secret9x" not in str(raised.value)
 
 
-def test_a_line_break_after_a_replaced_value_is_a_mistake() -> None:
+def test_a_line_break_after_a_replaced_value_is_an_error() -> None:
     """Kubernetes and shells replace variables before the gate starts.
 
     YAML's `>` adds a line break, too.
@@ -483,7 +483,7 @@ def test_the_address_in_a_secret_variable_is_not_masked() -> None:
 
 
 def test_yaml_splits_at_commas() -> None:
-    """In YAML, `[any(a, b)]` is a list of two texts. They are one mistake."""
+    """In YAML, `[any(a, b)]` is a list of two texts. They are one error."""
     with pytest.raises(UsageError, match="put the whole group in quotes") as caught:
         parse_all([("any(a", "argument 1"), ("b)#name=x", "argument 2")])
     assert len(caught.value.errors) == 1

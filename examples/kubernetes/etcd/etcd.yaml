@@ -35,7 +35,7 @@ spec:
     metadata:
       labels: {app: etcd}
     spec:
-      # Without this line, Kubernetes sets variables for the Service etcd-client. etcd would mistake them for
+      # Without this line, Kubernetes sets variables for the Service etcd-client. etcd would take them for
       # its own settings.
       enableServiceLinks: false
       securityContext: {runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}

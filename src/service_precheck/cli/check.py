@@ -18,7 +18,7 @@ DESCRIPTION = """\
 Probe each TARGET once, all at the same time, and print all results.
 
 The exit status is 0 if all are ready, except optional ones, 1 if not, and 2 for
-a mistake in the input.
+invalid input.
 """
 SYNTAX = Syntax("precheck check", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 

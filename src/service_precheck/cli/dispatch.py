@@ -32,7 +32,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
             return _complete()
         case []:
             print_error(OVERVIEW)
-            return ExitStatus.MISTAKE
+            return ExitStatus.INVALID_INPUT
         case ["-h" | "help"] | ["--help", *_]:
             return print_result(OVERVIEW, 0)
         case ["--version"]:
@@ -77,14 +77,14 @@ def _run_subcommand(subcommand: str, arguments: list[str], environment: Mapping[
     except HelpRequested:
         return print_result(subcommands.load(subcommand).SYNTAX.parser().format_help(), 0)
     except UsageError as error:
-        print_error("".join(f"precheck {subcommand}: {mistake}\n" for mistake in error.errors))
-        return ExitStatus.MISTAKE
+        print_error("".join(f"precheck {subcommand}: {found}\n" for found in error.errors))
+        return ExitStatus.INVALID_INPUT
     return result.finish(status)
 
 
 def _refuse(message: str) -> int:
     print_error(f"precheck: {message}\n")
-    return ExitStatus.MISTAKE
+    return ExitStatus.INVALID_INPUT
 
 
 def _similar_subcommand(word: str) -> str:

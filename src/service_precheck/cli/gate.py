@@ -69,7 +69,7 @@ schemes:
 exit status:
   0      every target is ready, optional, or skipped by #on-timeout=start
   1      a target has failed, so the gate stopped waiting
-  2      a mistake in the input
+  2      invalid input
   70     a defect in the gate itself
   124    time ran out
   126    COMMAND cannot be executed
@@ -90,7 +90,7 @@ def exit_after(gate: Callable[[], ExitStatus]) -> NoReturn:
     """Call a function that runs a gate, and end the process with its result."""
     if sys.platform == "win32":
         sys.stderr.write(f"{GATE}: the gate does not run on Windows; run it in WSL\n")
-        sys.exit(ExitStatus.MISTAKE)
+        sys.exit(ExitStatus.INVALID_INPUT)
     status = ExitStatus.DEFECT
     try:
         status = gate()
@@ -121,7 +121,7 @@ def run(arguments: list[str], environment: Mapping[str, str], program: str = GAT
         )
         return _wait_and_open(request, arguments)
     except UsageError as error:
-        return report_mistakes(error, parsed.options)
+        return report_errors(error, parsed.options)
     except TimeoutError as error:
         output.write(output.STDERR, f"{GATE}: {error}\n")
         return ExitStatus.TIMED_OUT
@@ -157,13 +157,13 @@ def wait(
     ).run()
 
 
-def report_mistakes(error: UsageError, options: Mapping[str, Any]) -> ExitStatus:
-    """Print the mistakes in the input, also to the termination log. Return the exit status."""
-    text = f"{GATE}: {counted(len(error.errors), 'mistake')} in the input\n"
-    text += "".join(f"  {mistake}\n" for mistake in error.errors)
+def report_errors(error: UsageError, options: Mapping[str, Any]) -> ExitStatus:
+    """Print the errors in the input, also to the termination log. Return the exit status."""
+    text = f"{GATE}: {counted(len(error.errors), 'error')} in the input\n"
+    text += "".join(f"  {found}\n" for found in error.errors)
     output.write(output.STDERR, _wrapped(text) if os.isatty(output.STDERR) else text)
     TerminationLog(options["termination-log"]).write(text)
-    return ExitStatus.MISTAKE
+    return ExitStatus.INVALID_INPUT
 
 
 def understand(arguments: list[str], environment: Mapping[str, str]) -> Request:
@@ -187,15 +187,15 @@ def _check_first_word(program: str, parsed: Arguments, environment: Mapping[str,
     In a pod, only print a note, because a Service may have this name.
     """
     runtime = detect_runtime(environment)
-    mistake = foreign_start(parsed)
-    if mistake is None and program != WAIT:
-        mistake = misplaced_subcommand(parsed, runtime)
-    if mistake is None:
+    error = foreign_start(parsed)
+    if error is None and program != WAIT:
+        error = misplaced_subcommand(parsed, runtime)
+    if error is None:
         return
-    if runtime is not Runtime.POD or parsed.mistakes:
-        raise UsageError(mistake)
-    note = f"{mistake.problem}, and the gate takes it for a host"
-    output.write(output.STDERR, f"{GATE}: note: {note}; if that is wrong, {mistake.correction}\n")
+    if runtime is not Runtime.POD or parsed.errors:
+        raise UsageError(error)
+    note = f"{error.problem}, and the gate takes it for a host"
+    output.write(output.STDERR, f"{GATE}: note: {note}; if that is wrong, {error.correction}\n")
 
 
 def _missing_dashes(target: Target, arguments: list[str], request: Request) -> str:
@@ -224,7 +224,7 @@ def _note_misspelled_variables(environment: Mapping[str, str]) -> None:
 
 
 def _wrapped(text: str) -> str:
-    """Break long lines between words, for a terminal. A log keeps one line for each mistake."""
+    """Break long lines between words, for a terminal. A log keeps one line for each error."""
     wrapper = textwrap.TextWrapper(
         HELP_COLUMNS, subsequent_indent="    ", break_long_words=False, break_on_hyphens=False
     )

@@ -38,7 +38,7 @@ file, a folder or a repository. - means standard input:
   helm template . | precheck graph -o dot - | dot -Tsvg > stack.svg
   precheck graph --cluster -n shop
 
-The exit status is 0, or 2 for wrong usage or a broken file.
+The exit status is 0, or 2 for invalid input or a broken file.
 """
 SYNTAX = Syntax("precheck graph", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION, OPTIONS)
 
@@ -52,7 +52,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         inputs = read_inputs(SYNTAX.program, parsed)
         stacks = inputs.stacks
         warn_about_fields(SYNTAX.program, stacks)
-        status = ExitStatus.MISTAKE if inputs.broken else 0
+        status = ExitStatus.INVALID_INPUT if inputs.broken else 0
         if not parsed.options["namespace"]:
             stacks = list(map(_in_likely_namespace, stacks))
     graphs = [Graph(stack) for stack in stacks if stack.workloads or stack.releases]

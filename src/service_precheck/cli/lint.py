@@ -1,4 +1,4 @@
-"""`precheck lint`: find mistakes about waiting in manifests."""
+"""`precheck lint`: find problems with waiting in manifests."""
 
 from __future__ import annotations
 
@@ -27,20 +27,20 @@ OPTIONS = (
     *INPUT_OPTIONS,
 )
 DESCRIPTION = """\
-Find mistakes about waiting in Kubernetes manifests, such as cycles and wrong
+Find problems with waiting in Kubernetes manifests, such as cycles and wrong
 ports. Each PATH is a file or a folder. - means standard input:
 
   helm template . | precheck lint -
 
 The exit status is 0 without errors (there may be warnings), 1 with errors, and
-2 for wrong usage, a broken manifest or a folder that does not build. For a
+2 for invalid input, a broken manifest or a folder that does not build. For a
 diagram, use precheck graph.
 """
 SYNTAX = Syntax("precheck lint", "[OPTIONS] PATH...", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
-    """Print the mistakes in the manifests, and return the exit status."""
+    """Print the problems in the manifests, and return the exit status."""
     parsed = SYNTAX.read(arguments)
     sarif_file = parsed.options["sarif-file"]
     if sarif_file:

@@ -62,7 +62,7 @@ SYNTAX = Syntax("precheck monitor", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
-    """Watch the targets until a signal ends the process. Return 2 for mistakes."""
+    """Watch the targets until a signal ends the process. Return 2 for invalid input."""
     signals.install_handlers()
     request = SYNTAX.read_targets(arguments, environment, probed=True)
     given, every = request.options["port"], request.options["every"]
@@ -83,7 +83,7 @@ def _watch(settings: Settings, site: Site) -> int:
     if problem := _serve(runner, site):
         runner.close()
         output.write(output.STDERR, f"precheck monitor: {problem}\n")
-        return ExitStatus.MISTAKE
+        return ExitStatus.INVALID_INPUT
     targets = counted(len(settings.targets.members), "target")
     address = host_port(site.host or "localhost", site.port)
     output.write_log(output.STDERR, [f"watching {targets}; see http://{address}/"])

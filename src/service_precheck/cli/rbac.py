@@ -47,7 +47,7 @@ DESCRIPTION = """\
 Print the smallest Role and RoleBinding that the kube: targets need, as YAML for
 `kubectl apply -f -`. Kinds without a namespace need a ClusterRole.
 
-The exit status is 1 if the lookup of a custom kind fails, and 2 for a mistake.
+The exit status is 1 if the lookup of a custom kind fails, and 2 for invalid input.
 """
 SYNTAX = Syntax("precheck rbac", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 DISCOVERY_TIMEOUT_SECONDS = 5.0

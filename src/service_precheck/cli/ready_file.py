@@ -62,15 +62,15 @@ def prepare(path: str) -> None:
     """Remove the file of an earlier run. Raises UsageError if the path is unusable."""
     file = Path(path)
     if not file.is_absolute():
-        raise _mistake(path, "the path is not absolute")
+        raise _error(path, "the path is not absolute")
     if not os.access(file.parent, os.W_OK):
-        raise _mistake(path, "the folder is missing, or not writable")
+        raise _error(path, "the folder is missing, or not writable")
     try:
         if file.exists() and (not file.is_file() or file.stat().st_size):
-            raise _mistake(path, "this exists, and is not an empty file")
+            raise _error(path, "this exists, and is not an empty file")
         file.unlink(missing_ok=True)
     except OSError as error:
-        raise _mistake(path, f"cannot replace the file: {error.strerror}") from None
+        raise _error(path, f"cannot replace the file: {error.strerror}") from None
 
 
 def stay(path: str, states: tuple[State, ...]) -> ExitStatus:
@@ -83,7 +83,7 @@ def stay(path: str, states: tuple[State, ...]) -> ExitStatus:
     try:
         Path(path).touch(exist_ok=False)
     except OSError as error:
-        raise _mistake(path, f"cannot create the file: {error.strerror}") from None
+        raise _error(path, f"cannot create the file: {error.strerror}") from None
     while True:
         for server in servers:
             if not server.is_running():
@@ -117,7 +117,7 @@ def _connect_half_open(address: str, port: int) -> None:
         sock.connect((address, port))
 
 
-def _mistake(path: str, problem: str) -> UsageError:
+def _error(path: str, problem: str) -> UsageError:
     # The path may be a target, if somebody forgot the value of the option.
     advice = "write --ready-file=/dev/shm/ready"
     return invalid(problem, advice, given=mask(path), place="--ready-file")

@@ -44,14 +44,14 @@ def read_request(
     probed: bool,
     allows_skipping: bool,
 ) -> Request:
-    """Parse the targets of a command line. Raises UsageError with all mistakes in the input.
+    """Parse the targets of a command line. Raises UsageError with all errors in the input.
 
     Raises TimeoutError if reading a file takes longer than `--timeout`. `probed` and
     `allows_skipping` are as in `parse_all`.
     """
-    texts, mistakes = list(parsed.operands), list(parsed.mistakes)
+    texts, errors = list(parsed.operands), list(parsed.errors)
     for path in parsed.options["from"]:
-        texts += _read_file(path, parsed.options.get("timeout"), mistakes)
+        texts += _read_file(path, parsed.options.get("timeout"), errors)
     texts += lines(environment.get(TARGETS_VARIABLE, ""), TARGETS_VARIABLE)
     annotation = parsed.options.get("annotation") or ""
     texts += lines(annotation, WAIT_FOR)
@@ -65,22 +65,22 @@ def read_request(
             allows_exec=not annotation,
         )
     except UsageError as error:
-        mistakes += error.errors
-    if not (texts or mistakes or parsed.options.get("allow-empty")):
-        mistakes.append(_no_targets(program, parsed, environment))
-    mistakes = foreign_exec(parsed) or mistakes or misplaced_commands(parsed)
-    may_be_foreign = not annotation and (mistakes or starts_with_tool(parsed))
+        errors += error.errors
+    if not (texts or errors or parsed.options.get("allow-empty")):
+        errors.append(_no_targets(program, parsed, environment))
+    errors = foreign_exec(parsed) or errors or misplaced_commands(parsed)
+    may_be_foreign = not annotation and (errors or starts_with_tool(parsed))
     if may_be_foreign and (suggestion := _suggest(arguments, parsed, {} if texts else environment)):
         raise UsageError(suggestion)
-    if mistakes or root is None:
-        raise UsageError(*(with_advice(mistakes, arguments) if program == GATE else mistakes))
+    if errors or root is None:
+        raise UsageError(*(with_advice(errors, arguments) if program == GATE else errors))
     return Request(parsed.options, root, parsed.command)
 
 
 def _suggest(
     arguments: Sequence[str], parsed: Arguments, environment: Mapping[str, str]
 ) -> InvalidInput | None:
-    """Return a mistake with the targets to write, if the input is meant for another tool."""
+    """Return an error with the targets to write, if the input is meant for another tool."""
     if missing := extras.missing_cli():
         if not starts_with_tool(parsed) or len(parsed.operands) == 1:
             return None
@@ -110,7 +110,7 @@ def _source_name(path: str) -> str:
 
 
 def _read_file(
-    path: str, timeout: float | None, mistakes: list[InvalidInput]
+    path: str, timeout: float | None, errors: list[InvalidInput]
 ) -> list[tuple[str, str]]:
     """Return the targets in a file, each with its place. Raises TimeoutError."""
     source = _source_name(path)
@@ -121,7 +121,7 @@ def _read_file(
         raise TimeoutError(f"gave up after {after}, while reading targets from {source}") from None
     except ValueError as error:
         # The path may be a target, if somebody forgot the value of the option.
-        mistakes.append(InvalidInput(str(error), given=mask(path), place="--from"))
+        errors.append(InvalidInput(str(error), given=mask(path), place="--from"))
         return []
 
 

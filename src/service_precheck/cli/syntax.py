@@ -42,8 +42,8 @@ class Syntax(NamedTuple):
     def read(self, arguments: list[str]) -> Arguments:
         """Read the command line of a subcommand. Raises HelpRequested and UsageError."""
         parsed = self._parse(arguments, {})
-        if parsed.mistakes:
-            raise UsageError(*parsed.mistakes)
+        if parsed.errors:
+            raise UsageError(*parsed.errors)
         return parsed
 
     def read_targets(
@@ -80,5 +80,5 @@ class Syntax(NamedTuple):
         if "--" in arguments:
             problem = "this subcommand cannot run a command"
             advice = "use service-precheck TARGET... -- COMMAND"
-            parsed.mistakes.append(InvalidInput(problem, advice, given=Masked("--")))
+            parsed.errors.append(InvalidInput(problem, advice, given=Masked("--")))
         return parsed

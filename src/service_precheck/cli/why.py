@@ -52,8 +52,8 @@ only reads, with the kubectl on your PATH.
 
   kubectl precheck why shop -n production
 
-The exit status is 0 if everything is up, and 1 if not. It is 2 for wrong usage,
-without workloads, or if kubectl cannot read enough to tell.
+The exit status is 0 if everything is up, and 1 if not. It is 2 for invalid
+input, without workloads, or if kubectl cannot read enough to tell.
 """
 SYNTAX = Syntax("precheck why", "[OPTIONS] [KIND/NAME | NAME]", DESCRIPTION, OPTIONS)
 

@@ -1,6 +1,6 @@
 """Errors, sorted by who can fix them.
 
-A `UsageError` lists all mistakes in the input, and ends the gate before the first probe.
+A `UsageError` lists all errors in the input, and ends the gate before the first probe.
 `NotReady` is about a dependency, so the gate retries. Any other exception is a defect in
 service-precheck or in a scheme from another package.
 """

@@ -25,7 +25,7 @@ class ExitStatus(IntEnum):
 
     OPEN = 0
     FAILED = 1
-    MISTAKE = 2
+    INVALID_INPUT = 2
     DEFECT = 70
     TIMED_OUT = 124
     NOT_EXECUTABLE = 126

@@ -50,7 +50,7 @@ class Monitor:
     """Watches dependencies while the application runs.
 
     Without targets, the monitor reads them from the variable `PRECHECK_TARGETS`, one per line.
-    Mistakes in the targets raise `UsageError`. `every` is the time between two probes of a
+    Errors in the targets raise `UsageError`. `every` is the time between two probes of a
     dependency, in seconds. `limits` decides when failed calls make a dependency degraded, for all
     dependencies or by name. The name `requests` selects the application's own requests and tasks.
     The monitor logs a warning for each change.
@@ -238,19 +238,19 @@ class Monitor:
         self, function: Function, name: str, optional: bool, options: dict[Option, str]
     ) -> Function:
         if not callable(function):
-            raise _mistake("check", "the argument is not a function", "write check(name=...)")
+            raise _error("check", "the argument is not a function", "write check(name=...)")
         name = name or function.__name__
         given = f"check {name}"
         if self._runner.worker is not None:
             advice = "declare all checks before you call `serve` or `wrap`"
-            raise _mistake(given, "the monitor is already running", advice)
+            raise _error(given, "the monitor is already running", advice)
         if name in self:
-            raise _mistake(given, "another dependency has the same name", "write check(name=...)")
+            raise _error(given, "another dependency has the same name", "write check(name=...)")
         for option, text in options.items():
             _require(option.kind, given, text)
         if optional and options[ON_LOST] == "leave":
             message = "optional=True and on_lost='leave' contradict each other"
-            raise _mistake(given, message, "remove one of them")
+            raise _error(given, message, "remove one of them")
         values = ((option.name, text) for option, text in options.items())
         self._checks.add(function, name, (("optional", optional), *values))
         self._settings.checks = self._checks.root()
@@ -282,7 +282,7 @@ class Monitor:
             return
         if self._served is not None and self._served[0] is worker:
             message = f"the monitor already serves {self._settings.site}"
-            raise _mistake(f"port={port}", message, "call `serve` only once")
+            raise _error(f"port={port}", message, "call `serve` only once")
         # A forked child still has the site of its parent.
         self._settings.site = None
         site = _parse_site(port, host, app, self._settings.names())
@@ -383,7 +383,7 @@ class Monitor:
         self._checks.find_loop()
         if names := self._checks.lacking_loop():
             message = "an async check needs an event loop, but none is running"
-            raise _mistake(f"check {names[0]}", message, LOOP_ADVICE)
+            raise _error(f"check {names[0]}", message, LOOP_ADVICE)
 
 
 def _known_outcome(worker: Worker, timeout: float) -> Outcome:
@@ -410,7 +410,7 @@ def _agrees(probes: Health, outcome: Outcome) -> bool:
     return probes.was_ready and all(state.name in usable for state in outcome.states if state.ready)
 
 
-def _mistake(given: str, message: str, advice: str = "") -> UsageError:
+def _error(given: str, message: str, advice: str = "") -> UsageError:
     """Return the error for a wrong argument. `given` must not contain a secret."""
     return invalid(message, advice, given=Masked(given))
 
@@ -441,7 +441,7 @@ def _require(kind: ValueKind, given: str, value: object) -> None:
     try:
         kind.read(str(value))
     except UsageError as error:
-        raise _mistake(given, error.errors[0].problem, error.errors[0].correction) from None
+        raise _error(given, error.errors[0].problem, error.errors[0].correction) from None
 
 
 def _parse_targets(targets: tuple[str, ...]) -> Group:
@@ -451,7 +451,7 @@ def _parse_targets(targets: tuple[str, ...]) -> Group:
     text = os.environ.get(TARGETS_VARIABLE, "")
     if not text.strip():
         advice = f'write Monitor("db:5432"), or set {TARGETS_VARIABLE}'
-        raise _mistake("", "no target was given", advice)
+        raise _error("", "no target was given", advice)
     root = parse_all(lines(text, TARGETS_VARIABLE), os.environ)
     log_notes(root)
     return root
@@ -463,7 +463,7 @@ def _parse_site(port: int, host: str, app: str, taken_names: list[str]) -> Site:
         raise TypeError(f"port must be an int, not {port!r}; write int(...)")
     _require(PORT, f"port={port}", port)
     if host and not is_address(host):
-        raise _mistake(f"host={mask(host)!r}", "is not an IP address", "write host='127.0.0.1'")
+        raise _error(f"host={mask(host)!r}", "is not an IP address", "write host='127.0.0.1'")
     return Site(port, host, _parse_app(str(app), taken_names) if app else None)
 
 
@@ -484,4 +484,4 @@ def _parse_app(app: str, taken_names: list[str]) -> Group:
         if all(leaf.scheme.name != "dns" for leaf in leaves(root)):
             return root
         message = "there is no port"
-    raise _mistake(f"app={mask(app)!r}", message, "write app='127.0.0.1:8000'")
+    raise _error(f"app={mask(app)!r}", message, "write app='127.0.0.1:8000'")

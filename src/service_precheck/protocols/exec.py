@@ -66,7 +66,7 @@ _OPTIONS = (_Argument("arg", TEXT, "one argument for the program", many=True),)
 
 
 def check(target: Target) -> Iterable[InvalidInput]:
-    """Return the mistake if a shell gets no command, or gets one that it cannot find."""
+    """Return the error if a shell gets no command, or gets one that it cannot find."""
     arguments = target.texts("arg")
     script = arguments[0] if arguments else "COMMAND"
     is_file = bool(arguments) and (" " not in script or script[0] == "/")

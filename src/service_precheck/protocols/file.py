@@ -66,7 +66,7 @@ _OPTIONS = (
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
-    """Return the mistakes in a target. The parser has already checked the value of each option."""
+    """Return the errors in a target. The parser has already checked the value of each option."""
     others = [name for name, _ in target.given if name in _ABOUT_CONTENT]
     if target.path.startswith(("/dev/tcp/", "/dev/udp/")):
         host, _, port = target.path[9:].partition("/")

@@ -11,7 +11,7 @@ from itertools import islice
 from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, suggestion
 from service_precheck.core.secrets import Secrets
 
-# Only mistakes need these patterns, so `re` compiles them at their first use.
+# Only errors need these patterns, so `re` compiles them at their first use.
 _HARMLESS = r"""(?x)
     (?!-\w.)                                # not an option with its value, such as -pSECRET
     (?>(?: dotnet:(?:postgresql|mysql|sqlserver|redis):(?=env\(\w+\)\Z) )?)

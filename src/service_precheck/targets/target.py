@@ -152,7 +152,7 @@ class Scheme:
     watch: replaces `probe` if the server reports changes. It yields a verdict for each change, and
         raises NotReady if it must start again. The deadline limits its requests, but not the
         waiting.
-    check: yields an `InvalidInput` for each mistake in a target. The parser has already checked the
+    check: yields an `InvalidInput` for each error in a target. The parser has already checked the
         value of each option. The shared options for TLS and logins bring their own checks.
     notes: returns sentences about a valid target for the start of the log.
     requires: returns the packages that the probe needs for a target, beyond a plain install.
@@ -237,7 +237,7 @@ class Scheme:
         It has the options of this scheme except `tls`, and those in `options` that this scheme
         lacks. `changes` replaces other fields, such as `port`.
         """
-        # Two different options with one name are a mistake, which a test reports.
+        # Two different options with one name are an error, which a test reports.
         unique = {id(row): row for row in (*self.options, *options) if row.name != "tls"}
         fields: dict[str, Any] = {
             "proves": f"the server has a trusted TLS certificate; {self.proves}",
@@ -247,8 +247,8 @@ class Scheme:
         }
         return replace(self, name=name, example=example, **(fields | changes))
 
-    def mistakes(self, target: Target) -> tuple[InvalidInput, ...]:
-        """Return the mistakes that the checks of this scheme and its options find, each once."""
+    def errors(self, target: Target) -> tuple[InvalidInput, ...]:
+        """Return the errors that the checks of this scheme and its options find, each once."""
         found: list[InvalidInput] = []
         if self.check:
             found += self.check(target)
@@ -525,7 +525,7 @@ def enclosed(text: str) -> Iterator[str]:
 
 
 def cut_password(authority: str, query: str) -> InvalidInput | None:
-    """Return the mistake if a bare `?` in a password has ended a URL's login, or None."""
+    """Return the error if a bare `?` in a password has ended a URL's login, or None."""
     # The name of a real parameter contains no @.
     is_cut = ":" in authority and "@" in query.partition("=")[0]
     return (
@@ -536,7 +536,7 @@ def cut_password(authority: str, query: str) -> InvalidInput | None:
 
 
 def second_query(query: str) -> InvalidInput | None:
-    """Return the mistake if a URL's query contains `?NAME=`, or None."""
+    """Return the error if a URL's query contains `?NAME=`, or None."""
     for pair in query.split("&"):
         before, _, after = pair.partition("?")
         # A password may contain any text, and some drivers do not decode it.

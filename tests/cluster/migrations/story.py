@@ -1,6 +1,6 @@
 """Take the shop through five releases, and delete a running pod during or after each one.
 
-The tests and the benchmark share this story. The application itself shows both kinds of mistake:
+The tests and the benchmark share this story. The application itself shows both kinds of error:
 
 - A pod *starts early* if the application crashes, because a query fails.
 - A pod is *blocked* if it does not start, although the pod that it replaces ran the same queries.

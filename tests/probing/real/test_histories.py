@@ -110,7 +110,7 @@ def test_liquibase_results_and_equal_ids(database: ShopDatabase, tmp_path: Path)
         "--precondition-sql-check expectedResult:1 SELECT count(*) FROM orders_1",
         create(1),
         "--changeset bob:same failOnError:false",
-        f"{create(2)} with a mistake",
+        f"{create(2)} with an error",
     )
     project.write("a.sql", "\n".join(lines))
     project.migrate()

@@ -12,7 +12,7 @@ from service_precheck.protocols.amqp import errors, messages
 from service_precheck.protocols.amqp.client import ServerError
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.sockets import Behaviour, Connection, Server, answer, close, hang, say
 
 
@@ -308,8 +308,8 @@ def test_channel_close(code: int, text: str, cause: str) -> None:
         ("amqp://mq#mechanism=external", "mechanism"),
     ],
 )
-def test_mistakes(text: str, words: str) -> None:
-    """The parser reports a mistake in a target before the probe connects."""
+def test_errors(text: str, words: str) -> None:
+    """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)

@@ -36,7 +36,7 @@ def test_a_url_and_its_target(url: str, same: str) -> None:
         ("amqp://guest@mq", "the user needs a password"),
     ],
 )
-def test_mistakes(url: str, expected_text: str) -> None:
-    """The default login hides no mistake, and applies only to Celery's schemes."""
+def test_errors(url: str, expected_text: str) -> None:
+    """The default login hides no error, and applies only to Celery's schemes."""
     with pytest.raises(UsageError, match=expected_text):
         parse(url)

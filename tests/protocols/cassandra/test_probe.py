@@ -17,7 +17,7 @@ from service_precheck.protocols.cassandra import frames
 from service_precheck.protocols.cassandra.probe import MAX_PARTS
 from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.sockets import Connection, Server
 
 ERROR, READY, AUTHENTICATE, RESULT, CHALLENGE, SUCCESS = 0, 2, 3, 8, 14, 16
@@ -294,8 +294,8 @@ def test_damaged_frames(at: int) -> None:
         ("jdbc:cassandra://a/shop", "write cassandra://a/shop"),
     ],
 )
-def test_mistakes(target: str, words: str) -> None:
-    """The parser reports a mistake in a target before the probe connects."""
+def test_errors(target: str, words: str) -> None:
+    """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
         parse(target)
     assert reports(caught.value, words)

@@ -18,7 +18,7 @@ from service_precheck.protocols.elasticsearch.health import check_health, check_
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.pages import ScriptedHTTP, later, page
 from tests.helpers.tls import TLS, Authority
 from tests.net.test_http1 import read
@@ -379,8 +379,8 @@ def test_names_are_encoded() -> None:
         ("elasticsearch://es#tls=false#ca=/x", "#tls= turns TLS off"),
     ],
 )
-def test_mistakes(text: str, words: str) -> None:
-    """The parser reports a mistake in a target before the probe connects."""
+def test_invalid_targets(text: str, words: str) -> None:
+    """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)

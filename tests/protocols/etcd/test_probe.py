@@ -1,4 +1,4 @@
-"""Tests of `etcd:` with a scripted server: requests, errors, rare states, and mistakes in targets.
+"""Tests of `etcd:` with a scripted server: requests, errors, rare states, and errors in targets.
 
 The folder `real` has the tests with real members and clusters.
 """
@@ -14,7 +14,7 @@ from service_precheck.net import protobuf
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.sockets import Server, close, hang
 from tests.protocols.grpc.scripted import Reply, Scripted, only, reply, silence, status
 
@@ -288,8 +288,8 @@ def test_servers_without_a_cluster(first: Scripted, ask: Ask) -> None:
         ("etcd://a#members=3", "no option #members"),
     ],
 )
-def test_mistakes(text: str, words: str) -> None:
-    """The parser reports a mistake in a target before the probe connects."""
+def test_invalid_targets(text: str, words: str) -> None:
+    """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)

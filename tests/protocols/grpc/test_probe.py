@@ -1,5 +1,5 @@
 """Tests of `grpc:` with a scripted server: requests, statuses, proxies, invalid replies, and
-mistakes.
+errors.
 
 The folder `real` has the tests with a real server.
 """
@@ -17,7 +17,7 @@ from service_precheck.net import protobuf
 from service_precheck.net.protobuf import Message
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.sockets import Server
 from tests.helpers.tls import TLS, Authority
 from tests.protocols.grpc.scripted import Reply, Scripted, only, reply, status
@@ -237,8 +237,8 @@ def test_tls_with_http2(ask: Ask, authority: Authority) -> None:
         ("grpcs://cart.shop:1#key=/k.pem", "#key= needs a certificate"),
     ],
 )
-def test_mistakes(text: str, words: str) -> None:
-    """The parser reports a mistake in a target before the probe connects."""
+def test_errors(text: str, words: str) -> None:
+    """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)

@@ -79,7 +79,7 @@ def test_secrets(pages: ScriptedHTTP, ask: Ask, tmp_path: Path, body: str) -> No
         ("#method=POST#body=@/c4nary.json", "#body-file="),
     ],
 )
-def test_mistakes(options: str, advice: str) -> None:
+def test_errors(options: str, advice: str) -> None:
     """GET and HEAD have no body, and no request has two."""
     done = run(f"http://127.0.0.1:1/{options}")
     assert done.status == 2

@@ -16,8 +16,8 @@ from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
+from tests.helpers.errors import reports
 from tests.helpers.fixtures import Enter
-from tests.helpers.mistakes import reports
 from tests.helpers.pages import (
     HOLD,
     Answer,
@@ -1028,7 +1028,7 @@ def test_a_small_page_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
     assert ends == [b""]
 
 
-# -- mistakes and secrets
+# -- errors and secrets
 
 
 @pytest.mark.parametrize(
@@ -1068,8 +1068,8 @@ def test_a_small_page_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
         ("#ca=/x", "no option #ca"),
     ],
 )
-def test_mistakes_in_options(options: str, words: str) -> None:
-    """The parser reports a mistake in an option before the probe connects."""
+def test_errors_in_options(options: str, words: str) -> None:
+    """The parser reports an error in an option before the probe connects."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(f"http://x/{options}")
     assert reports(caught.value, words)
@@ -1085,7 +1085,7 @@ def test_mistakes_in_options(options: str, words: str) -> None:
         ("https://x/#key=/k", "needs a certificate"),
     ],
 )
-def test_mistakes_in_the_url(text: str, words: str) -> None:
+def test_errors_in_the_url(text: str, words: str) -> None:
     """The parser reports options that contradict the URL."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)

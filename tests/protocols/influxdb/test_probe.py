@@ -12,7 +12,7 @@ import pytest
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.pages import ScriptedHTTP, page, redirect
 
 HEALTHY = page(
@@ -100,7 +100,7 @@ def test_a_token_that_is_not_checked(pages: ScriptedHTTP, ask: Ask, tmp_path: Pa
         ("influxdb://me:pw@i#token-file=/t", "the target has more than one login; keep only"),
     ],
 )
-def test_mistakes(text: str, words: str) -> None:
+def test_errors(text: str, words: str) -> None:
     """Each message states what is wrong and what to write instead."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)

@@ -21,7 +21,7 @@ from service_precheck.protocols.kafka.messages import Api
 from service_precheck.protocols.kafka.probe import MAX_FAILED_BROKERS
 from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.recording import Recording
 from tests.helpers.sockets import Connection, Server, close, hang, say
 from tests.helpers.tls import TLS, Authority
@@ -571,8 +571,8 @@ def test_long_replies(ask: Ask) -> None:
         ("kafka://a#min-isr=0#topic=a", "out of range"),
     ],
 )
-def test_mistakes(text: str, words: str) -> None:
-    """The parser reports a mistake in a target before the probe connects."""
+def test_errors(text: str, words: str) -> None:
+    """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
         parse(text)
     assert reports(caught.value, words)

@@ -197,7 +197,7 @@ def test_imports(broker: Broker) -> None:
         (f"#client-secret={SECRET}", "#password-file"),
     ],
 )
-def test_mistakes(options: str, advice: str) -> None:
+def test_errors(options: str, advice: str) -> None:
     """The parser rejects a login that is incomplete or unsafe."""
     with pytest.raises(UsageError, match=advice) as caught:
         parse(f"kafka://broker{options}")

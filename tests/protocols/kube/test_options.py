@@ -1,4 +1,4 @@
-"""Tests of the options of `kube:` targets: mistakes, names, and comparisons of fields."""
+"""Tests of the options of `kube:` targets: errors, names, and comparisons of fields."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from service_precheck.protocols.kube import fields
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.kubernetes.objects import ANY_OBJECT, READY, Object, condition
 from tests.kubernetes.scripted import ApiServer, listed
 
@@ -144,8 +144,8 @@ from tests.kubernetes.scripted import ApiServer, listed
         ),
     ],
 )
-def test_mistake_is_explained(text: str, expected_text: str) -> None:
-    """The parser reports a mistake in a target and explains it, before the probe connects."""
+def test_error_is_explained(text: str, expected_text: str) -> None:
+    """The parser reports an error in a target and explains it, before the probe connects."""
     with pytest.raises(UsageError) as error:
         parse(text)
     assert reports(error.value, expected_text)

@@ -16,7 +16,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import locate
 from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.sockets import Server, say
 from tests.helpers.tls import Authority
 from tests.kubernetes.objects import READY_OBJECTS, Changes, Object, changed, condition

@@ -1,4 +1,4 @@
-"""Tests of `mongodb:` with scripted servers: BSON, invalid replies, and mistakes in targets.
+"""Tests of `mongodb:` with scripted servers: BSON, invalid replies, and errors in targets.
 
 The tests with real servers are in `real/`, those with scripted members of replica sets in
 `test_states.py`.
@@ -24,7 +24,7 @@ from service_precheck.protocols.mongodb.options import Spec
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.sockets import Behaviour, Connection, Server, close, hang, reset, say
 from tests.helpers.tls import TLS, Authority
 
@@ -399,7 +399,7 @@ def test_connection_strings(rest: str, expected: dict[str, Any]) -> None:
         ("mongodb://a/#role=arbiter", "use primary or secondary"),
     ],
 )
-def test_mistakes(text: str, expected_text: str) -> None:
+def test_errors(text: str, expected_text: str) -> None:
     """The parser rejects a target that cannot work, and shows what to write instead."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)

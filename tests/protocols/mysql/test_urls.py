@@ -90,13 +90,13 @@ def test_a_url_and_its_target(url: str, same: str) -> None:
         ("mysql://app:hunter22@db/x?ssl-mode=REQUIERD", "the TLS mode is unknown"),
     ],
 )
-def test_mistakes(url: str, message: str) -> None:
+def test_errors(url: str, message: str) -> None:
     """There is one message, which refers to the URL and shows no secret."""
     with pytest.raises(UsageError) as caught:
         parse(url)
-    (mistake,) = caught.value.errors
-    assert message in str(mistake)
-    assert "hunter22" not in str(mistake)
+    (error,) = caught.value.errors
+    assert message in str(error)
+    assert "hunter22" not in str(error)
 
 
 def test_parameters_without_effect() -> None:

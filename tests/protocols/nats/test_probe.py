@@ -48,7 +48,7 @@ def test_list_of_urls(login: str, comma: str) -> None:
         ("nats://hidden@a#token-file=/token", "more than one login"),
     ],
 )
-def test_mistakes(text: str, advice: str) -> None:
+def test_errors(text: str, advice: str) -> None:
     """An invalid target gets advice that does not repeat its token."""
     with pytest.raises(UsageError, match=advice) as caught:
         parse(text)

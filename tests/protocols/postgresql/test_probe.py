@@ -27,7 +27,7 @@ from service_precheck.system import clock
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.sockets import Server, close, hang, say
 
 
@@ -333,7 +333,7 @@ def test_both_names_of_the_scheme() -> None:
     assert str(target("postgres://db")) == "postgresql://db:5432/"
 
 
-MISTAKES = {
+ERRORS = {
     "postgresql://db#role=primary": "#role= needs a user",
     "postgresql://db#table=t#query=SELECT 1": "#query= needs a user",
     "postgresql://db/shop": "a database needs a user",
@@ -350,12 +350,12 @@ MISTAKES = {
 }
 
 
-@pytest.mark.parametrize("text", MISTAKES)
-def test_mistakes(text: str) -> None:
-    """The parser reports a mistake in a target before the probe connects."""
+@pytest.mark.parametrize("text", ERRORS)
+def test_errors(text: str) -> None:
+    """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
         target(text)
-    assert reports(caught.value, MISTAKES[text])
+    assert reports(caught.value, ERRORS[text])
 
 
 # RFC 4013 section 3.
@@ -398,7 +398,7 @@ def test_saslprep_is_idempotent(text: str) -> None:
 
 @pytest.mark.parametrize("parameter", ["sslmode=disable", "host=/run/postgresql"])
 def test_channel_binding_without_tls(parameter: str) -> None:
-    """A URL that requires channel binding without TLS is a mistake, because no driver can
+    """A URL that requires channel binding without TLS is an error, because no driver can
     connect."""
     with pytest.raises(UsageError, match="channel binding needs TLS"):
         target(f"postgresql://app@db/shop?channel_binding=require&{parameter}")

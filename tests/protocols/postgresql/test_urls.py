@@ -143,13 +143,13 @@ def test_a_connection_string_in_a_variable() -> None:
         ("cockroachdb://root@db:26257/x", "For a SQLAlchemy dialect"),
     ],
 )
-def test_mistakes(url: str, message: str) -> None:
+def test_errors(url: str, message: str) -> None:
     """There is one message, which refers to the URL and shows no secret."""
     with pytest.raises(UsageError) as caught:
         parse(url)
-    (mistake,) = caught.value.errors
-    assert message in str(mistake)
-    assert "hunter22" not in str(mistake)
+    (error,) = caught.value.errors
+    assert message in str(error)
+    assert "hunter22" not in str(error)
 
 
 SETTINGS = st.tuples(

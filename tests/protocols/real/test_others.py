@@ -137,8 +137,8 @@ def suggested(url: str, *swap: object) -> str:
     """
     with pytest.raises(UsageError) as caught:
         grammar.parse(url)
-    (mistake,) = caught.value.errors
-    text = shlex.split(mistake.correction)[1]
+    (error,) = caught.value.errors
+    text = shlex.split(error.correction)[1]
     if swap:
         usual, port = swap
         assert f":{usual}/" in text

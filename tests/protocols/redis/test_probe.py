@@ -1,4 +1,4 @@
-"""Tests of `redis:` with scripted servers: messages, other versions and products, and mistakes in
+"""Tests of `redis:` with scripted servers: messages, other versions and products, and errors in
 targets."""
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from service_precheck.protocols.redis.client import Client, Info, ServerError
 from service_precheck.system import clock
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.sockets import Behaviour, Connection, Server
 
 
@@ -379,7 +379,7 @@ def test_unexpected_replies(ask: Ask) -> None:
         ("redis://a#ca=/b", "no option #ca"),
     ],
 )
-def test_mistakes(text: str, expected_text: str) -> None:
+def test_errors(text: str, expected_text: str) -> None:
     """The parser rejects targets that can never be ready, and shows what to write instead."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)

@@ -36,7 +36,7 @@ def test_passwords_stay_apart(
         (f"#sentinel=a#sentinel-password={OWN}#sentinel-password-file=/a", "more than one"),
     ],
 )
-def test_mistakes(options: str, words: str) -> None:
+def test_errors(options: str, words: str) -> None:
     """The parser rejects a login that cannot work, and does not repeat the password."""
     with pytest.raises(UsageError, match=words) as caught:
         parse(f"redis://cache{options}")

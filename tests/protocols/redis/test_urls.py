@@ -58,7 +58,7 @@ def test_unknown_parameters_are_in_the_log() -> None:
         ("sentinel://a:26379", "write redis+sentinel://HOST:26379/NAME"),
     ],
 )
-def test_mistakes(url: str, right: str) -> None:
+def test_errors(url: str, right: str) -> None:
     """The message shows what to write instead."""
     with pytest.raises(UsageError) as caught:
         parse(url)

@@ -15,7 +15,7 @@ from service_precheck.net.dns.resolver import Resolver
 from service_precheck.net.http1 import Location
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask, probe
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.pages import ScriptedHTTP, page
 from tests.net.dns.simulated import Set
@@ -193,8 +193,8 @@ def test_an_invalid_session_token(
         ("s3s://minio:9000/uploads#cert-key=/x", "has no option #cert-key"),
     ],
 )
-def test_mistakes(text: str, words: str) -> None:
-    """The parser reports a mistake in a target before the probe connects."""
+def test_invalid_targets(text: str, words: str) -> None:
+    """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)
@@ -261,9 +261,9 @@ def test_a_secret_key_that_starts_with_a_slash(scheme: str, secret: str) -> None
     """The advice is to encode the slash. The access key is not a bucket or a host."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(f"{scheme}://AKIAX:{secret}@minio:9000/uploads")
-    (mistake,) = caught.value.errors
-    assert "%2F" in str(mistake)
-    assert "S3cret" not in str(mistake)
+    (found,) = caught.value.errors
+    assert "%2F" in str(found)
+    assert "S3cret" not in str(found)
 
 
 @pytest.mark.parametrize("scheme", ["s3", "s3s"])
@@ -274,9 +274,9 @@ def test_a_bucket_with_an_at_sign(scheme: str) -> None:
     """
     with pytest.raises(UsageError) as caught:
         grammar.parse(f"{scheme}://AKIAX:12/S3cretab+cd@minio:9000/uploads")
-    (mistake,) = caught.value.errors
-    assert "%2F" in str(mistake)
-    assert "S3cret" not in str(mistake)
+    (found,) = caught.value.errors
+    assert "%2F" in str(found)
+    assert "S3cret" not in str(found)
     grammar.parse(f"{scheme}://{KEYS}minio:9000/uploads/logo@2x.png")
     grammar.parse(f"{scheme}://{KEYS}uploads.s3.amazonaws.com:443/logo@2x.png")
 

@@ -102,7 +102,7 @@ def test_password_in_a_variable(url: str) -> None:
         ("mssql://db#query=SELECT 1 AS [a'] COMMIT --'", "single SELECT"),
     ],
 )
-def test_mistakes(url: str, advice: str) -> None:
+def test_errors(url: str, advice: str) -> None:
     """An error contains advice, but no password."""
     with pytest.raises(UsageError) as raised:
         read(url)

@@ -1,4 +1,4 @@
-"""Tests of `temporal:` with a scripted server: requests, logins, invalid replies, and mistakes.
+"""Tests of `temporal:` with a scripted server: requests, logins, invalid replies, and errors.
 
 The folder `real` has the tests with a real server.
 """
@@ -12,7 +12,7 @@ from service_precheck.net import protobuf
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing import grammar
 from tests.helpers.asking import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.sockets import Server
 from tests.protocols.grpc.scripted import Reply, Scripted, reply, status
 
@@ -92,7 +92,7 @@ def test_the_reply_about_a_workflow(code: int, cause: str, ask: Ask) -> None:
         ("temporal://t#tls#alpn=h3", "gRPC uses only HTTP/2 (h2); remove #alpn="),
     ],
 )
-def test_mistakes(text: str, words: str) -> None:
+def test_errors(text: str, words: str) -> None:
     """Each message states what is wrong and what to write instead."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)

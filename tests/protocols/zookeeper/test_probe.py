@@ -1,4 +1,4 @@
-"""Tests of `zookeeper:` with scripted servers: unusual replies, and mistakes in targets."""
+"""Tests of `zookeeper:` with scripted servers: unusual replies, and errors in targets."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from service_precheck.protocols.zookeeper.probe import znode
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.asking import Ask, probe
+from tests.helpers.errors import reports
 from tests.helpers.fixtures import Enter
-from tests.helpers.mistakes import reports
 from tests.helpers.ports import free_port
 from tests.helpers.sockets import Behaviour, Connection, Server, close, hang
 
@@ -85,7 +85,7 @@ def server(
         ("zk#mode=master", "use any, leader"),
     ],
 )
-def test_mistakes(text: str, expected_text: str) -> None:
+def test_errors(text: str, expected_text: str) -> None:
     """The parser rejects targets that cannot work, and shows what to write instead."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(f"zookeeper://{text}")

@@ -283,7 +283,7 @@ VAR = {"name": "X", "objref": {"apiVersion": "v1", "kind": "Secret", "name": "x"
     ],
 )
 def test_copies_of_secrets(fields: dict[str, object], capsys: pytest.CaptureFixture[str]) -> None:
-    """The copy is unknown, which is not a mistake."""
+    """The copy is unknown, which is not an error."""
     generator = {"name": "generated", "literals": ["a=secret99"]}
     files = {
         "./": {"resources": ["a.yaml"], "secretGenerator": [generator], **fields},

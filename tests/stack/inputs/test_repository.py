@@ -246,7 +246,7 @@ def test_many_unrelated_examples() -> None:
 
 @pytest.mark.parametrize(("sources", "status"), [([], 1), ([{"kind": "Secret", "name": "x"}], 0)])
 def test_unknown_variables(sources: list[object], status: int) -> None:
-    """A variable is not a mistake if Flux may have its value."""
+    """A variable is not an error if Flux may have its value."""
     client = workload("a", "--timeout=${TIME}", "b:80", "${HOST}:80")
     objects = [client, workload("b"), service("b", ports=[{"port": "${PORT}"}])]
     read({"f.yaml": flux("a", "./a", postBuild={"substituteFrom": sources}), "a/a.yaml": objects})

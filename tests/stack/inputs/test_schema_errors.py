@@ -90,7 +90,7 @@ def test_gates(wrong: Json, has_gate: bool, capsys: pytest.CaptureFixture[str]) 
     ],
 )
 def test_no_false_alarm(document: Json, capsys: pytest.CaptureFixture[str]) -> None:
-    """Other schemas, and the values that some tool repairs, are not mistakes."""
+    """Other schemas, and the values that some tool repairs, are not errors."""
     write({"a.yaml": document})
     assert dispatch.run(["lint", "."], {}) == 0
     assert "0 errors, 0 warnings" in capsys.readouterr().out

@@ -49,7 +49,7 @@ def test_missing_quotes() -> None:
 
 @pytest.mark.parametrize("value", [None, "${PORT}", "{{ .Values.port }}"])
 def test_unknown_value(value: object) -> None:
-    """Null and placeholders are not mistakes."""
+    """Null and placeholders are not errors."""
     found = parsed(env=value, ports=[{"name": "web", "containerPort": value}])
     assert not found.schema_errors
     assert found.container("main").ports == (ContainerPort(0, "web"),)

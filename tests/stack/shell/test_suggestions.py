@@ -104,7 +104,7 @@ def test_no_secrets(command: str) -> None:
     ],
 )
 def test_targets_are_not_commands(arguments: str) -> None:
-    """A mistake in ordinary arguments keeps its own message."""
+    """An error in ordinary arguments keeps its own message."""
     assert suggest(shlex.split(arguments)) is None
 
 
@@ -120,8 +120,8 @@ def test_targets_are_not_commands(arguments: str) -> None:
 )
 def test_unclear_goals(start: str) -> None:
     """A suggestion contains neither the opposite of a wait nor an optional file."""
-    mistake = suggest([f"{start}; until nc -z db 80; do :; done"])
-    assert "write db:80 (this leaves out" in str(mistake)
+    error = suggest([f"{start}; until nc -z db 80; do :; done"])
+    assert "write db:80 (this leaves out" in str(error)
 
 
 def test_a_loop_with_an_unknown_program() -> None:
@@ -131,8 +131,8 @@ def test_a_loop_with_an_unknown_program() -> None:
 
 def test_variables() -> None:
     """Some tools read their targets from variables."""
-    mistake = suggest_for_variables({"WAIT_HOSTS": "a:1, b:2", "WAIT_AFTER": "5"})
-    assert str(mistake).endswith("write a:1 b:2 (this leaves out WAIT_AFTER)")
+    error = suggest_for_variables({"WAIT_HOSTS": "a:1, b:2", "WAIT_AFTER": "5"})
+    assert str(error).endswith("write a:1 b:2 (this leaves out WAIT_AFTER)")
     assert suggest_for_variables({"WAIT_AFTER": "5"}) is None
 
 
@@ -155,7 +155,7 @@ def test_variables() -> None:
     ],
 )
 def test_a_command_that_consists_of_valid_targets(arguments: str) -> None:
-    """A forgotten `--` is a mistake, and not an endless wait for DNS names."""
+    """A forgotten `--` is an error, and not an endless wait for DNS names."""
     with pytest.raises(UsageError, match="this is a command"):
         understand(arguments.split(), {})
 

@@ -25,7 +25,7 @@ class ProjectMonitor(Monitor):
     """Watches the backends in the settings, and tracks the queries and requests.
 
     Commands such as `migrate` import the views, which may use the monitor's decorators. So only
-    the start raises the mistakes in the settings. The names of backends without a check stay valid,
+    the start raises the errors in the settings. The names of backends without a check stay valid,
     so that the same code also runs with the settings for tests.
     """
 

@@ -103,20 +103,18 @@ def read_project(*, allows_skipping: bool = False) -> Project:
     project.targets += own.members
     if not project.targets:
         problem = ". ".join(("the settings contain nothing to check", *project.notes))
-        raise _mistake(problem, 'add a database, or PRECHECK["targets"]', "")
+        raise _error(problem, 'add a database, or PRECHECK["targets"]', "")
     return project
 
 
 def _read_config() -> dict[str, Any]:
     config = getattr(settings, "PRECHECK", {})
     if not isinstance(config, dict):
-        raise _mistake("the setting is not a dict", f"its keys are {', '.join(KEYS)}", "PRECHECK")
+        raise _error("the setting is not a dict", f"its keys are {', '.join(KEYS)}", "PRECHECK")
     require_known(config, KEYS, "PRECHECK")
     for key, (is_valid, example) in KEYS.items():
         if key in config and not is_valid(config[key]):
-            raise _mistake(
-                "the value is not valid", f"use one like {example}", f'PRECHECK["{key}"]'
-            )
+            raise _error("the value is not valid", f"use one like {example}", f'PRECHECK["{key}"]')
     return config
 
 
@@ -138,23 +136,23 @@ def _add(project: Project, backend: Backend) -> None:
     name, place, read = backend
     options, advice = project.config.get("options", {}).get(name, {}), ADVICE.format(name)
     if "name" in options:
-        raise _mistake("a backend cannot be renamed", 'remove "name"', 'PRECHECK["options"]')
+        raise _error("a backend cannot be renamed", 'remove "name"', 'PRECHECK["options"]')
     try:
         target = read({**options, "name": name})
     except UnsupportedDemand as error:
-        raise _mistake(str(error), advice, place) from None
+        raise _error(str(error), advice, place) from None
     except Unsupported as error:
         project.unwatched[name] = None
         project.notes.append(f"{place} is not checked, because {error}; {advice}")
     except UsageError as error:
         place += f' with PRECHECK["options"]["{name}"]' if options else ""
         # The user has never seen the text of this target.
-        mistakes = (found._replace(place=place, given="", position=None) for found in error.errors)
-        raise UsageError(*mistakes) from None
+        errors = (found._replace(place=place, given="", position=None) for found in error.errors)
+        raise UsageError(*errors) from None
     except Exception as error:
         # This runs the code of other packages. Their messages may contain a password.
         problem = f"reading the setting raised {type(error).__name__}"
-        raise _mistake(problem, f"correct it, or {advice}", place) from None
+        raise _error(problem, f"correct it, or {advice}", place) from None
     else:
         if target is None:
             project.unwatched[name] = True
@@ -214,8 +212,8 @@ def require_known(names: Iterable[object], choices: Collection[str], place: str)
     for name in names:
         if name not in choices:
             advice = f"use one of {', '.join(choices)}"
-            raise _mistake(f"{mask(str(name))!r} is unknown", advice, place)
+            raise _error(f"{mask(str(name))!r} is unknown", advice, place)
 
 
-def _mistake(problem: str, advice: str, place: str) -> UsageError:
+def _error(problem: str, advice: str, place: str) -> UsageError:
     return invalid(problem, advice, place)

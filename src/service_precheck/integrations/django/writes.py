@@ -35,7 +35,7 @@ def noticing_writes(node: Node) -> Node:
     if protocol not in SCHEMES or CHOICES & dict(node.given).keys():
         return node
     strict = replace(node, given=(*node.given, ("role", "primary")))
-    if strict.scheme.mistakes(strict):
+    if strict.scheme.errors(strict):
         return node
     scheme = replace(node.scheme, probe=lambda _, attempt: _probe(node, strict, attempt))
     return replace(node, scheme=scheme)

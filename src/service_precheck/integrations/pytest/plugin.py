@@ -96,7 +96,7 @@ def _stop(item: pytest.Item, failure: str) -> BaseException:
 
 
 def _wait(item: pytest.Item, source: str, targets: Sequence[object], timeout: object) -> str:
-    """Return why the test must fail, or "". With --precheck-skip, only mistakes fail it."""
+    """Return why the test must fail, or "". With --precheck-skip, only errors fail it."""
     if sys.platform == "win32":
         return "service-precheck cannot wait on Windows; run the tests in WSL"
     from service_precheck.core.errors import UsageError  # noqa: PLC0415 see the docstring

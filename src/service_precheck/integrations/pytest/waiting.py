@@ -32,7 +32,7 @@ from service_precheck.targets.values import DURATION
 def wait_once(
     targets: Sequence[object], timeout: str, source: str, folder: Path, show: Callable[[str], None]
 ) -> str:
-    """Return why the targets are not ready, or "" if they are. Raise UsageError for a mistake.
+    """Return why the targets are not ready, or "" if they are. Raises UsageError.
 
     `timeout` is a duration like `30s`, and `source` names the origin of the targets in errors.
     `show` receives a line before each new wait.

@@ -31,13 +31,13 @@ _DEFINITION = re.compile(r"^(?:async|def|class) .*(?:\n+[ \t)].*)*", re.MULTILIN
 class Revision:
     """One file. `earlier` contains the ids or the labels of the revisions that must precede it.
 
-    label_mistake: why the gate cannot read the `labels`, or None.
+    label_error: why the gate cannot read the `labels`, or None.
     """
 
     name: str
     earlier: tuple[str, ...]
     labels: tuple[str, ...] = ()
-    label_mistake: InvalidInput | None = None
+    label_error: InvalidInput | None = None
 
 
 def read_revisions(sources: Mapping[str, str]) -> tuple[Revision, ...]:
@@ -71,7 +71,7 @@ def _read_revision(source: str, path: str) -> Revision | None:
     try:
         labels = _assigned("branch_labels", source, code, path)
     except UsageError as error:
-        return Revision(names[0], earlier, label_mistake=error.errors[0])
+        return Revision(names[0], earlier, label_error=error.errors[0])
     return Revision(names[0], earlier, labels)
 
 
@@ -135,9 +135,9 @@ class Revisions:
 
     def _check_labels(self, revisions: Collection[Revision]) -> None:
         """Raise UsageError if a file may refer to a label that the gate cannot read."""
-        mistakes = [revision.label_mistake for revision in revisions if revision.label_mistake]
-        if mistakes and any(map(self.unknown, self._parents.values())):
-            raise UsageError(mistakes[0])
+        errors = [revision.label_error for revision in revisions if revision.label_error]
+        if errors and any(map(self.unknown, self._parents.values())):
+            raise UsageError(errors[0])
 
     def missing(self, current: Iterable[str]) -> set[str]:
         """Return the revisions that are neither `current` nor precede a current one."""

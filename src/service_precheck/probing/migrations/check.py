@@ -24,9 +24,9 @@ def check_migrations(target: Target, session: SqlSession, attempt: Attempt) -> s
     needs = _needs(target, attempt)
     tool, rows = read_table(session, needs)
     for migration in needs.ids:
-        if mistake := tool.id_mistake(migration):
-            seen = f"{session.peer} has the table of {tool.name}, but {mistake.problem}"
-            raise NotReady(Verdict(Cause.FAILED, seen, mistake.correction, final=True))
+        if error := tool.id_error(migration):
+            seen = f"{session.peer} has the table of {tool.name}, but {error.problem}"
+            raise NotReady(Verdict(Cause.FAILED, seen, error.correction, final=True))
     subject = f"{tool.name} on {session.peer}"
     if tool.history is None:
         return _check_revisions(subject, [name for (name,) in rows if name], needs)

@@ -57,7 +57,7 @@ def read_needs(target: Target) -> NeededMigrations:
         ids += files.ids
         revisions += files.revisions
         baselines += files.baselines
-    if tool and (error := next(_mistakes_for(tool, target), None)):
+    if tool and (error := next(_errors_for(tool, target), None)):
         raise UsageError(error)
     schema, _, table = target.text("migration-table").rpartition(".")
     return NeededMigrations(
@@ -71,8 +71,8 @@ def read_needs(target: Target) -> NeededMigrations:
     )
 
 
-def _mistakes_for(tool: MigrationTool, target: Target) -> Iterator[InvalidInput]:
-    yield from filter(None, map(tool.id_mistake, target.texts("migration")))
+def _errors_for(tool: MigrationTool, target: Target) -> Iterator[InvalidInput]:
+    yield from filter(None, map(tool.id_error, target.texts("migration")))
     has_folder = bool(target.texts("migration-dir"))
     has_chosen = bool(target.text("on-unknown-revision"))
     if has_folder and not tool.files:
@@ -92,7 +92,7 @@ def _check_text(target: Target) -> Iterator[InvalidInput]:
         advice = "add #migration=ID or #migration-dir=PATH"
         yield InvalidInput(f"#{names[0]}= alone waits for nothing", advice)
     elif tool := BY_NAME.get(target.text("migration-tool")):
-        yield from _mistakes_for(tool, target)
+        yield from _errors_for(tool, target)
 
 
 def _read_table(text: str) -> str:

@@ -114,7 +114,7 @@ def _choose(
     others = []
     for tool in [needs.tool] if needs.tool else TOOLS:
         # A later schema, often `public`, may contain the table of another application's tool.
-        accepts_ids = not any(map(tool.id_mistake, needs.ids))
+        accepts_ids = not any(map(tool.id_error, needs.ids))
         for table in tables:
             if table.name.lower() != _table_name(tool, needs) or not tool.fits(table.columns):
                 continue

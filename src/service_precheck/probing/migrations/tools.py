@@ -47,8 +47,8 @@ class MigrationTool:
         needed = {value.partition(" ")[0] for value in self.values}
         return needed <= columns and columns.isdisjoint(self.foreign_columns)
 
-    def id_mistake(self, migration: str) -> InvalidInput | None:
-        """Return the mistake in `#migration=` with this id, or None."""
+    def id_error(self, migration: str) -> InvalidInput | None:
+        """Return the error in `#migration=` with this id, or None."""
         if self.history is None:
             return InvalidInput(
                 f"#migration= does not work with {self.name}, which keeps no history",

@@ -48,7 +48,7 @@ def _in_url(target: Target) -> set[str]:
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
-    """Return the mistakes in a target. The parser has already checked the value of each option."""
+    """Return the errors in a target. The parser has already checked the value of each option."""
     external, path = is_external(target), target.path[1:]
     yield from security.check_login(target, user_alone=external)
     named = "a vhost" if vhost(target) != "/" else ""

@@ -46,7 +46,7 @@ def is_pattern(name: str) -> bool:
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
-    """Return the mistakes in a target. The parser has already checked the value of each option."""
+    """Return the errors in a target. The parser has already checked the value of each option."""
     yield from security.check_login(target)
     if target.query:
         advice = "remove them, and write #tls for TLS"

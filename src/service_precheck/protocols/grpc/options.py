@@ -27,7 +27,7 @@ def _read_metadata(text: str) -> str:
 
 def _read_metadata_file(text: str) -> str:
     name, _, path = text.partition("=")
-    if _mistake(name, "") or not path:
+    if _error(name, "") or not path:
         example = "x-api-key=/run/secrets/key"
         raise invalid("the value is not a metadata name and a path", f"use a value like {example}")
     read_secret_path(path)
@@ -67,17 +67,17 @@ OPTIONS = (
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
-    """Return the mistakes in a target. Their texts never show a metadata value."""
+    """Return the errors in a target. Their texts never show a metadata value."""
     names = [text.partition("=")[0] for text in target.texts("metadata-file")]
     for text in target.texts("metadata"):
         name, colon, value = text.partition(":")
         names.append(name)
-        mistake = _mistake(name, value.strip()) if colon else "the colon is missing"
-        if not mistake and not value.strip():
+        error = _error(name, value.strip()) if colon else "the colon is missing"
+        if not error and not value.strip():
             # Without quotes, a shell splits `authorization: Bearer TOKEN` into several targets.
-            mistake = f"the value of {name} is missing"
-        if mistake:
-            yield InvalidInput(f"in #metadata=, {mistake}", "use #metadata=NAME: VALUE")
+            error = f"the value of {name} is missing"
+        if error:
+            yield InvalidInput(f"in #metadata=, {error}", "use #metadata=NAME: VALUE")
     if target.text("token-file") and "authorization" in names:
         advice = "keep either #token-file= or the metadata entry authorization"
         yield InvalidInput("the target has more than one login", advice)
@@ -100,8 +100,8 @@ def metadata(target: Target) -> Metadata:
     if path := target.text("token-file"):
         fields.append(("authorization", f"Bearer {read_secret(path)}"))
     for name, value in fields:
-        if mistake := _mistake(name, value):
-            raise blocked(Cause.LOCAL, mistake)
+        if error := _error(name, value):
+            raise blocked(Cause.LOCAL, error)
         if name.endswith("-bin"):
             _keep_decoded_secret(value)
     return tuple(fields)
@@ -118,8 +118,8 @@ def _keep_decoded_secret(value: str) -> None:
         keep_secret(form)
 
 
-def _mistake(name: str, value: str) -> str:
-    """Return the mistake in a metadata entry, or "". The text never shows the value."""
+def _error(name: str, value: str) -> str:
+    """Return the error in a metadata entry, or "". The text never shows the value."""
     if not _METADATA_NAME.fullmatch(name):
         return "the key is not a valid metadata name; use only a-z, 0-9, _, - and ."
     if name in _RESERVED or name.startswith("grpc-"):

@@ -74,7 +74,7 @@ def _check_usable(client: grpc.Client, fields: grpc.Metadata, name: str) -> None
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
-    """Return the mistakes in a target. The parser has already checked the value of each option."""
+    """Return the errors in a target. The parser has already checked the value of each option."""
     yield from options.check(target)
     if target.user or target.password:
         yield InvalidInput("temporal:// takes no user", "use #token-file=PATH with an API key")

@@ -132,7 +132,7 @@ def _read_tls(given: dict[str, str]) -> Demands:
 
 
 def check(target: Target) -> Iterable[InvalidInput]:
-    """Return the mistakes in a target. The parser has already checked the value of each option."""
+    """Return the errors in a target. The parser has already checked the value of each option."""
     if ":" in target.login_user:
         return (security.COLON_IN_USER,)
     return security.check_login(target, user_alone=True, password_alone=True)

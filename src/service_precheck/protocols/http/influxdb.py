@@ -78,7 +78,7 @@ def _page(target: Target, page: str, *expected: tuple[str, object], query: str =
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
-    """Return the mistakes in a target. The parser has already checked the value of each option."""
+    """Return the errors in a target. The parser has already checked the value of each option."""
     if target.query:
         yield InvalidInput("influxdb:// takes no parameters", "remove the ? and the text after it")
     elif target.path in ("/health", "/ping", "/ready") or "/" in target.path[1:]:

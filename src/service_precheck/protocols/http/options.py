@@ -227,8 +227,8 @@ def extra_headers(target: Target) -> list[tuple[str, str]]:
     if user := target.login_user:
         headers.append(("Authorization", credentials.basic(user, credentials.password(target))))
     for name, value in headers:
-        if mistake := http1.check_header(name, value):
-            raise blocked(Cause.LOCAL, mistake)
+        if error := http1.check_header(name, value):
+            raise blocked(Cause.LOCAL, error)
     return headers
 
 
@@ -257,7 +257,7 @@ def _check_body(target: Target) -> Iterator[InvalidInput]:
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
-    """Return the mistakes in a target. Their texts never show a header's value."""
+    """Return the errors in a target. Their texts never show a header's value."""
     if not target.query and target.path.endswith((",", ";", "'", '"')):
         last = target.path[-1]
         yield InvalidInput(f"the path ends with {last!r}", f"remove it, or write %{ord(last):02X}")
@@ -267,12 +267,12 @@ def check(target: Target) -> Iterator[InvalidInput]:
     for text in target.texts("header"):
         name, colon, value = text.partition(":")
         names.append(name.lower())
-        mistake = http1.check_header(name, value) if colon else "the colon is missing"
-        if not mistake and is_secret(name) and not value.strip():
+        error = http1.check_header(name, value) if colon else "the colon is missing"
+        if not error and is_secret(name) and not value.strip():
             # Without quotes, a shell splits `Authorization: Bearer TOKEN` into several targets.
-            mistake = f"the value of {name} is missing"
-        if mistake:
-            yield InvalidInput(f"in #header=, {mistake}", "use #header=NAME: VALUE")
+            error = f"the value of {name} is missing"
+        if error:
+            yield InvalidInput(f"in #header=, {error}", "use #header=NAME: VALUE")
     user = target.login_user
     yield from security.check_login(target, user_alone=True)
     if ":" in user:

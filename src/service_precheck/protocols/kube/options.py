@@ -190,7 +190,7 @@ class Spec:
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
-    """Return the mistakes in a target, such as an option that does not fit the kind."""
+    """Return the errors in a target, such as an option that does not fit the kind."""
     try:
         spec = Spec.from_target(target)
     except UsageError as error:

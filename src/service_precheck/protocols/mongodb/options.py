@@ -110,9 +110,9 @@ def notes(target: Target) -> tuple[str, ...]:
 
 
 def check(target: Target) -> Iterable[InvalidInput]:
-    """Return the mistakes in a target. The parser has already checked the value of each option."""
-    if mistake := second_query(target.query):
-        return (mistake,)
+    """Return the errors in a target. The parser has already checked the value of each option."""
+    if error := second_query(target.query):
+        return (error,)
     spec = Spec(target)
     return (*_check_query(target, spec), *_check_hosts(target, spec), *_check_login(target, spec))
 
@@ -125,7 +125,7 @@ def _check_query(target: Target, spec: Spec) -> Iterator[InvalidInput]:
             "?tls=false turns TLS off, but another option requires it", "remove one of them"
         )
     demands = Demands(Tls.VERIFIED if spec.tls else Tls.OFF)
-    yield from demands.mistakes(target.scheme, target.unknown_parameters(_KNOWN), target.query)
+    yield from demands.errors(target.scheme, target.unknown_parameters(_KNOWN), target.query)
     for name, option in _REPLACED.items():
         if target.option(option.removeprefix("#").partition("=")[0]):
             # The URL may be in a Secret, so the parameter can stay.

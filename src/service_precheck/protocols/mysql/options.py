@@ -82,7 +82,7 @@ class Spec:
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
-    """Return the mistakes in a target. The parser has already checked the value of each option."""
+    """Return the errors in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
     yield from security.check_login(target, user_alone=True)
     yield from security.check_needs_login(target, NEED_LOGIN, "a database" if spec.database else "")

@@ -118,7 +118,7 @@ class Spec:
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
-    """Return the mistakes in a target. The parser has already checked the value of each option."""
+    """Return the errors in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
     path = "a database" if target.path not in ("", "/") else ""
     yield from security.check_login(target, user_alone=True)

@@ -65,7 +65,7 @@ def sentinel_login(target: Target) -> Target | None:
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
-    """Return the mistakes in a target. The parser has already checked the value of each option."""
+    """Return the errors in a target. The parser has already checked the value of each option."""
     yield from security.check_login(target, user_alone=True, password_alone=True)
     if database(target) is None:
         yield InvalidInput(

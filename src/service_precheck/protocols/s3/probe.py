@@ -88,7 +88,7 @@ class Spec:
 
 
 def check(target: Target) -> Iterator[InvalidInput]:
-    """Return the mistakes in a target. The parser has already checked the value of each option."""
+    """Return the errors in a target. The parser has already checked the value of each option."""
     iam, user = target.flag("aws-iam"), target.login_user
     yield from security.check_login(target, user_alone=iam, password_alone=iam)
     if iam and (user or not target.scheme.plain):
@@ -182,7 +182,7 @@ def _check_bucket(client: Client, spec: Spec) -> tuple[Response, str]:
 
 
 def _missing(seen: str, key: str) -> NotReady:
-    """Return the exception for a missing object. A mistaken name proves nothing."""
+    """Return the exception for a missing object. A misspelled name proves nothing."""
     note = ""
     if "*" in key:
         note = " (* is not a wildcard; end a prefix with a slash instead)"

@@ -64,7 +64,7 @@ class Boundary:
         self._resolved: dict[Path, Path] = {}
         self.operands: list[Path] = []
         for given in named:
-            with _as_mistake(given, "read"):
+            with _as_error(given, "read"):
                 self.operands.append(self._admit(given))
         for root in self._roots:
             with suppress(OSError):
@@ -161,7 +161,7 @@ class Boundary:
         """Create or replace all of these files in their order, or none. Raises UsageError."""
         with signals.postponed(), ExitStack() as undo:
             for file, data in files.items():
-                with _as_mistake(os.path.relpath(file), "write"):
+                with _as_error(os.path.relpath(file), "write"):
                     self._write(file, data, undo)
             undo.pop_all()
 
@@ -197,7 +197,7 @@ def _replace(file: Path, data: bytes) -> None:
 def read_named(given: str) -> bytes:
     """Return the content of a file that the user has named. Raises UsageError."""
     boundary = Boundary([given])
-    with _as_mistake(given, "read"):
+    with _as_error(given, "read"):
         return boundary.read(boundary.operands[0])
 
 
@@ -212,7 +212,7 @@ def _copy_owner(source: Path, target: Path) -> None:
 
 def write_named(given: str, data: bytes) -> None:
     """Write a file that the user has named, unless it is a link. Raises UsageError."""
-    with _as_mistake(given, "write"):
+    with _as_error(given, "write"):
         path = _named(given)
         if os.path.islink(given):
             raise OSError(errno.ELOOP, "it is a link; remove it, or choose another name")
@@ -323,7 +323,7 @@ def _working_directory() -> Path | None:
 
 
 @contextmanager
-def _as_mistake(given: str, verb: str) -> Iterator[None]:
+def _as_error(given: str, verb: str) -> Iterator[None]:
     try:
         yield
     except OSError as error:

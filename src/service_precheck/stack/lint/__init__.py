@@ -1,4 +1,4 @@
-"""Find mistakes about dependencies in manifests.
+"""Find errors about dependencies in manifests.
 
 | module | what it knows |
 |---|---|

@@ -1,4 +1,4 @@
-"""The rules of `precheck lint`, and the mistakes that they find."""
+"""The rules of `precheck lint`, and the errors that they find."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Level(StrEnum):
 
 
 class Rule(StrEnum):
-    """A kind of mistake."""
+    """A kind of error."""
 
     ADDRESSES = "addresses"
     ANNOTATION = "annotation"
@@ -75,7 +75,7 @@ DESCRIPTIONS = {
 
 @dataclass(frozen=True)
 class Finding:
-    """A mistake in a stack: what is wrong with an object, and what to write instead.
+    """An error in a stack: what is wrong with an object, and what to write instead.
 
     `cause` is the same for findings that differ only in the wait that they name.
     """

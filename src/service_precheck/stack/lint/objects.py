@@ -1,4 +1,4 @@
-"""Find mistakes in dependencies on objects: `kube:` targets, `workloadRef` and `dependsOn`."""
+"""Find errors in dependencies on objects: `kube:` targets, `workloadRef` and `dependsOn`."""
 
 from __future__ import annotations
 

@@ -29,7 +29,7 @@ from .objects import check_object, check_release, check_template
 
 
 def findings(startup: Startup) -> Iterator[Finding]:
-    """Yield each mistake in a stack once, the errors first, unless an annotation ignores it."""
+    """Yield each problem in a stack once, the errors first, unless an annotation ignores it."""
     seen = set()
     for finding in sorted(_all(startup), key=lambda finding: finding.level != Level.ERROR):
         if finding.rule in _ignored_rules(finding.subject) + _ignored_rules(finding.location):

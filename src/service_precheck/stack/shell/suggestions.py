@@ -46,7 +46,7 @@ _DEFAULT_CONDITIONS = {
 
 
 def suggest(arguments: Sequence[str]) -> InvalidInput | None:
-    """Return a mistake with the targets to write, or None if the arguments are not a command.
+    """Return an error with the targets to write, or None if the arguments are not a command.
 
     The command may be one argument or several, and may follow options of the gate.
     """
@@ -60,12 +60,12 @@ def suggest(arguments: Sequence[str]) -> InvalidInput | None:
         advice.left_out.append("the defaults of variables")
     is_shell = bool(words) and basename(arguments[0]) in SHELLS
     if advice.targets or has_loop or is_shell or _UDP in advice.left_out:
-        return advice.mistake("this is a command, not a target")
+        return advice.error("this is a command, not a target")
     return None
 
 
 def suggest_for_variables(environment: Mapping[str, str]) -> InvalidInput | None:
-    """Return a mistake with the targets to write, if variables contain those of another tool."""
+    """Return an error with the targets to write, if variables contain those of another tool."""
     advice = _Advice()
     for name, value in environment.items():
         waits = list(waits_in_variables({name: value}))
@@ -73,7 +73,7 @@ def suggest_for_variables(environment: Mapping[str, str]) -> InvalidInput | None
             advice.add_wait(wait)
         if value and not waits and re.fullmatch("(WAIT|DEPENDENCY)_[A-Z_]+", name):
             advice.left_out.append(name)
-    return advice.mistake("the variables are for another tool") if advice.targets else None
+    return advice.error("the variables are for another tool") if advice.targets else None
 
 
 def _command_line(arguments: Sequence[str]) -> list[str]:
@@ -119,8 +119,8 @@ class _Advice:
         # True if the next command gets the output of a check.
         self._reads_output = False
 
-    def mistake(self, problem: str) -> InvalidInput:
-        """Return the mistake that shows the targets."""
+    def error(self, problem: str) -> InvalidInput:
+        """Return the error that shows the targets."""
         if not self.targets:
             return InvalidInput(problem, SPECIAL["udp"] if _UDP in self.left_out else _PAGE)
         remedy = suggestion(*dict.fromkeys(self.targets))

@@ -131,10 +131,10 @@ class Demands:
             return replace(self, tls=Tls.VERIFIED)
         return self
 
-    def mistakes(
+    def errors(
         self, scheme: Scheme, unknown: Mapping[str, str], url: str
     ) -> Iterator[InvalidInput]:
-        """Yield a mistake for each demand that a target of this scheme would not honour.
+        """Yield an error for each demand that a target of this scheme would not honour.
 
         `unknown` contains the parameters in `url` that the gate does not know, with their values.
         """
@@ -167,7 +167,7 @@ class Demands:
 
 
 def cannot_honour(setting: str) -> InvalidInput:
-    """Return the mistake for a setting such as `?sslcrl=`."""
+    """Return the error for a setting such as `?sslcrl=`."""
     return InvalidInput(
         f"the gate cannot honour the security setting in {setting}",
         "remove it for the gate, which then connects without this protection, "

@@ -85,7 +85,7 @@ class DriverAddress:
     path_needs_user: True if the gate cannot check the path without a login.
     creates_database: True if the driver creates a database that is missing.
     migration_table: the table of migrations, if the URL names one.
-    needs: options that the user must add, each with the mistake if it is missing.
+    needs: options that the user must add, each with the error if it is missing.
     unknown: the parameters that the gate does not know, with their values.
     notes: sentences for the start of the log.
     """
@@ -336,7 +336,7 @@ def _security_options(
         demands = demands.overridden_by(["tls=require"])
     if scheme.option("ca"):
         demands = demands.overridden_by(given)
-    if errors := list(demands.mistakes(scheme, address.unknown, url)):
+    if errors := list(demands.errors(scheme, address.unknown, url)):
         raise UsageError(*errors)
     options = demands.options(scheme)
     if any(option.startswith(("ca=", "server-name=", "min-days=")) for option in given):

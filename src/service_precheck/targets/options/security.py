@@ -136,7 +136,7 @@ COLON_IN_USER = InvalidInput(
 )
 # The options to add to a target that needs a login.
 LOGIN = "#user=NAME#password-env=VARIABLE"
-# This text describes a mistake in a target. It is also the hint if a server requires a password.
+# This text describes an error in a target. It is also the hint if a server requires a password.
 USER_ALONE = InvalidInput(
     "the user needs a password", "add #password-file=PATH or #password-env=NAME"
 )
@@ -148,8 +148,8 @@ def check_login(
     """Return what is wrong with the login of a target.
 
     `user_alone` allows a user without a password, `password_alone` a password without a user. If
-    the scheme has no option `user`, the password needs no user, and a user before the host is a
-    mistake.
+    the scheme has no option `user`, the password needs no user, and a user before the host is an
+    error.
     """
     if target.scheme.option("user") is None:
         user, password_alone = "", True
@@ -191,7 +191,7 @@ def _password_sources(target: Target) -> list[str]:
 def check_needs_login(
     target: Target, names: tuple[str, ...], path: str, *, certificate: bool = False
 ) -> Iterable[InvalidInput]:
-    """Return a mistake for each option in `names` that the target has, if it has no login.
+    """Return an error for each option in `names` that the target has, if it has no login.
 
     `path` describes an object in the target's path that needs a login, too, such as "a database".
     A client `certificate` counts as a login.
@@ -211,7 +211,7 @@ def check_needs_login(
 
 
 def check_data_key(target: Target) -> Iterable[InvalidInput]:
-    """Return a mistake if `#key=` seems to name the certificate's key."""
+    """Return an error if `#key=` seems to name the certificate's key."""
     is_file = re.fullmatch(r"/.*\.(key|pem)", target.text("key"))
     if is_file and target.text("cert") and not target.text("cert-key"):
         advice = "write #cert-key= instead of #key=, or write both if you do mean the data"

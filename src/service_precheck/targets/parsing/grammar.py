@@ -21,7 +21,7 @@ from .patterns import reject_bare_percent
 from .target_reader import read_target
 
 MAX_TARGETS = 10_000
-MAX_MISTAKES = 100
+MAX_ERRORS = 100
 # The environment variable with targets, one on each line.
 TARGETS_VARIABLE = "PRECHECK_TARGETS"
 
@@ -47,12 +47,12 @@ def parse_all(
     with their passwords must be set there, too, and libpq's variables apply. The files that
     options name must then be valid, unless the probes run `elsewhere`.
 
-    With `allows_skipping`, a missing or unusable value is not a mistake under `#on-timeout=start`.
+    With `allows_skipping`, a missing or unusable value is not an error under `#on-timeout=start`.
     See `Target.unusable`. Without `allows_exec`, no target may run a program.
     """
     read = _read_with_skips if allows_skipping else _read_argument
     members: list[Node] = []
-    mistakes: list[InvalidInput] = []
+    errors: list[InvalidInput] = []
     for text, place in texts:
         try:
             members.append(read(text, environment or {}, probed=probed))
@@ -62,16 +62,16 @@ def parse_all(
                 _check_files(members[-1])
         except UsageError as error:
             shown = text if len(text) <= MAX_TARGET_LENGTH else ""
-            mistakes += (for_display(found, shown, place) for found in error.errors[:MAX_MISTAKES])
+            errors += (for_display(found, shown, place) for found in error.errors[:MAX_ERRORS])
             # The next texts may be the rest of an unclosed group, or even of a password in it.
-            if len(mistakes) >= MAX_MISTAKES or mistakes[-1].kind is ErrorKind.UNCLOSED_GROUP:
+            if len(errors) >= MAX_ERRORS or errors[-1].kind is ErrorKind.UNCLOSED_GROUP:
                 break
         if len(members) > MAX_TARGETS:
             message = f"there are more than {MAX_TARGETS} targets"
-            mistakes.append(InvalidInput(message, "split them between several gates"))
+            errors.append(InvalidInput(message, "split them between several gates"))
             break
-    if mistakes:
-        raise UsageError(*mistakes)
+    if errors:
+        raise UsageError(*errors)
     return Group(GroupKind.ALL, len(members), _with_distinct_names(members))
 
 
@@ -118,7 +118,7 @@ def _reject_exec(node: Node) -> None:
 
 
 def _check_files(node: Node) -> None:
-    """Raise UsageError for a mistake in the files that the options of a target name."""
+    """Raise UsageError for an error in the files that the options of a target name."""
     for target in leaves(node):
         for option in target.given_options:
             if option.read_files is None:
@@ -139,7 +139,7 @@ def _with_parts(secrets: Iterable[str]) -> tuple[str, ...]:
 
 
 def _shown(text: str) -> str:
-    """Return all that the output would show about a text: its target, or else its mistakes."""
+    """Return all that the output would show about a text: its target, or else its errors."""
     try:
         return str(_read(text, None))
     except UsageError as error:

@@ -27,7 +27,7 @@ _MEMBER = re.compile(f"(?:{REFERENCE.pattern}|[^,)])+")
 
 
 class GroupReader:
-    """Reads a group from left to right, and raises UsageError at the first mistake.
+    """Reads a group from left to right, and raises UsageError at the first error.
 
     `read_target` reads the text of a member that is not a group. If the text still has variables,
     `expand` replaces those in a group's own number and options.
@@ -197,7 +197,7 @@ def _negated(target: Target, text: str) -> Target:
         return target
     others = (pair for pair in target.given if pair[0] != flag)
     target = replace(target, given=(*others, (flag, True)))
-    if errors := scheme.mistakes(target):
+    if errors := scheme.errors(target):
         problem = f"not() implies #{flag}, but {errors[0].problem}"
         raise invalid(problem, errors[0].correction, part=text)
     return target

@@ -121,7 +121,7 @@ def _read_parts(target: Target, rest: str, options: list[str]) -> Target:
 def _check(target: Target) -> tuple[InvalidInput, ...]:
     """Return the problems that the scheme finds. They may quote what a valid target would show."""
     try:
-        errors = target.scheme.mistakes(target)
+        errors = target.scheme.errors(target)
     except UsageError as error:
         errors = error.errors
     errors = tuple(found._replace(kind=ErrorKind.COMBINATION) for found in errors)

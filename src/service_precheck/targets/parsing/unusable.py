@@ -24,16 +24,16 @@ from service_precheck.targets.target import NOBODY, Form, Given, Scheme, Target
 
 from .group_reader import GroupReader
 from .option_reader import read_options
-from .own_mistakes import Read, own_mistakes
+from .own_errors import Read, own_errors
 from .variables import REFERENCE, expand, secret_values
 
 _KEPT_OPTIONS = frozenset(option.name for option in GROUP_OPTIONS)
 
 
 def _fail(target: Target, _: Attempt) -> Verdict:
-    mistake = target.unusable
-    assert mistake is not None
-    return Verdict(Cause.LOCAL, mistake.problem, mistake.correction, final=True, inconclusive=True)
+    error = target.unusable
+    assert error is not None
+    return Verdict(Cause.LOCAL, error.problem, error.correction, final=True, inconclusive=True)
 
 
 # `gone` allows such a target in `not(...)`.
@@ -51,7 +51,7 @@ class SkippingReader:
         self._rejections: dict[str, UsageError] = {}
 
     def read(self, text: str) -> Node:
-        """Return the tree of a text. Raises UsageError for a mistake that is not skipped."""
+        """Return the tree of a text. Raises UsageError for an error that is not skipped."""
         if GROUP_START.match(text):
             node = GroupReader(text, self._read_target, self._expand).read()
         else:
@@ -67,7 +67,7 @@ class SkippingReader:
             return self._read(text, self._environment)
         except UsageError as error:
             rejection = error
-        if problems := own_mistakes(text, self._environment, self._read):
+        if problems := own_errors(text, self._environment, self._read):
             raise UsageError(*problems)
         # The number keeps these targets apart, so that a quorum may contain several.
         number = str(len(self._rejections))

@@ -538,8 +538,8 @@ def test_unix_socket(ask: Ask, db: MariaDB, folder: Path) -> None:
 
 
 def test_bad_targets(gate: Callable[..., Gate]) -> None:
-    """If several targets have mistakes, the gate reports all of them at once."""
-    mistakes = {
+    """If several targets have errors, the gate reports all of them at once."""
+    errors = {
         "mysql://me@h/a/b": "contains a slash",
         "mysql://a@h#role=primary#max-lag=3s": "#max-lag= does not work with #role=primary",
         "mysql://a@h#table=orders": "#table=DATABASE.orders",
@@ -552,10 +552,10 @@ def test_bad_targets(gate: Callable[..., Gate]) -> None:
         "mysql://h#galera": "#galera needs a user",
         "mysql://a@h#tls=off#ca=/x": "turns TLS off, but another TLS option needs it",
     }
-    done = gate(*mistakes).wait()
+    done = gate(*errors).wait()
     assert done.status == 2
-    for mistake in mistakes.values():
-        assert mistake in done.stderr
+    for error in errors.values():
+        assert error in done.stderr
 
 
 def test_hangs(ask: Ask, maria: MariaDB) -> None:

@@ -577,7 +577,7 @@ def test_tls(secure: Redis, authority: Authority, ask: Ask) -> None:
 
 
 def test_tls_faults(secure: Redis, plain: Redis, authority: Authority, ask: Ask) -> None:
-    """Three mistakes lead to three causes: a missing client certificate, an untrusted server, and
+    """Three errors lead to three causes: a missing client certificate, an untrusted server, and
     the wrong scheme."""
     place = f"localhost:{secure.port}"
     assert ask(f"rediss://{place}#ca={authority.file}").cause == "tls-client-cert"

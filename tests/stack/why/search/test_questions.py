@@ -78,7 +78,7 @@ def test_a_broken_service_that_nobody_waits_for(has_other_port: bool) -> None:
 
 
 def test_a_waiter_with_the_wrong_port() -> None:
-    """A workload is up if the mistake is in the workload that waits for it."""
+    """A workload is up if the error is in the workload that waits for it."""
     snapshot = waiting_for_api("api:81: refused the connection [refused]")
     expect(snapshot, "api", UP)
 

@@ -141,7 +141,7 @@ def test_no_status(earlier: int, verdict: str) -> None:
 
 
 def test_a_missing_gateway() -> None:
-    """No controller reports this mistake."""
+    """No controller reports this error."""
     snapshot = bakery()
     route_in(snapshot)["spec"]["parentRefs"] = [{"name": "egde"}]
     assert causes(snapshot) == [("missing", ROUTE)]

@@ -12,7 +12,7 @@ from tests.stack.why.situations import waiting_for_api
 
 @pytest.mark.parametrize("namespace", ["data", "shop"])
 def test_an_alias_for_a_missing_service(namespace: str) -> None:
-    """The mistake is in the ExternalName Service, and not in the workload that waits for it."""
+    """The error is in the ExternalName Service, and not in the workload that waits for it."""
     snapshot = Snapshot.of("85")
     snapshot.manifest("Service", "db")["spec"]["externalName"] = host = (
         f"gone.{namespace}.svc.cluster.local"

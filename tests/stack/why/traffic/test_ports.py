@@ -46,7 +46,7 @@ def test_a_young_pod_that_refuses(has_probe: bool) -> None:
 
 @pytest.mark.parametrize("ports", [[], [{"containerPort": 80}]])
 def test_a_refused_port_that_only_the_service_names(ports: list[dict[str, int]]) -> None:
-    """If the pod declares no port, the mistake may be in the Service."""
+    """If the pod declares no port, the error may be in the Service."""
     snapshot = waiting_for_api("api:80: refused the connection [refused]")
     pod = snapshot.manifest("Pod", "api")
     condition(pod, "Ready")["lastTransitionTime"] = ago(snapshot, 90)

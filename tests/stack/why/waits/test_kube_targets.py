@@ -94,7 +94,7 @@ def test_a_job_that_was_deleted_after_its_success() -> None:
 
 
 def test_a_binding_may_name_the_wrong_account() -> None:
-    """A second role would work, but it would leave the mistake in the first binding."""
+    """A second role would work, but it would leave the error in the first binding."""
     fault = Fault(Trouble.PERMISSION, "deployment/shop", command="get rolebindings -o wide")
     advice = expect(Snapshot.of("67"), "", fault).advice.text
     assert advice.index("binding") < advice.index("kubectl precheck rbac --namespace")

@@ -34,11 +34,11 @@ from .ports import no_listener, no_port, no_port_name
 
 
 def check_connection(edge: Edge, stack: Stack) -> Iterator[Finding]:
-    """Yield the first mistake on the way to each host of an edge."""
+    """Yield the first error on the way to each host of an edge."""
     if not _needs_server(edge):
         return
     for connection in (edge, *_further_hosts(edge, stack)):
-        if finding := _first_mistake(connection, stack):
+        if finding := _first_error(connection, stack):
             yield finding
 
 
@@ -60,7 +60,7 @@ def _further_hosts(edge: Edge, stack: Stack) -> Iterator[Edge]:
         yield replace(edge, address=host, port=port, server=server, blocks=blocks)
 
 
-def _first_mistake(edge: Edge, stack: Stack) -> Finding | None:
+def _first_error(edge: Edge, stack: Stack) -> Finding | None:
     destination = route(edge.client, edge.address, _likely_port(edge, stack), stack)
     match destination:
         case LacksSvc():

@@ -1,4 +1,4 @@
-"""Find mistakes in waits that only look up the name of a Service."""
+"""Find errors in waits that only look up the name of a Service."""
 
 from __future__ import annotations
 

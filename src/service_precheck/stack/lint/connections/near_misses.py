@@ -22,7 +22,7 @@ _WEB_PORTS = (80, 443, 8080)
 
 @dataclass(frozen=True)
 class NearMiss:
-    """The hosts that a client may mean. It `is_clear` if the mistake is obvious."""
+    """The hosts that a client may mean. It `is_clear` if the error is obvious."""
 
     hosts: list[str]
     is_clear: bool

@@ -1,1 +1,1 @@
-"""Find mistakes in the container of a gate."""
+"""Find errors in the container of a gate."""

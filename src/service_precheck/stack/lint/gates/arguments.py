@@ -1,4 +1,4 @@
-"""Find mistakes in the arguments and variables of a gate."""
+"""Find errors in the arguments and variables of a gate."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from service_precheck.targets.groups import Node, may_start_without
 
 
 def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
-    """Yield the mistakes in the input of a container, if it is a gate."""
+    """Yield the errors in the input of a container, if it is a gate."""
     if not is_gate(container.spec):
         return
     found = gate(container)
@@ -31,14 +31,14 @@ def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
 
 
 def _rejections(found: GateCall, workload: Workload) -> Iterator[Finding]:
-    for mistake in found.mistakes:
-        problem = f"the gate rejects its input: {mistake.problem}"
-        if mistake.given:
-            problem += f" ({mistake.given!r})"
-        yield Finding(Level.ERROR, Rule.TARGET, workload, problem, mistake.correction)
-    for mistake in found.skipped:
-        problem = f"the gate will start without a target: {mistake.problem}"
-        yield Finding(Level.WARNING, Rule.TARGET, workload, problem, mistake.correction)
+    for error in found.errors:
+        problem = f"the gate rejects its input: {error.problem}"
+        if error.given:
+            problem += f" ({error.given!r})"
+        yield Finding(Level.ERROR, Rule.TARGET, workload, problem, error.correction)
+    for error in found.skipped:
+        problem = f"the gate will start without a target: {error.problem}"
+        yield Finding(Level.WARNING, Rule.TARGET, workload, problem, error.correction)
 
 
 def _missing_node_name(found: GateCall, container: ResolvedContainer) -> Iterator[Finding]:

@@ -22,7 +22,7 @@ _REMEDY = "correct the gate, or remove it and run precheck suggest again"
 
 @dataclass(frozen=True)
 class _Loss:
-    """Something that a gate uses. `cause` is the one that `sources` gives to the same mistake."""
+    """Something that a gate uses. `cause` is the one that `sources` gives to the same error."""
 
     name: str
     is_sure: bool

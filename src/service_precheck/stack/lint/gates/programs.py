@@ -72,7 +72,7 @@ def _needed_programs(found: GateCall, words: list[str]) -> Iterator[str]:
             if target.scheme.name == "exec" and target not in skippable_leaves(node):
                 yield target.path
     # If the arguments are those of another tool, the word after `--` may be a second waiter.
-    if "--" in words[:-1] and not found.mistakes:
+    if "--" in words[:-1] and not found.errors:
         yield words[words.index("--") + 1]
 
 

@@ -35,7 +35,7 @@ def check_job(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
         return
     job = required.server(stack)
     if job is None and required.seems_misspelt(stack):
-        # The rule `missing` reports this. A limit would only hide the mistake.
+        # The rule `missing` reports this. A limit would only hide the error.
         return
     risk = _risk(spec.name, job, required.client)
     if not risk:

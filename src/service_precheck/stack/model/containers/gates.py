@@ -49,7 +49,7 @@ _Entry = tuple[str, str]
 
 @dataclass(frozen=True)
 class GateCall:
-    """A container with a gate: its options, its targets, and the mistakes in them.
+    """A container with a gate: its options, its targets, and the errors in them.
 
     `unknown` contains the variables in its targets that may be set, but whose values are unknown.
     `partial` contains the targets with such variables whose hosts and ports are known anyway.
@@ -60,7 +60,7 @@ class GateCall:
 
     options: dict[str, object]
     targets: tuple[Node, ...]
-    mistakes: tuple[InvalidInput, ...]
+    errors: tuple[InvalidInput, ...]
     unknown: tuple[str, ...]
     partial: tuple[Node, ...]
     skipped: tuple[InvalidInput, ...] = ()
@@ -210,7 +210,7 @@ class _Reader:
 
     def read(self) -> GateCall:
         options = self._parsed.options
-        mistakes = self._mistakes_in_options()
+        errors = self._errors_in_options()
         unknown = self._unknown_variables(REFERENCE)
         known: list[_Entry] = []
         partial: list[Node] = []
@@ -218,23 +218,23 @@ class _Reader:
             if set(REFERENCE.findall(entry[0])).isdisjoint(unknown):
                 known.append(entry)
             else:
-                mistakes += _unknown_options(entry)
+                errors += _unknown_options(entry)
                 partial += self._with_secrets(entry, unknown)
-        # The mistakes of several texts may have one cause, such as a group that YAML has split.
+        # The errors of several texts may have one cause, such as a group that YAML has split.
         allows_exec = not is_injected(self._container.spec)
         targets, rejections = _parse(known, self._values, allows_exec=allows_exec)
-        mistakes += rejections
+        errors += rejections
         made_up = self._with_made_up_values(unknown)
-        mistakes += [found for found in self._unset_variables(made_up) if found not in mistakes]
-        skipped = tuple(found for found in mistakes if self._is_skipped(found, made_up))
-        mistakes = [found for found in mistakes if found not in skipped]
-        shown = self._with_common_cause(mistakes)
-        if shown != mistakes:
+        errors += [found for found in self._unset_variables(made_up) if found not in errors]
+        skipped = tuple(found for found in errors if self._is_skipped(found, made_up))
+        errors = [found for found in errors if found not in skipped]
+        shown = self._with_common_cause(errors)
+        if shown != errors:
             return GateCall(options, (), tuple(shown), unknown, ())
         if rejections:
             targets = _valid(known, self._values)
         urls = tuple(self._hidden_urls(unknown, made_up))
-        return GateCall(options, targets, tuple(mistakes), unknown, tuple(partial), skipped, urls)
+        return GateCall(options, targets, tuple(errors), unknown, tuple(partial), skipped, urls)
 
     def _hidden_urls(
         self, unknown: tuple[str, ...], made_up: dict[str, str]
@@ -245,9 +245,9 @@ class _Reader:
                 nodes, _ = _parse([(text, place)], made_up | {start[1]: _MADE_UP_URL})
                 yield from ((start[1], node) for node in nodes if isinstance(node, Target))
 
-    def _mistakes_in_options(self) -> list[InvalidInput]:
-        found = (error for error in self._parsed.mistakes if error.kind is not ErrorKind.UNSET)
-        return [mistake for mistake in found if self._is_final(mistake.given)]
+    def _errors_in_options(self) -> list[InvalidInput]:
+        found = (error for error in self._parsed.errors if error.kind is not ErrorKind.UNSET)
+        return [error for error in found if self._is_final(error.given)]
 
     def _unknown_variables(self, use: re.Pattern[str]) -> tuple[str, ...]:
         """Return the variables in the targets that may be set, but whose values are unknown."""
@@ -271,31 +271,31 @@ class _Reader:
             made_up["HOME"] = os.devnull
         return made_up
 
-    def _is_skipped(self, mistake: InvalidInput, made_up: dict[str, str]) -> bool:
-        """Return True if the gate would accept the target with this mistake, and only warn."""
-        entries = [(text, place) for text, place in self._entries if place == mistake.place]
+    def _is_skipped(self, error: InvalidInput, made_up: dict[str, str]) -> bool:
+        """Return True if the gate would accept the target with this error, and only warn."""
+        entries = [(text, place) for text, place in self._entries if place == error.place]
         targets, _ = _parse(entries, made_up, probed=True, allows_skipping=True)
         return any(leaf.unusable for node in targets for leaf in leaves(node))
 
     def _unset_variables(self, made_up: dict[str, str]) -> list[InvalidInput]:
-        """Return the mistakes about variables that nothing sets."""
+        """Return the errors about variables that nothing sets."""
         with_variables = (entry for entry in self._entries if re.search("[(#]", entry[0]))
-        _, mistakes = _parse(with_variables, made_up, probed=True)
-        return [mistake for mistake in mistakes if mistake.kind is ErrorKind.UNSET]
+        _, errors = _parse(with_variables, made_up, probed=True)
+        return [error for error in errors if error.kind is ErrorKind.UNSET]
 
-    def _with_common_cause(self, mistakes: list[InvalidInput]) -> Sequence[InvalidInput]:
-        """Return other mistakes if the whole command line is not meant for the gate."""
+    def _with_common_cause(self, errors: list[InvalidInput]) -> Sequence[InvalidInput]:
+        """Return other errors if the whole command line is not meant for the gate."""
         if is_injected(self._container.spec):
-            return mistakes
+            return errors
         # The arguments of another tool are not targets, even if they look like hosts.
-        may_be_foreign = mistakes or starts_with_tool(self._parsed)
+        may_be_foreign = errors or starts_with_tool(self._parsed)
         if may_be_foreign and (replacement := suggest(self._words)):
             return [replacement]
         subcommand = misplaced_subcommand(self._parsed, Runtime.POD)
-        if mistakes and subcommand and not _has_subcommand(self._container.spec):
+        if errors and subcommand and not _has_subcommand(self._container.spec):
             return [subcommand]
-        if mistakes:
-            return with_advice(mistakes, self._arguments)
+        if errors:
+            return with_advice(errors, self._arguments)
         return foreign_exec(self._parsed) or misplaced_commands(self._parsed)
 
     def _with_secrets(self, entry: _Entry, unknown: tuple[str, ...]) -> tuple[Node, ...]:
@@ -322,7 +322,7 @@ def _parse(
     allows_skipping: bool = False,
     allows_exec: bool = True,
 ) -> tuple[tuple[Node, ...], tuple[InvalidInput, ...]]:
-    """Return either the targets, or the mistakes in them."""
+    """Return either the targets, or the errors in them."""
     try:
         root = parse_all(
             entries,
@@ -360,14 +360,14 @@ def _with_known_hosts(
 
 
 def _unknown_options(entry: _Entry) -> list[InvalidInput]:
-    """Return the mistakes about unknown options, whatever a target's variables contain."""
+    """Return the errors about unknown options, whatever a target's variables contain."""
     target, place = entry
     scheme, separator, _ = target.partition("://")
     if not separator or not scheme.isalnum() or _OPTION_NAME_VARIABLE.search(target):
         return []
-    _, mistakes = _parse([(REFERENCE.sub(r"___\1___", target), place)], None)
+    _, errors = _parse([(REFERENCE.sub(r"___\1___", target), place)], None)
     return [
         found._replace(given=Masked(_STAND_IN.sub(r"env(\1)", found.given)), position=None)
-        for found in mistakes
+        for found in errors
         if found.kind is ErrorKind.UNKNOWN_OPTION
     ]

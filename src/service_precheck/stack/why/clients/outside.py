@@ -22,7 +22,7 @@ from .waiter import FailedAttempt, LiveWaiter
 def explain_outside(
     waiter: LiveWaiter, attempt: FailedAttempt, destination: Destination | Unreadable
 ) -> Diagnosis:
-    """Return where the host is, or the mistake in a name that is meant for the cluster."""
+    """Return where the host is, or the error in a name that is meant for the cluster."""
     cluster, host = waiter.cluster, attempt.target.host
     if alias := host_alias(waiter.pod, host, cluster.stack):
         return _elsewhere(waiter, attempt, f"which hostAliases maps to {alias.address}")
@@ -32,8 +32,8 @@ def explain_outside(
         return _unreadable(cluster, attempt, destination.place)
     if isinstance(destination, NoService):
         return _elsewhere(waiter, attempt, "outside the cluster")
-    if mistake := _wrong_name(waiter, attempt, destination):
-        return replace(mistake, sentence=f"{_symptom(attempt)}, and {mistake.sentence}")
+    if error := _wrong_name(waiter, attempt, destination):
+        return replace(error, sentence=f"{_symptom(attempt)}, and {error.sentence}")
     namespace = namespace_in(host)
     if namespace and not cluster.requests.can_read(namespace):
         return _elsewhere(waiter, attempt, "outside this namespace")

@@ -123,7 +123,7 @@ def read_termination_log(log: str) -> list[GateLine]:
     return lines
 
 
-def read_mistakes(log: str) -> list[str]:
+def read_errors(log: str) -> list[str]:
     """Return the indented lines below a heading that starts with the name of the gate."""
     heading, *rows = log.split("\n")
     indented = takewhile(lambda row: row.startswith("  "), rows)

@@ -134,7 +134,7 @@ class CrashedContainer(ContainerExplainer):
         return f"{self._name} keeps crashing with exit status {status}"
 
     def _remedy(self, words: str) -> Advice:
-        """Return advice if the last words of a crash show a common mistake, or ""."""
+        """Return advice if the last words of a crash show a common error, or ""."""
         if found := re.fullmatch(r"exec \S+: (.+)", self.last_log().strip()):
             return _EXEC_ERRORS.get(found[1], "")
         if name := self._service_link(words):

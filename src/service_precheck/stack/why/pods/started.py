@@ -196,8 +196,8 @@ class StartedContainer(ContainerExplainer):
             return self._step(f"starts without {first_few(skipped)}{self._which}", cause)
         return self._step(f"has found its dependencies ready{self._which}", cause)
 
-    def mistakes(self, lines: list[str]) -> Step:
-        """Explain that a gate has found mistakes in its input. `lines` are its messages."""
+    def errors(self, lines: list[str]) -> Step:
+        """Explain that a gate has found errors in its input. `lines` are its messages."""
         sentence = f"the gate of {self._name} rejects its arguments"
         cause = self._cause(Trouble.TARGET, sentence, self._edit("then correct them"), self._logs)
         # The gate has masked its secrets already.

@@ -44,7 +44,7 @@ class Walk:
         return list(dict.fromkeys(found))
 
     def from_namespace(self) -> list[Step]:
-        """Return the first steps of all workloads and producers, and of routes with mistakes."""
+        """Return the first steps of all workloads and producers, and of routes with errors."""
         steps = self.from_topic(active(self._cluster))
         steps += self._supply.namespace_steps()
         causes = {step.to for step in steps}

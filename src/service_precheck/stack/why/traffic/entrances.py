@@ -16,7 +16,7 @@ from .ports import dead_end_cause, stray_pods
 
 
 def faults(cluster: Cluster) -> list[Step]:
-    """Return the mistakes in the namespace's routers and Services."""
+    """Return the errors in the namespace's routers and Services."""
     steps = []
     for router in cluster.routers:
         steps += routers.faults(cluster, router)

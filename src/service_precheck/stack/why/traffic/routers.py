@@ -103,7 +103,7 @@ def _missing_class(cluster: Cluster, ingress: Ingress) -> list[Step]:
 
 
 def notes(cluster: Cluster, routers: list[Router]) -> Iterator[str]:
-    """Yield the reasons why routers without a mistake may still serve nobody."""
+    """Yield the reasons why routers without an error may still serve nobody."""
     silent = [ingress for ingress in only(Ingress, routers) if not ingress.has_address]
     if silent:
         yield f"No controller has reported an address for {listed(silent)}."

@@ -29,7 +29,7 @@ from service_precheck.targets.target import Target
 from .dependencies import Dependencies
 from .migrations import to_migration
 
-_MAX_MISTAKES = 3
+_MAX_ERRORS = 3
 
 
 def waiting(cluster: Cluster, container: LiveContainer) -> list[Step]:
@@ -126,10 +126,10 @@ def ended(cluster: Cluster, container: LiveContainer) -> list[Step]:
     log = container.end.message
     if not log:
         log = cluster.requests.log(container)
-    mistakes = gate_log.read_mistakes(log)
+    errors = gate_log.read_errors(log)
     # The command after `--` may exit with the same status.
-    if container.exit_code == ExitStatus.MISTAKE and mistakes:
-        return [started.mistakes(mistakes[:_MAX_MISTAKES])]
+    if container.exit_code == ExitStatus.INVALID_INPUT and errors:
+        return [started.errors(errors[:_MAX_ERRORS])]
     lines = _last_lines(container, log)
     blocking = [line.name for line in lines if line.cause]
     if not blocking:

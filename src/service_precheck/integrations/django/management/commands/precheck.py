@@ -64,12 +64,12 @@ def _wait(options: Mapping[str, Any]) -> ExitStatus:
     ]
     parsed = read_gate_arguments(words + VERBOSITY.get(options["verbosity"], []), os.environ)
     try:
-        if parsed.mistakes:
-            raise UsageError(*parsed.mistakes)
+        if parsed.errors:
+            raise UsageError(*parsed.errors)
         require_known([options["database"]], list(connections), "--database")
         project = read_project(allows_skipping=True)
     except UsageError as error:
-        return gate.report_mistakes(error, parsed.options)
+        return gate.report_errors(error, parsed.options)
     for note in project.notes:
         output.write(output.STDERR, f"{GATE}: note: {note}\n")
     if options["migrations"]:

@@ -13,7 +13,7 @@ from service_precheck.targets.parsing.grammar import parse, parse_all
 def messages_about(*texts: str) -> list[str]:
     with pytest.raises(UsageError) as caught:
         parse_all([(text, "") for text in texts])
-    return [str(mistake) for mistake in caught.value.errors]
+    return [str(error) for error in caught.value.errors]
 
 
 def test_the_wording() -> None:
@@ -73,7 +73,7 @@ def test_a_scheme_does_not_quote_a_secret_variable() -> None:
 
 
 @pytest.mark.parametrize("name", schemes.BUILT_IN)
-def test_an_option_that_cannot_be_read_is_one_mistake(name: str) -> None:
+def test_an_option_that_cannot_be_read_is_one_error(name: str) -> None:
     """If an option's value is invalid, the error does not also claim that the option is missing."""
     scheme = schemes.load(name)
     assert scheme is not None
@@ -82,11 +82,11 @@ def test_an_option_that_cannot_be_read_is_one_mistake(name: str) -> None:
         parse(bare)
         without = []
     except UsageError as error:
-        without = [mistake.problem for mistake in error.errors]
+        without = [found.problem for found in error.errors]
     for option in scheme.options:
         with pytest.raises(UsageError) as caught:
             parse(f"{bare}#{option.name}=%FF")
-        first, *others = (mistake.problem for mistake in caught.value.errors)
+        first, *others = (found.problem for found in caught.value.errors)
         assert first == "the percent-encoded text is not UTF-8"
         assert set(others) <= set(without)
 
@@ -94,7 +94,7 @@ def test_an_option_that_cannot_be_read_is_one_mistake(name: str) -> None:
 def test_a_variable_that_is_not_set() -> None:
     """Before the gate probes a target, the environment variables in its options must be set.
 
-    A missing variable is a mistake.
+    A missing variable is an error.
     """
     with pytest.raises(UsageError) as caught:
         parse_all([("mysql://start@h#password-env=NOPE", "")], {})
@@ -219,7 +219,7 @@ def test_ports_without_tcp(text: str) -> None:
     ],
 )
 def test_passwords_for_a_shell(url: str, password: str) -> None:
-    """A password that only a shell replaces is a mistake, also in the URL of a driver."""
+    """A password that only a shell replaces is an error, also in the URL of a driver."""
     (message,) = messages_about(url.format(password))
     assert "shell" in message
     assert "env(PW)" in message or "env(NAME)" in message
@@ -249,12 +249,12 @@ def test_a_separator_with_two_meanings(text: str, right: str) -> None:
 
 @pytest.mark.parametrize("line", ["password: S3CRETPW", '- "apiKey": "S3CRETPW x"'])
 def test_a_secret_in_a_line_of_yaml_is_masked(line: str) -> None:
-    """Somebody may pass a YAML file to --from by mistake."""
+    """Somebody may pass a YAML file to --from by error."""
     assert "S3CRETPW" not in "".join(messages_about(line))
 
 
 @pytest.mark.parametrize("text", ["not(a:1#successes=5)", "not(any(a:1, b:1#successes=2))"])
-def test_successes_in_not_is_a_mistake(text: str) -> None:
+def test_successes_in_not_is_an_error(text: str) -> None:
     """The gate would ignore the option, and open after the first proof."""
     (message,) = messages_about(text)
     assert message.endswith("remove #successes")
@@ -276,7 +276,7 @@ def test_successes_in_not_is_a_mistake(text: str) -> None:
     ],
 )
 def test_a_password_in_a_path_or_a_host(text: str, mark: str) -> None:
-    """The output shows paths and hosts, so a password in them is a mistake, after any separator."""
+    """The output shows paths and hosts, so a password in them is an error, after any separator."""
     assert "hidden" not in "".join(messages_about(text.format(mark)))
 
 

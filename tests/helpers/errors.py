@@ -12,7 +12,7 @@ def reports(error: UsageError, words: str) -> bool:
     """Return True if the error contains this message, such as "#role= needs a user; add
     #user=NAME".
 
-    A mistake consists of two parts: what is wrong, and what to write instead. `words` may contain
+    An error consists of two parts: what is wrong, and what to write instead. `words` may contain
     both parts, with a semicolon between them.
     """
     return any(words in f"{found.problem}; {found.correction}" for found in error.errors)

@@ -1,4 +1,4 @@
-"""Find the mistakes in a target's own text: those that no value of a variable can correct.
+"""Find the errors in a target's own text: those that no value of a variable can correct.
 
 The parser reads the text again, with examples in place of the values. If a variable may decide
 the form of the address, the example address of each possible scheme takes the place of it all.
@@ -39,10 +39,10 @@ _OPEN_ADDRESS = re.compile(
 _NAMED_VARIABLE = re.compile(f"-env=({VARIABLE_NAME})")
 
 
-def own_mistakes(text: str, environment: Mapping[str, str], read: Read) -> list[InvalidInput]:
+def own_errors(text: str, environment: Mapping[str, str], read: Read) -> list[InvalidInput]:
     """Return the problems that a single target has, whatever its variables contain.
 
-    Raises UsageError for a mistake in the syntax of a variable.
+    Raises UsageError for an error in the syntax of a variable.
     """
     names = (*REFERENCE.findall(text), *_NAMED_VARIABLE.findall(text))
     numbers = {name: str(number) for number, name in enumerate(names, _FIRST_NUMBER)}
