@@ -31,7 +31,9 @@ FROM = Option(
 )
 GATE_OPTIONS = (
     Option(
-        "timeout", DURATION, "give up after this long (default: never, which is right for pods)"
+        "timeout",
+        DURATION,
+        "give up after this long (default: wait forever, as recommended in pods)",
     ),
     Option(
         "interval",
@@ -54,29 +56,33 @@ GATE_OPTIONS = (
         "read targets from a pod's annotation, and ignore the gate's variables, which belong to "
         "the application; the admission policy sets this option",
     ),
-    Option("allow-empty", FLAG, "open the gate if there are no targets", False),
-    Option("keep-waiting", FLAG, "keep waiting if a Job, a rollout or a query has failed", False),
-    Option("ready-file", PATH, "create this file and keep running, for Docker's health check"),
+    Option("allow-empty", FLAG, "succeed even if there are no targets", False),
+    Option("keep-waiting", FLAG, "do not give up if a Job, a rollout or a query has failed", False),
+    Option(
+        "ready-file",
+        PATH,
+        "once all targets are ready, create this file and keep running, for a Docker health check",
+    ),
     Option(
         "termination-log",
         PATH,
-        "write what blocks the gate to this file, and keep it up to date",
+        "write the targets that are not ready to this file, and keep it up to date",
         TERMINATION_LOG,
     ),
 )
 # The subcommands of `precheck`. `service-precheck` runs none of them.
 SUBCOMMANDS = {
-    "wait": "wait until all targets are ready; you can leave this subcommand out",
+    "wait": "wait until all targets are ready (the default subcommand)",
     "check": "probe each target once and print all results",
-    "monitor": "watch targets while an application runs, and serve status pages",
-    "explain": "show what a target means, without sending anything",
-    "why": "name the cause that keeps workloads in a cluster from being up",
+    "monitor": "watch targets while an application runs, and report their health",
+    "explain": "show what a target checks, without connecting to it",
+    "why": "explain why a workload is not ready",
     "lint": "find problems in how workloads wait for their dependencies",
-    "graph": "show who needs whom, and in which order a stack can start",
-    "suggest": "write the gates that manifests lack",
+    "graph": "show the dependencies between workloads, and their start order",
+    "suggest": "generate init containers that wait for dependencies",
     "policy": "print the admission policy that adds gates to annotated pods",
     "rbac": "print the smallest Role that your kube: targets need",
-    "causes": "explain a cause and what to do about it",
+    "causes": "explain a cause from the log, such as refused, and how to fix it",
     "completion": "print a completion script for bash or zsh",
     "demo": "show a gate that waits for four services to start",
     "help": "show the options of a scheme or a subcommand",
@@ -262,15 +268,15 @@ def read_gate_arguments(arguments: Sequence[str], environment: Mapping[str, str]
     has_files = any(word.startswith("--from") for word in before_command(arguments))
     if (parsed.wants_help or parsed.wants_version) and (parsed.operands or has_files):
         name = Masked("--help" if parsed.wants_help else "--version")
-        advice = "use it alone, or put -- before the command that it belongs to"
-        problem = "this option does not work with targets"
+        advice = "use it without targets; if it belongs to your command, put -- before that command"
+        problem = "this option cannot be combined with targets"
         parsed.errors.append(InvalidInput(problem, advice, given=name))
         parsed.wants_help = parsed.wants_version = False
     if "--" in arguments and not any(parsed.command[:1]):
         advice = "write -- COMMAND [ARG...]; if it is a variable, check that it is set"
         parsed.errors.append(InvalidInput("the command after -- is empty", advice))
     elif parsed.command and parsed.options["ready-file"]:
-        problem = "with --ready-file, the gate keeps running, and never starts the command after --"
+        problem = "with --ready-file, the gate keeps running and never starts the command after --"
         parsed.errors.append(InvalidInput(problem, "remove one of them"))
     return parsed
 
@@ -343,13 +349,13 @@ def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> InvalidInput | 
     if not parsed.operands or parsed.operands[0][0] not in SUBCOMMANDS:
         return None
     subcommand, place = parsed.operands[0]
-    command = f"precheck {subcommand} ..."
+    advice = f"did you mean `precheck {subcommand}`? "
     if runtime is Runtime.POD:
-        command += f", or in a pod command: [precheck, {subcommand}]"
+        advice += f"In a pod, write command: [precheck, {subcommand}]. "
     elif runtime is Runtime.CONTAINER:
-        command += f", or docker run --entrypoint precheck IMAGE {subcommand} ..."
-    problem = f"{subcommand} is a subcommand only directly after precheck"
-    advice = f"write {command} (for a host with this name, write dns://{subcommand})"
+        advice += f"With Docker, write docker run --entrypoint precheck IMAGE {subcommand}. "
+    advice += f"To wait for a host with this name, write dns://{subcommand}"
+    problem = f"{subcommand} is a subcommand of precheck"
     return InvalidInput(problem, advice, place)
 
 
@@ -360,11 +366,11 @@ def foreign_start(parsed: Arguments) -> InvalidInput | None:
     word, place = parsed.operands[0]
     if word.startswith("tcp:") and (port := word.removeprefix("tcp:")).isdecimal():
         advice = f"write localhost:{port} (for a host named tcp, write tcp://{word})"
-        return InvalidInput(f"{word} is the syntax of wait-on", advice, place)
+        return InvalidInput(f"{word} is wait-on's syntax", advice, place)
     address = _WAIT4X_ADDRESSES.get(word)
     if address and any(re.match(address, second) for second, _ in parsed.operands[1:2]):
         advice = f"remove it (for a host with this name, write dns://{word})"
-        return InvalidInput(f"{word} before a URL is the syntax of wait4x", advice, place)
+        return InvalidInput(f"{word} before a URL is wait4x's syntax", advice, place)
     return None
 
 
@@ -445,7 +451,7 @@ def _foreign_advice(name: str, table: Sequence[Option]) -> str:
     shapes = {option.name: option.kind.shape for option in table}
     if name == "--json" and "json" in shapes.get("output", ""):
         if FROM in table:
-            return "write --output json, or 'URL#json=status:UP' to check a page"
+            return "write --output json, or 'URL#json=status:UP' to check a response"
         return "write --output json"
     for names, ours in _FOREIGN_NAMES.items():
         if name in names.split() and ours in shapes:
@@ -484,7 +490,10 @@ def _read_values(option: Option, texts: Sequence[str], place: str, parsed: Argum
             shown, found = mask(text), error.errors[0]
             problem, advice = found.problem, found.correction
             if shown != text:
-                problem, advice = "the value is wrong", f"write --{option.name} {option.kind.shape}"
+                problem, advice = (
+                    "the value is not valid",
+                    f"write --{option.name} {option.kind.shape}",
+                )
             elif option.name == "timeout" and text in ("0", "0s"):
                 advice = "remove the option to wait forever"
             problem = f"--{option.name}: {problem}"

@@ -171,7 +171,7 @@ def require_positive(**arguments: float) -> None:
     """Raise UsageError if an argument is not greater than zero."""
     errors = tuple(
         InvalidInput(
-            "must be greater than zero",
+            "the value must be greater than zero",
             f"use {name}=30 for 30 seconds",
             given=Masked(f"{name}={value!r}"),
         )

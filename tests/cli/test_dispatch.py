@@ -57,7 +57,7 @@ def test_no_subcommand_is_an_error_that_helps() -> None:
     assert done.stderr == precheck("--help").stdout
 
 
-OR_THE_NAME = "To wait for the name, write service-precheck"
+OR_THE_NAME = "To wait for a host with this name, write service-precheck"
 
 
 @pytest.mark.parametrize(
@@ -201,7 +201,7 @@ def test_the_gate_runs_no_subcommand(line: str, subcommand: str) -> None:
     """Outside a pod, the gate shows both the subcommand's command and the host's target."""
     done = run(*line.split())
     assert (done.status, done.stdout) == (2, "")
-    assert f"write precheck {subcommand}" in done.stderr
+    assert f"did you mean `precheck {subcommand}`?" in done.stderr
     assert f"dns://{subcommand}" in done.stderr
 
 

@@ -158,7 +158,7 @@ def test_custom_kind_is_looked_up(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (("tcp://a:1",), "so none needs rights"),
+        (("tcp://a:1",), "so the gate needs no RBAC permissions"),
         (("kube://job/a", "--namespace", "a_b"), "is not a valid name"),
         (("kube://jobb/a",), "write kube://job/a"),
     ],

@@ -478,7 +478,9 @@ def test_a_masked_password_is_an_error(target: str) -> None:
 
     Tools that probe nothing still read it.
     """
-    with pytest.raises(UsageError, match=r"only a mask.*render_as_string\(hide_password=False\)"):
+    with pytest.raises(
+        UsageError, match=r"probably masked.*render_as_string\(hide_password=False\)"
+    ):
         check(target)
     parse(target)
 

@@ -222,8 +222,8 @@ def test_the_folder_of_another_machine_is_not_read() -> None:
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        (f"{DATABASE}#migration-tool=flyway", "alone waits for nothing"),
-        (f"{DATABASE}#migration-table=history", "alone waits for nothing"),
+        (f"{DATABASE}#migration-tool=flyway", "has no effect without a migration to wait for"),
+        (f"{DATABASE}#migration-table=history", "has no effect without a migration to wait for"),
         (f"{DATABASE}#migration=1{TRUSTING}", "add #migration-dir="),
         (f"{DATABASE}#migration=a#migration-tool=alembic", "#migration-dir=PATH.*#column="),
         (f"{DATABASE}#migration=0002_notes#migration-tool=django", "like shop.0010_add_notes"),

@@ -187,7 +187,10 @@ def test_errors_on_the_command_line(arguments: tuple[str, ...]) -> None:
         (("http", "http://a", "--expect-body-regex", "o.k"), "http://a#matches=o.k"),
         (("nc -zu statsd 8125",), "the gate cannot check a UDP port"),
         (("nc", "-z", "-u", "statsd", "8125"), "the gate cannot check a UDP port"),
-        (("nc -zu statsd 8125 && nc -z db 1",), "write db:1 (this leaves out a UDP port"),
+        (
+            ("nc -zu statsd 8125 && nc -z db 1",),
+            "write db:1 (this suggestion leaves out a UDP port",
+        ),
         (("--timeout 30", "db:1"), "did you mean --timeout?"),
         (("db:1", "gunicorn", "-k", "gevent"), "put -- before the command"),
         (("wait-for-it.sh", "db:1", "-t", "30"), "db:1#timeout=30s"),
@@ -199,7 +202,7 @@ def test_errors_on_the_command_line(arguments: tuple[str, ...]) -> None:
         (("nc", "-z", "db", "5432"), "write db:5432"),
         (("getent", "hosts", "db"), "write db"),
         (("-wait", "tcp://db:1"), "write db:1"),
-        (("-wait", "tcp://db:1", "serve"), "the command, which belongs after --"),
+        (("-wait", "tcp://db:1", "serve"), "dockerize's flags; write db:1 -- COMMAND"),
         (("-wait", "tcp://db:1", "-wait-retry-interval", "5s"), "db:1#interval=5s"),
         (("-wait", "http://a", "-wait-http-header", "A: b"), "out the option -wait-http-header)"),
         (("http-get://a",), "write http://"),
@@ -442,7 +445,7 @@ def test_help_and_version_with_targets(line: str) -> None:
     done = run(*line.split())
     assert (done.status, done.stdout) == (2, "")
     assert "1 error" in done.stderr
-    assert "use it alone, or put -- before the command" in done.stderr
+    assert "if it belongs to your command, put -- before that command" in done.stderr
 
 
 @pytest.mark.slow

@@ -867,7 +867,11 @@ def with_secrets(target: str, **fields: object) -> Json:
         ("mysql://$(USER)#user=$(USER)#password-env=PASSWD", {}, "PASSWD is not set"),
         ("jdbc:mysql://b:80/x#user=u#password-env=PASSWD", {}, "PASSWD is not set"),
         ("any(b:80, redis://b:80#password-env=PASSWD)", {}, "PASSWD is not set"),
-        ("redis://b:80#password-env=Hunter2", {}, "this variable is not set"),
+        (
+            "redis://b:80#password-env=Hunter2",
+            {},
+            "the variable that #password-env= names is not set",
+        ),
         ("any(redis://b:80#password-env=PASSWORD, b:80)", {}, ""),
         ("redis://b:80#password-env=PASSWD", {"envFrom": [{"secretRef": {"name": "x"}}]}, ""),
         ("redis://b:80#password-env=PASSWD", {"image": "x", "command": ["service-precheck"]}, ""),

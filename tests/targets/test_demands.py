@@ -65,7 +65,7 @@ def test_honoured(url: str, same: str) -> None:
         (f"{PG}?require_auth=gss", "?require_auth="),
         (f"{PG}?require_auth=md5,!none", "?require_auth="),
         (f"{PG}?service=shop", "?service="),
-        (f"{PG}?SSL%20Mode=VerifyFull", "cannot honour"),
+        (f"{PG}?SSL%20Mode=VerifyFull", "does not support the security"),
         (f"{PG}?sslmode=require&TrustServerCertificate=false", "add #tls=require"),
         (f"{PG}?sslmode=verify-full&sslMode=disable", "twice"),
         (f"{JDBC}&sslfactory=com.shop.Own", "?sslfactory="),
@@ -87,7 +87,10 @@ def test_honoured(url: str, same: str) -> None:
         ("mongodb://a/?tls=true&tls=false", "remove one"),
         ("jdbc:sqlserver://a;trustStore=/x", "add #ca=PATH"),
         ("jdbc:sqlserver://a;integratedSecurity=true", "?integratedsecurity="),
-        ("jdbc:oracle:thin:@a/b?oracle.net.encryption_client=REQUIRED", "cannot honour"),
+        (
+            "jdbc:oracle:thin:@a/b?oracle.net.encryption_client=REQUIRED",
+            "does not support the security",
+        ),
         (f"{MY}?auth_plugin=authentication_kerberos_client", "?auth_plugin="),
         (MY + '?ssl={"minVersion":"TLSv1.3"}', "?ssl="),
         (f"{PG}?sslmode=require&rejectUnauthorized=true", "add #tls=require"),
@@ -184,7 +187,7 @@ def test_ordinary_urls_of_mongodb(ending: str) -> None:
 
 def test_variables_hide_no_error() -> None:
     """A second URL does not become the name of a database."""
-    with pytest.raises(UsageError, match="several targets"):
+    with pytest.raises(UsageError, match="several URLs"):
         parse_all([(f"{PG},postgresql://b", "")], {"PGSSLMODE": "require"})
 
 

@@ -54,12 +54,12 @@ dotnet:redis:redis:6379                                 redis://redis
 """
 ERRORS = rf"""
 Host=db;Username=app;Password=postgres                  dotnet:postgresql:env(NAME)
-Server=db;User Id=sa;TrustServerCertificate=true        does not show its protocol
-{MY};Search Path=shop                                   does not show its protocol
-host=broker;username=app;timeout=10                     does not show its protocol
-Host=clicks;Port=8123;Compress=true                     does not show its protocol
-Data Source=shop.db;Cache=Shared                        does not show its protocol
-db:5432,password=Zq1                                    does not show its protocol
+Server=db;User Id=sa;TrustServerCertificate=true        does not show which kind of server it is for
+{MY};Search Path=shop                                   does not show which kind of server it is for
+host=broker;username=app;timeout=10                     does not show which kind of server it is for
+Host=clicks;Port=8123;Compress=true                     does not show which kind of server it is for
+Data Source=shop.db;Cache=Shared                        does not show which kind of server it is for
+db:5432,password=Zq1                                    does not show which kind of server it is for
 postgresql:Host=db;Password=Zq1                         dotnet:PROTOCOL:
 mysql:Server=db;Pwd=Zq1                                 dotnet:mysql:
 dotnet:oracle:Server=db                                 the protocol after dotnet: is unknown
@@ -69,27 +69,27 @@ Port=5432;Password=Zq1                                  names no server
 {PG};Password='Zq1                                      is not valid
 {PG};Password="Zq1"Zq2                                  is not valid
 {PG};Username=app PSW=Zq1                               the password is inside part 3
-{PG};Password=Zq1;Zq2ssl=Zq3                            cannot honour
-{PG};Username=app:Zq1                                   may contain a password
+{PG};Password=Zq1;Zq2ssl=Zq3                            does not support the security
+{PG};Username=app:Zq1                                   seems to contain a password
 {PG};SSL Negotiation=Direct                             needs TLS
 {PG};SslMode=Zq1                                        use one of Disable
-{PG};Check Certificate Revocation=true                  cannot honour
-{PG};GSS Encryption Mode=Require                        cannot honour
-{MY};CertificateFile=a.pfx                              cannot honour
-{MY};ServerRsaPublicKeyFile=a.pem                       cannot honour
+{PG};Check Certificate Revocation=true                  does not support the security
+{PG};GSS Encryption Mode=Require                        does not support the security
+{MY};CertificateFile=a.pfx                              does not support the security
+{MY};ServerRsaPublicKeyFile=a.pem                       does not support the security
 {MY};Protocol=Pipe                                      only over TCP
 dotnet:mysql:Server=db,3306                             only a number
-{MS};Integrated Security=SSPI                           cannot honour
-Trusted_Connection=True;Server=db                       a Windows account
+{MS};Integrated Security=SSPI                           does not support Windows
+Trusted_Connection=True;Server=db                       Windows authentication
 {MS};Password=Zq1;Authentication=Active Directory Password      ?authentication=
-{MS};HostNameInCertificate=other                        cannot honour
-{MS};Encrypt=Strict                                     lacks this mode
+{MS};HostNameInCertificate=other                        does not support the security
+{MS};Encrypt=Strict                                     does not support this encryption mode
 Server=(localdb)\one;Database=shop                      not a TCP address
 dotnet:sqlserver:Server=db;Port=14                      another protocol
 a:6379,password=Zq1,Zq2                                 a host follows the password
 a:6379,ssl=yes                                          use one of true, false
-a:6379,ssl=true,sslProtocols=Tls13                      cannot honour
-a:6379,tunnel=http:proxy                                cannot honour
+a:6379,ssl=true,sslProtocols=Tls13                      does not support the security
+a:6379,tunnel=http:proxy                                does not support the security
 any(host=a;port=5432;Uid=a;Password=Zq1,Zq2)            write %2C
 """
 MARKS = (*";='\"#%$@,(){}\\/?&+: é", "://", "%23", "%2C", "%$%41", "$A", "env(A)", "@tcp(", "Zq")

@@ -100,7 +100,7 @@ def test_a_variable_that_is_not_set() -> None:
         parse_all([("mysql://start@h#password-env=NOPE", "")], {})
     assert "the environment variable NOPE is not set" in str(caught.value)
     assert "set it before service-precheck starts" in str(caught.value)
-    assert str(caught.value).endswith(", or remove the option if the login needs no password")
+    assert str(caught.value).endswith(", or remove the option if the user has no password")
     with pytest.raises(UsageError) as caught:
         parse_all([("mysql://start@h#password-env=EMPTY", "")], {"EMPTY": ""})
     assert str(caught.value).endswith(
@@ -149,12 +149,12 @@ def test_a_possible_secret_stays_masked(text: str, secret: str) -> None:
 @pytest.mark.parametrize(
     ("text", "omitted"),
     [
-        ("ldap://app:hidden@dir/dc=shop", "a login, or what the path names"),
+        ("ldap://app:hidden@dir/dc=shop", "credentials, or the object in the path"),
         ("ldaps://dir", "the protocol inside TLS"),
         ("bolt://hidden@a:7687,b:7687", "the port that clients use"),
-        ("smtp+tls://app:hidden@mail:587", "TLS, a login"),
-        ("jdbc:redshift://db;databaseName=shop;password=hidden", "a login or a database"),
-        ("stomp://app:hidden@queue:61613/orders", "a login"),
+        ("smtp+tls://app:hidden@mail:587", "TLS, credentials"),
+        ("jdbc:redshift://db;databaseName=shop;password=hidden", "credentials or a database"),
+        ("stomp://app:hidden@queue:61613/orders", "credentials"),
         ("wss://api/chat", "the WebSocket handshake"),
     ],
 )
@@ -228,12 +228,12 @@ def test_passwords_for_a_shell(url: str, password: str) -> None:
 @pytest.mark.parametrize(
     ("text", "right"),
     [
-        ("any(http://a/?checks=db,hidden, b:1)", "for the URL write %2C"),
-        ("any(exec:///bin/false#arg=--hosts=db,localhost, b:1)", "for the option write %2C"),
-        ("any(exec:///bin/false#arg=--peers=http://a,http://b)", "for the option write %2C"),
-        ("any(http://a/#header=X: Zq7Xk9,hidden, b:1)", "for the option write %2C"),
-        ("any(redis://a:1,localhost, b:1)", "for the URL write %2C"),
-        ("any(file:///data/a,localhost)", "for the URL write %2C"),
+        ("any(http://a/?checks=db,hidden, b:1)", "inside the URL, write %2C"),
+        ("any(exec:///bin/false#arg=--hosts=db,localhost, b:1)", "inside the option, write %2C"),
+        ("any(exec:///bin/false#arg=--peers=http://a,http://b)", "inside the option, write %2C"),
+        ("any(http://a/#header=X: Zq7Xk9,hidden, b:1)", "inside the option, write %2C"),
+        ("any(redis://a:1,localhost, b:1)", "inside the URL, write %2C"),
+        ("any(file:///data/a,localhost)", "inside the URL, write %2C"),
         ("unix:///run/redis.sock?db=1", "%3F"),
         ("mysql://a@db/shop;password=hidden", "use #password-file=PATH"),
         ("quorum(mysql://a:hidden@db,mysql://a:hidden@db, b:1)", "member 2 twice"),
@@ -321,7 +321,7 @@ def test_the_advice_for_a_repeated_option_keeps_both_checks() -> None:
 def test_a_comma_that_cuts_off_a_required_path(kind: str) -> None:
     """The advice names `%2C` even if the member is not valid without the rest."""
     messages = messages_about(f"{kind}(redis+sentinel://a:1,b:2/main)")
-    assert messages[-1].endswith("for the URL write %2C")
+    assert messages[-1].endswith("inside the URL, write %2C")
     assert "http://" not in "".join(messages)
     parse(f"{kind}(redis+sentinel://a:1%2Cb:2/main)")
 

@@ -78,7 +78,7 @@ def test_an_at_sign_that_only_some_drivers_accept(url: str) -> None:
 @pytest.mark.parametrize("scheme", ["kafka", "etcd", "cassandra", "amqp", "postgresql", "http"])
 def test_a_login_for_each_host(scheme: str) -> None:
     """The first host must not vanish in the password. With %40, such a password is possible."""
-    with pytest.raises(UsageError, match="a login for each") as caught:
+    with pytest.raises(UsageError, match="credentials for each") as caught:
         parse(f"{scheme}://app:Zq1@a:1,app:Zq2@b:2")
     assert "Zq" not in str(caught.value)
     (target,) = leaves(parse(f"{scheme}://app:Zq1%40a:1,app:Zq2@b:2"))

@@ -89,9 +89,9 @@ def test_unusable_value(value: str, form: str) -> None:
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("db:80#on-timeout=start", "needs a time limit"),
-        ("any(a, b)#on-timeout=fail", "needs a time limit"),
-        ("env(A)#on-timeout=start", "needs a time limit"),
+        ("db:80#on-timeout=start", "needs #timeout"),
+        ("any(a, b)#on-timeout=fail", "needs #timeout"),
+        ("env(A)#on-timeout=start", "needs #timeout"),
         ("env(A)#timeout=1s#on-timeout=go", "fail or start"),
         ("env(A)#timeout=1s#on-timeout=fail", "A is not set"),
         ("db:80#timeout=env(A)#on-timeout=start", "A is not set"),
@@ -108,7 +108,7 @@ def test_unusable_value(value: str, form: str) -> None:
         (f"postgresql://env(A)/shop{START}", "user"),
         (f"postgresql://app@db/shop#password-env=A#role=boss{START}", "boss"),
         (f"$$(A){START}", "Kubernetes"),
-        (f"${{A}}{START}", "no shell"),
+        (f"${{A}}{START}", "shell variable that was not expanded"),
         (f"any(env(A), db:99999){START}", "port"),
         (f"any(env(A){START}, env(B))", "B is not set"),
         (f"any(env(A){START}, db", "not closed"),
@@ -142,7 +142,7 @@ def test_other_members_stay(text: str, expected: list[bool]) -> None:
     [
         ("#privilege=insert", "needs a table"),
         ("#tabel=orders", "#table"),
-        ("#migration-tool=flyway", "waits for nothing"),
+        ("#migration-tool=flyway", "without a migration to wait for"),
         ("#migration=V2#migration-tool=flyway", "not an id"),
     ],
 )

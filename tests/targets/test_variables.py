@@ -229,12 +229,12 @@ def test_an_unset_variable_in_an_argument_is_an_error() -> None:
         ),
         (
             "$$(HOST):80",
-            "for Kubernetes manifests, which turn it into $(HOST)",
+            "only in Kubernetes manifests, which turn it into $(HOST)",
         ),
         (
             "$HOST:$PORT",
             (
-                "no shell has replaced the variable after the $ ('$HOST:$PORT'); "
+                "the target contains a shell variable that was not expanded ('$HOST:$PORT'); "
                 "write 'env(HOST):env(PORT)'"
             ),
         ),

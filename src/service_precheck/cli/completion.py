@@ -47,7 +47,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
             print(script)
             return 0
     advice = f"use one of {', '.join(SHELLS)}"
-    raise invalid("the shell is missing or unknown", advice)
+    raise invalid("the name of the shell is missing or not supported", advice)
 
 
 def complete() -> int:

@@ -44,19 +44,19 @@ from .syntax import Syntax
 WAIT = "precheck wait"
 VARIABLES = (TARGETS_VARIABLE, *map(variable, GATE_OPTIONS))
 DESCRIPTION = """\
-Wait until every TARGET is ready, and report which one blocks and why.
+Wait until every TARGET is ready, and report which ones are not, and why.
 Then exit with 0, or run COMMAND.
 
 targets:
   mysql-0.mysql.shop.svc        a name that must resolve
   mysql-read.shop.svc:3306      a port that must accept connections
-  http://api.shop.svc/healthz   a page that must return a 2xx status
+  http://api.shop.svc/healthz   an endpoint that must return a 2xx status
   mysql://app@db/shop#role=primary#password-file=/run/secrets/db
-                                a login that must succeed
+                                a database that must accept these credentials
   any(a, b)  quorum(a, b, c)    groups; also all(...), atleast(N, ...), not(...)
 """
 EPILOG = """\
-The variables in brackets set the same options, but the command line wins.
+The environment variables in brackets set the same options. Flags override them.
 $PRECHECK_TARGETS adds more targets, one per line.
 The options of a target follow a #. In a shell, put targets in single quotes.
 `precheck help SCHEME` lists them, and `precheck explain TARGET` shows what a
@@ -70,8 +70,8 @@ exit status:
   0      every target is ready, optional, or skipped by #on-timeout=start
   1      a target has failed, so the gate stopped waiting
   2      invalid input
-  70     a defect in the gate itself
-  124    time ran out
+  70     an internal error in the gate
+  124    the timeout expired
   126    COMMAND cannot be executed
   127    COMMAND was not found
   128+N  ended by signal N
@@ -194,8 +194,8 @@ def _check_first_word(program: str, parsed: Arguments, environment: Mapping[str,
         return
     if runtime is not Runtime.POD or parsed.errors:
         raise UsageError(error)
-    note = f"{error.problem}, and the gate takes it for a host"
-    output.write(output.STDERR, f"{GATE}: note: {note}; if that is wrong, {error.correction}\n")
+    note = f"{error.problem}, but the gate treats it as a host name here"
+    output.write(output.STDERR, f"{GATE}: note: {note}; {error.correction}\n")
 
 
 def _missing_dashes(target: Target, arguments: list[str], request: Request) -> str:

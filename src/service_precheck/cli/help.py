@@ -15,7 +15,7 @@ from . import gate, subcommands
 from .syntax import Syntax
 
 OVERVIEW = """\
-Wait for a port and a page, then start your application:
+Wait for a port and an HTTP endpoint, then start your application:
 
   precheck db:5432 http://api/healthz -- my-app
 
@@ -54,7 +54,7 @@ def _page(topic: str) -> str:
         scheme = schemes.load(name) or schemes.load(our_scheme(name))
     except schemes.Unusable as error:
         problem = f"the package that adds {name}:// does not load: {error}"
-        raise invalid(problem, "repair it, or remove it") from None
+        raise invalid(problem, "reinstall or uninstall that package") from None
     if scheme is None:
         similar = closest(name, (*SUBCOMMANDS, *schemes.names(), *schemes.ALIASES), 0.7)
         advice = f"did you mean {similar}?" if similar else "precheck help wait lists the schemes"

@@ -32,7 +32,7 @@ from .syntax import Syntax
 
 def _name(text: str) -> str:
     if not re.fullmatch(r"[A-Za-z0-9.-]+", text):
-        raise invalid(f"{text!r} is not a valid name")
+        raise invalid(f"{text!r} is not a valid name", "use letters, digits, hyphens and dots")
     return text
 
 
@@ -47,7 +47,8 @@ DESCRIPTION = """\
 Print the smallest Role and RoleBinding that the kube: targets need, as YAML for
 `kubectl apply -f -`. Kinds without a namespace need a ClusterRole.
 
-The exit status is 1 if the lookup of a custom kind fails, and 2 for invalid input.
+The exit status is 1 if the lookup of a custom kind fails, and 2 for invalid
+input.
 """
 SYNTAX = Syntax("precheck rbac", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 DISCOVERY_TIMEOUT_SECONDS = 5.0
@@ -59,7 +60,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     namespace, account = request.options["namespace"], request.options["service-account"]
     targets = [leaf for leaf in leaves(request.root) if leaf.scheme.name == "kube"]
     if not targets:
-        raise invalid("no target starts with kube://, so none needs rights")
+        raise invalid("no target starts with kube://, so the gate needs no RBAC permissions")
     rules = []
     for target in targets:
         try:

@@ -67,7 +67,7 @@ def prepare(path: str) -> None:
         raise _error(path, "the folder is missing, or not writable")
     try:
         if file.exists() and (not file.is_file() or file.stat().st_size):
-            raise _error(path, "this exists, and is not an empty file")
+            raise _error(path, "the path already exists, and is not an empty file")
         file.unlink(missing_ok=True)
     except OSError as error:
         raise _error(path, f"cannot replace the file: {error.strerror}") from None

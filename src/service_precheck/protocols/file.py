@@ -71,7 +71,7 @@ def check(target: Target) -> Iterator[InvalidInput]:
     if target.path.startswith(("/dev/tcp/", "/dev/udp/")):
         host, _, port = target.path[9:].partition("/")
         advice = f"write {host}:{port or 'PORT'} to check a TCP port"
-        yield InvalidInput("only a shell knows this path", advice)
+        yield InvalidInput("this path exists only inside Bash", advice)
     elif target.flag("absent") and others:
         yield InvalidInput(f"#absent cannot be combined with #{others[0]}=", "remove one of them")
     elif target.flag("writable") and target.flag("absent"):

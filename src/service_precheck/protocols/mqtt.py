@@ -84,7 +84,9 @@ def _read_return_code(connection: Stream) -> int:
 def _check(target: Target) -> Iterator[InvalidInput]:
     yield from security.check_login(target, user_alone=True)
     if target.path != "/" or target.query:
-        yield InvalidInput("the gate uses no topic or parameters", "remove the path and the query")
+        yield InvalidInput(
+            "an MQTT target takes no topic or parameters", "remove the path and the query"
+        )
 
 
 _PLAIN = Scheme(

@@ -25,7 +25,7 @@ def check(target: Target) -> Iterable[InvalidInput]:
     if not colon:
         return ()
     right = f"http://localhost/{page}#unix-socket={socket}"
-    return (InvalidInput("unix:// takes no page after the socket", suggestion(right)),)
+    return (InvalidInput("unix:// takes no HTTP path after the socket", suggestion(right)),)
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:

@@ -98,7 +98,9 @@ def _line(text: str) -> str:
 
 def _link(text: str) -> str:
     if not re.fullmatch(r"https?://[^\s/?#@]+([/?#]\S*)?", _line(text).replace(" ", "%20")):
-        raise invalid("the value is not a link", "write https://HOST/PATH, without a login")
+        raise invalid(
+            "the value is not a valid URL", "write https://HOST/PATH, without credentials"
+        )
     return text
 
 

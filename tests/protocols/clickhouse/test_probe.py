@@ -62,7 +62,7 @@ def test_urls_of_drivers(url: str, target: str) -> None:
 
 def test_unknown_tls_parameter() -> None:
     """A parameter that may require TLS is an error in a target without TLS."""
-    with pytest.raises(UsageError, match="cannot honour"):
+    with pytest.raises(UsageError, match="does not support the security"):
         parse("jdbc:clickhouse://db/shop?sslmode=strict")
     with pytest.raises(UsageError, match="write clickhouse://HOST#tls"):
         parse("clickhouses://db/shop")

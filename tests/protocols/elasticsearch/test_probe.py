@@ -370,8 +370,8 @@ def test_names_are_encoded() -> None:
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("elasticsearch://a@es#token-file=/x", "more than one login"),
-        ("elasticsearch://es#api-key-file=/x#token-file=/y", "more than one login"),
+        ("elasticsearch://a@es#token-file=/x", "more than one kind of credentials"),
+        ("elasticsearch://es#api-key-file=/x#token-file=/y", "more than one kind of credentials"),
         ("elasticsearch://es#user=a:b", "the user contains a colon"),
         ("elasticsearch://es#password-file=/x", "#password-file= needs a user"),
         ("elasticsearch://es#index=a,b", "write #index=a#index=b"),

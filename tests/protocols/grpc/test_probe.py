@@ -220,7 +220,7 @@ def test_tls_with_http2(ask: Ask, authority: Authority) -> None:
     ("text", "words"),
     [
         ("grpc://cart.shop", "the port is missing"),
-        ("grpc://user@cart.shop:1", "takes no login"),
+        ("grpc://user@cart.shop:1", "does not take credentials"),
         ("grpc://cart.shop:1/Health", "takes no path"),
         ("grpc://cart.shop:1#metadata=X-Key: a", "is not a valid metadata name"),
         ("grpc://cart.shop:1#metadata=: a", "is not a valid metadata name"),
@@ -231,7 +231,10 @@ def test_tls_with_http2(ask: Ask, authority: Authority) -> None:
         ("grpc://cart.shop:1#metadata-file=x-key", "is not a metadata name and a path"),
         ("grpc://cart.shop:1#metadata-file=X=/a", "is not a metadata name and a path"),
         ("grpc://cart.shop:1#authority=a b", "is not a host name"),
-        ("grpc://cart.shop:1#token-file=/t#metadata=authorization:x", "more than one login"),
+        (
+            "grpc://cart.shop:1#token-file=/t#metadata=authorization:x",
+            "more than one kind of credentials",
+        ),
         ("grpc://cart.shop:1#ca=/ca.pem", "has no option #ca"),
         ("grpcs://cart.shop:1#alpn=http/1.1", "uses only HTTP/2 (h2)"),
         ("grpcs://cart.shop:1#key=/k.pem", "#key= needs a certificate"),

@@ -97,7 +97,10 @@ def test_a_token_that_is_not_checked(pages: ScriptedHTTP, ask: Ask, tmp_path: Pa
         ("influxdb://i/name", "cannot check a database called name; use influxdb://HOST"),
         ("influxdb://i#database=shop", "write it after the host, as in influxdb://HOST/DATABASE"),
         ("influxdb://i#tls=false#insecure", "#tls= turns TLS off, but another TLS option needs it"),
-        ("influxdb://me:pw@i#token-file=/t", "the target has more than one login; keep only"),
+        (
+            "influxdb://me:pw@i#token-file=/t",
+            "the target has more than one kind of credentials; keep only",
+        ),
     ],
 )
 def test_errors(text: str, words: str) -> None:

@@ -101,10 +101,10 @@ from tests.kubernetes.scripted import ApiServer, listed
         ),
         (
             "any(kube://pod#selector=app in (x,y))",
-            "for the option write %2C",
+            "inside the option, write %2C",
         ),
         ("kube://pod/a#key=x", "a pod has no keys; use #key= with a configmap or a secret"),
-        ("kube://pod/a#min=2", "#min= needs several objects; use it with a service"),
+        ("kube://pod/a#min=2", "#min= applies only to several objects; use it with a service"),
         ("kube://shop/ep/db", "no endpoint is ready; write kube://shop/service/db, or add #exists"),
         ("kube://endpointslice/db-x1", "write kube://service/NAME, or add #exists"),
         ("kube://pod/a#failed=wait", "#failed= is for jobs and deployments, not for a pod"),

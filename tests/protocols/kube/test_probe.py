@@ -511,7 +511,9 @@ def test_not_leaves_targets_that_must_be_ready(text: str) -> None:
 @pytest.mark.parametrize("member", ["secret/s#key=a", "daemonset/d#same-node", "service/s#min=2"])
 def test_not_rejects_options_about_the_content(member: str) -> None:
     """`not(...)` rejects the same options as `#absent`."""
-    with pytest.raises(UsageError, match=r"not\(\) ignores the object's content"):
+    with pytest.raises(
+        UsageError, match=r"not\(\) implies #exists, but #exists ignores the object's content"
+    ):
         parse(f"not(kube://{member})")
 
 

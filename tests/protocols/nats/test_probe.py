@@ -37,7 +37,7 @@ def test_list_of_urls(login: str, comma: str) -> None:
 @pytest.mark.parametrize(
     ("text", "advice"),
     [
-        ("nats://hidden@a,nats://other@b", "different logins"),
+        ("nats://hidden@a,nats://other@b", "different credentials"),
         ("nats://a,tls://hidden@b", "nats://HOST:PORT"),
         ("nats://a,nats://b?tls=true", "nats://HOST:PORT"),
         ("nats+tls://hidden@a", "#tls"),
@@ -45,7 +45,7 @@ def test_list_of_urls(login: str, comma: str) -> None:
         ("nats://a/ORDERS", "#stream=NAME"),
         ("nats://a#stream=orders.new", "not a subject"),
         ("nats://a#user=app", "needs a password"),
-        ("nats://hidden@a#token-file=/token", "more than one login"),
+        ("nats://hidden@a#token-file=/token", "more than one kind of credentials"),
     ],
 )
 def test_errors(text: str, advice: str) -> None:

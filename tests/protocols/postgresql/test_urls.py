@@ -80,7 +80,7 @@ def test_a_url_without_a_login() -> None:
     for url in ("jdbc:postgresql://db/shop", "host=db dbname=shop"):
         (target,) = leaves(parse(url))
         assert target == parse("postgresql://db")
-        assert "checks neither the login nor the database" in target.notes[0]
+        assert "neither logs in nor checks the database" in target.notes[0]
         assert "#user=NAME#password-env=VARIABLE" in target.notes[0]
 
 
@@ -99,7 +99,7 @@ def test_a_connection_string_in_a_variable() -> None:
     [
         (
             "jdbc:postgresql://a,b/shop?targetServerType=primary",
-            "?targetServerType= needs a login (",
+            "?targetServerType= needs credentials (",
         ),
         (
             "any(b, jdbc:postgresql://db:x/shop)",
@@ -130,16 +130,19 @@ def test_a_connection_string_in_a_variable() -> None:
         ("host=db user=app dbname='a password = hunter22 port=1'", "inside the value of another"),
         ("host=db user=app;password=hunter22", "inside the value of another"),
         ("a=b", "the host name is not valid"),
-        ("jdbc:h2:mem:x", "a part of the application"),
+        ("jdbc:h2:mem:x", "an embedded database"),
         (
             "Host=db;Port=5433;Database=x;Username=app;Password=hunter22",
-            "does not show its protocol",
+            "does not show which kind of server it is for",
         ),
         (
             "Server=db;Port=3307;Database=x;Uid=app;Pwd=hunter22",
-            "does not show its protocol",
+            "does not show which kind of server it is for",
         ),
-        ("Server=db;Initial Catalog=x;Password=hunter22", "does not show its protocol"),
+        (
+            "Server=db;Initial Catalog=x;Password=hunter22",
+            "does not show which kind of server it is for",
+        ),
         ("cockroachdb://root@db:26257/x", "For a SQLAlchemy dialect"),
     ],
 )

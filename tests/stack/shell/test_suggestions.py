@@ -47,7 +47,7 @@ def test_targets(command: str, targets: str) -> None:
         ("curl -X PUT http://api", "the option -X"),
         ("curl --new-option value http://api", "the option --new-option"),
         ("curl http://api | grep ok", "the test of the output"),
-        ("curl http://api/?a=1", "the login or the query in the URL"),
+        ("curl http://api/?a=1", "the credentials or the query in the URL"),
         ("psql -h db -c 'select * from t'", "the query"),
         ("wait-for-it db:80 -- serve", "other commands"),
         ("nc -z a 80 || nc -z b 80", "the script's conditions and alternatives"),
@@ -57,7 +57,7 @@ def test_targets(command: str, targets: str) -> None:
 )
 def test_omissions(command: str, part: str) -> None:
     """A suggestion names what it leaves out."""
-    assert str(suggest([command])).endswith(f"(this leaves out {part})")
+    assert str(suggest([command])).endswith(f"(this suggestion leaves out {part})")
 
 
 @pytest.mark.parametrize(
@@ -121,7 +121,7 @@ def test_targets_are_not_commands(arguments: str) -> None:
 def test_unclear_goals(start: str) -> None:
     """A suggestion contains neither the opposite of a wait nor an optional file."""
     error = suggest([f"{start}; until nc -z db 80; do :; done"])
-    assert "write db:80 (this leaves out" in str(error)
+    assert "write db:80 (this suggestion leaves out" in str(error)
 
 
 def test_a_loop_with_an_unknown_program() -> None:
@@ -132,7 +132,7 @@ def test_a_loop_with_an_unknown_program() -> None:
 def test_variables() -> None:
     """Some tools read their targets from variables."""
     error = suggest_for_variables({"WAIT_HOSTS": "a:1, b:2", "WAIT_AFTER": "5"})
-    assert str(error).endswith("write a:1 b:2 (this leaves out WAIT_AFTER)")
+    assert str(error).endswith("write a:1 b:2 (this suggestion leaves out WAIT_AFTER)")
     assert suggest_for_variables({"WAIT_AFTER": "5"}) is None
 
 

@@ -90,7 +90,7 @@ def _check_text(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput("#on-unknown-revision= needs Alembic's files", "add #migration-dir=PATH")
     elif names and not waits_for_migrations(target):
         advice = "add #migration=ID or #migration-dir=PATH"
-        yield InvalidInput(f"#{names[0]}= alone waits for nothing", advice)
+        yield InvalidInput(f"#{names[0]}= has no effect without a migration to wait for", advice)
     elif tool := BY_NAME.get(target.text("migration-tool")):
         yield from _errors_for(tool, target)
 

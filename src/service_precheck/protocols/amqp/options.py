@@ -55,7 +55,8 @@ def check(target: Target) -> Iterator[InvalidInput]:
     yield from security.check_needs_login(target, _NEED_LOGIN, named, certificate=external)
     if _in_url(target) and _in_url(target).isdisjoint(("plain", "amqplain")) and not external:
         yield InvalidInput(
-            "the gate lacks this ?auth_mechanism=", "use plain, or external with amqps://"
+            "the gate does not support this ?auth_mechanism=",
+            "use plain, or external with amqps://",
         )
     # Celery writes the default vhost, which is named `/`, with a second slash: `amqp://broker//`.
     if "/" in path and path != "/":

@@ -57,10 +57,11 @@ def check(target: Target) -> Iterator[InvalidInput]:
     given_logins = [login for login in logins if login]
     if len(given_logins) > 1:
         advice = "keep only the user, #api-key-file= or #token-file="
-        yield InvalidInput("the target has more than one login", advice)
+        yield InvalidInput("the target has more than one kind of credentials", advice)
     if "/_" in target.path:
         yield InvalidInput(
-            "the gate chooses the page itself", "remove the path, or use http:// for it"
+            "the gate chooses the API endpoint itself",
+            "remove the path, or use http:// to check that endpoint",
         )
     for name in target.texts("index"):
         if "," in name:

@@ -80,7 +80,7 @@ def check(target: Target) -> Iterator[InvalidInput]:
             yield InvalidInput(f"in #metadata=, {error}", "use #metadata=NAME: VALUE")
     if target.text("token-file") and "authorization" in names:
         advice = "keep either #token-file= or the metadata entry authorization"
-        yield InvalidInput("the target has more than one login", advice)
+        yield InvalidInput("the target has more than one kind of credentials", advice)
     if target.scheme.option("alpn") and any(name != "h2" for name in target.texts("alpn")):
         yield InvalidInput("gRPC uses only HTTP/2 (h2)", "remove #alpn=")
 

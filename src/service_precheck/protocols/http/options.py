@@ -252,7 +252,7 @@ def _check_body(target: Target) -> Iterator[InvalidInput]:
     elif re.fullmatch(r"@[\w./-]+", target.text("body")):
         yield InvalidInput("#body= does not read a file after @", "write #body-file=PATH")
     elif (target.text("body") or target.text("body-file")) and method in ("GET", "HEAD"):
-        advice = "write #contains=TEXT to check the page, or #method=POST to send a body"
+        advice = "write #contains=TEXT to check the response, or #method=POST to send a body"
         yield InvalidInput(f"a {method} request has no body", advice)
 
 
@@ -280,7 +280,7 @@ def check(target: Target) -> Iterator[InvalidInput]:
     logins = [bool(user), bool(target.text("token-file")), "authorization" in names]
     if sum(logins) > 1:
         advice = "keep only the user, the token or the Authorization header"
-        yield InvalidInput("the target has more than one login", advice)
+        yield InvalidInput("the target has more than one kind of credentials", advice)
     if target.text("unix-socket") and target.text("proxy"):
         yield InvalidInput("#proxy= does not work with #unix-socket=", "remove one of them")
     if target.text("unix-socket") and target.text("redirects") == Redirects.ANY:

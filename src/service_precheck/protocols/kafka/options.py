@@ -119,7 +119,9 @@ def _check_token(target: Target, spec: Spec) -> Iterator[InvalidInput]:
                 f"{BEARER} and #extension= need a token", "add #token-file=PATH or #token-url=URL"
             )
     elif file and (url or spec.user):
-        yield InvalidInput("the target has #token-file= and another login", "keep one of them")
+        yield InvalidInput(
+            "the target has both #token-file= and other credentials", "keep one of them"
+        )
     elif url and not spec.user:
         yield InvalidInput(
             "#token-url= needs a client's ID and secret", "add #user=ID#password-file=PATH"

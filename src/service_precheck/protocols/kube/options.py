@@ -231,7 +231,7 @@ def check(target: Target) -> Iterator[InvalidInput]:
         )
     if "min" in given and spec.name and kind != "service":
         right = "use it with a service, #selector= or #all"
-        yield InvalidInput("#min= needs several objects", right)
+        yield InvalidInput("#min= applies only to several objects", right)
     if "same-node" in given and kind != ("daemonset" if spec.name else "pod"):
         right = "write kube://daemonset/NAME#same-node or kube://pod#selector=...#same-node"
         yield InvalidInput("#same-node needs a daemonset or pods", right)

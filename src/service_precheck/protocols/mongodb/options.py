@@ -178,7 +178,7 @@ def _check_login(target: Target, spec: Spec) -> Iterator[InvalidInput]:
     yield from security.check_login(target, user_alone=not is_supported)
     if not is_supported:
         others = f"use {', '.join(MECHANISMS[:-1])} or {MECHANISMS[-1]}"
-        advice = f"{others}, or remove the login, which then stays unchecked"
+        advice = f"{others}, or remove the credentials to skip the authentication check"
         yield InvalidInput(f"?authMechanism={spec.mechanism} is not supported", advice)
     elif spec.mechanism and not spec.user:
         yield InvalidInput("?authMechanism= needs a user", "add #user=NAME")

@@ -17,7 +17,7 @@ _READING = ("select", "show", "with", "table", "values", "(")
 def _read_query(text: str) -> str:
     if not text.lower().lstrip().startswith(_READING):
         allowed = "SELECT, SHOW, WITH, TABLE or VALUES"
-        raise invalid(f"{text!r} is not a query that reads", f"start it with {allowed}")
+        raise invalid(f"{text!r} is not a read-only query", f"start it with {allowed}")
     # Servers can write files even in a read-only transaction.
     into = text.lower().partition("into")[2]
     if "outfile" in into or "dumpfile" in into:

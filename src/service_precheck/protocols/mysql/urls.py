@@ -184,7 +184,7 @@ def _read_demands(driver: str, given: dict[str, str], address: DriverAddress) ->
     tls = _read_mode(driver, given, address, has_ca=bool(ca))
     if tls is not Tls.OFF and (cert or key):
         tls = max(tls, Tls.ENCRYPTED)
-    problem = "the URL names a key store of Java, which the gate cannot read"
+    problem = "the URL names a Java key store, which the gate cannot read"
     if take(given, "trustcertificatekeystoreurl", "truststore") and tls is Tls.VERIFIED:
         address.needs["ca"] = InvalidInput(problem, "add #ca=PATH with a PEM file")
     if take(given, "clientcertificatekeystoreurl", "keystore") and tls is not Tls.OFF:
@@ -217,8 +217,8 @@ def _read_mode(driver: str, given: dict[str, str], address: DriverAddress, *, ha
         modes.append(_TLS.get(of_go, Tls.VERIFIED))
         if of_go not in _TLS and not has_ca:
             address.needs["ca"] = InvalidInput(
-                "?tls= names settings that only the application knows",
-                "add #ca=PATH, or #insecure if they accept any certificate",
+                "?tls= names a TLS configuration that only the application knows",
+                "add #ca=PATH, or #insecure if it accepts any certificate",
             )
     if of_prisma := given.pop("sslaccept", ""):
         modes.append(Tls.ENCRYPTED if of_prisma == "accept_invalid_certs" else Tls.VERIFIED)

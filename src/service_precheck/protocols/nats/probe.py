@@ -92,7 +92,8 @@ def _check(target: Target) -> Iterator[InvalidInput]:
     yield from security.check_login(target, user_alone=bool(target.user))
     if target.text("token-file") and target.login_user:
         yield InvalidInput(
-            "the target has more than one login", "remove #token-file= or the other one"
+            "the target has more than one kind of credentials",
+            "keep either #token-file= or the user",
         )
     if target.path != "/" or target.query:
         yield InvalidInput("NATS has no paths or parameters", "use #stream=NAME to check a stream")

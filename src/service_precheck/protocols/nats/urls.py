@@ -17,6 +17,8 @@ def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -
     if "?" in url or any(server.path or not server.hosts for server in servers):
         raise invalid("the list of servers is not valid", "write nats://HOST:PORT,nats://HOST:PORT")
     if len({(server.user, server.password) for server in servers}) > 1:
-        raise invalid("the servers have different logins", "write any(A, B) with a target for each")
+        raise invalid(
+            "the servers have different credentials", "write any(A, B) with a target for each"
+        )
     hosts = [host for server in servers for host in server.hosts]
     return DriverAddress(hosts, servers[0].user, servers[0].password, group="")

@@ -27,7 +27,7 @@ def _read_query(text: str) -> str:
     # Even in a read-only transaction, COPY can run programs, and CALL and DO can run anything.
     if not text.lower().lstrip().startswith(_READING):
         allowed = "SELECT, WITH, VALUES, TABLE or SHOW"
-        raise invalid(f"{text!r} is not a query that reads", f"start it with {allowed}")
+        raise invalid(f"{text!r} is not a read-only query", f"start it with {allowed}")
     return text
 
 

@@ -84,7 +84,7 @@ def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) ->
         address, given = split(url), pairs(url)
     if java and address.user:
         raise invalid(
-            "pgJDBC does not read a login before the host", "write ?user=NAME&password=..."
+            "pgJDBC does not read credentials before the host", "write ?user=NAME&password=..."
         )
     reject_contradictions(given)
     written = {name.lower(): name for name, _ in given}
@@ -117,7 +117,9 @@ def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) ->
             raise invalid(f"the value of ?{written[name]}= is unknown", f"use one of {roles}")
         if role := _ROLES[value.lower()]:
             address.options.append(f"role={role}")
-            address.needs["user"] = InvalidInput(f"?{written[name]}= needs a login", f"add {LOGIN}")
+            address.needs["user"] = InvalidInput(
+                f"?{written[name]}= needs credentials", f"add {LOGIN}"
+            )
     address.unknown = {
         written[name]: value for name, value in settings.items() if value and name not in _HARMLESS
     }

@@ -83,7 +83,7 @@ def check(target: Target) -> Iterator[InvalidInput]:
             yield InvalidInput(f"{name} does not work with #sentinel=", "remove one of them")
     elif sentinel_login(target):
         yield InvalidInput(
-            "a login for the sentinel needs the primary's name", "add #sentinel=NAME"
+            "the sentinel's credentials need the primary's name", "add #sentinel=NAME"
         )
     if sum(1 for name, _ in target.given if name.startswith("sentinel-password")) > 1:
         yield InvalidInput("the sentinel has more than one password", "keep one of them")

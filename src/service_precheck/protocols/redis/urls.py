@@ -95,7 +95,8 @@ def _read_tls(given: dict[str, str]) -> Demands:
     checks = given.pop("ssl_cert_reqs", "").lower().removeprefix("cert_") != "none"
     if given.pop("ssl_check_hostname", "true").lower() == "false" and checks:
         raise invalid(
-            "the gate always checks the name", "replace ?ssl_check_hostname= by #server-name="
+            "the gate always verifies the certificate's host name",
+            "replace ?ssl_check_hostname= with #server-name=NAME",
         )
     return Demands(
         Tls.VERIFIED if checks else Tls.ENCRYPTED,

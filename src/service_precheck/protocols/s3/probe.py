@@ -93,7 +93,8 @@ def check(target: Target) -> Iterator[InvalidInput]:
     yield from security.check_login(target, user_alone=iam, password_alone=iam)
     if iam and (user or not target.scheme.plain):
         yield InvalidInput(
-            "#aws-iam finds the access key, and needs TLS", "use s3s:// without a user"
+            "#aws-iam needs TLS, and gets the access key from AWS's credential chain",
+            "use s3s:// without a user",
         )
     if target.text("session-token-env") and not (user or iam):
         yield InvalidInput("#session-token-env= needs a user", "add #user=ACCESS_KEY")

@@ -80,9 +80,11 @@ def _sql_server_demands(given: dict[str, str], host: str, *, has_ca: bool) -> De
     elif encrypt in (*ON, "mandatory"):
         tls = Tls.ENCRYPTED if trusts_any else Tls.VERIFIED
     else:
-        raise invalid("pymssql lacks this mode of encryption", "write encrypt=true", part="encrypt")
+        raise invalid(
+            "pymssql does not support this encryption mode", "write encrypt=true", part="encrypt"
+        )
     if take(given, "truststore") and tls is Tls.VERIFIED and not has_ca:
-        problem = "the URL names a key store of Java, which the gate cannot read"
+        problem = "the URL names a Java key store, which the gate cannot read"
         raise invalid(problem, "add #ca=PATH with a PEM file")
     # pymssql checks the host's name. Azure's URLs contain the wildcard for that name.
     name = given.get("hostnameincertificate")
@@ -111,7 +113,7 @@ def _properties(text: str) -> dict[str, str]:
     )
     if not found or _PROPERTY.sub("", properties).strip("; "):
         advice = "write jdbc:sqlserver://HOST:PORT;NAME=VALUE, with { } around a value with a ;"
-        raise invalid("this is not a URL of SQL Server", advice)
+        raise invalid("this is not a valid SQL Server URL", advice)
     parts = found.groupdict("")
     if parts["port"] and parts["instancename"]:
         # The port makes an instance needless. Rails and Doctrine write the database here.
@@ -133,7 +135,7 @@ def _by_name(pairs: list[tuple[str, str]]) -> dict[str, str]:
 def _oracle(url: str) -> tuple[str, tuple[str, ...]]:
     if not (found := _ORACLE.fullmatch(literal(url))):
         advice = "write jdbc:oracle:thin:USER/PASSWORD@//HOST:PORT/SERVICE"
-        raise invalid("this is not a URL of Oracle", advice)
+        raise invalid("this is not a valid Oracle URL", advice)
     user, in_quotes, password, rest = map(unquote, found.groups(""))
     address, _, tail = rest.removeprefix("tcp:").removeprefix("//").partition("?")
     given = {"user": user, "password": in_quotes or password}

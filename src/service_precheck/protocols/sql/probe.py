@@ -52,7 +52,7 @@ def _read_query(text: str) -> str:
     code = _QUOTED.sub(" ", text).lower().rstrip().removesuffix(";")
     if not re.match(r"[\s(]*(select|show|values|with)\b", code) or _WRITING.search(code):
         raise invalid(
-            "the query may write", "use a single SELECT, and quote names that are keywords"
+            "the query may modify data", "use a single SELECT, and quote names that are keywords"
         )
     return text
 
@@ -85,7 +85,7 @@ def _check(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput("#ca= is only for pymssql", "use the driver's own parameters for TLS")
     elif names & {"encrypt", "trustservercertificate"} and _driver(target) == "mssql+pymssql":
         advice = "start with sqlserver://HOST:PORT/ instead"
-        yield InvalidInput("pymssql lacks these TLS parameters", advice)
+        yield InvalidInput("pymssql does not support these TLS parameters", advice)
     else:
         yield from check_login(target, user_alone=True, password_alone=True)
 

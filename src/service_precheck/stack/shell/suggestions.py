@@ -26,7 +26,16 @@ from .script import SHELLS, Command, Context, commands_of
 from .syntax import UNKNOWN
 from .tools import FILE_TESTS, INERT, WAIT_FOR_KIND, Role
 from .upgrades import safer_waits
-from .waits import Address, File, Resource, ToolArguments, Wait, waits_in_variables, waits_of
+from .waits import (
+    OWN_COMMAND,
+    Address,
+    File,
+    Resource,
+    ToolArguments,
+    Wait,
+    waits_in_variables,
+    waits_of,
+)
 
 MAX_TARGETS = 20
 _PAGE = f"see 'Replace a wait script' in the documentation ({documentation('guides/wait-scripts')})"
@@ -59,6 +68,8 @@ def suggest(arguments: Sequence[str]) -> InvalidInput | None:
     if re.search(r"\$\{\w+:?[-=]", " ".join(words)):
         advice.left_out.append("the defaults of variables")
     is_shell = bool(words) and basename(arguments[0]) in SHELLS
+    if advice.targets and words[0] == "dockerize" and "dockerize" not in arguments:
+        return advice.error("these are dockerize's flags")
     if advice.targets or has_loop or is_shell or _UDP in advice.left_out:
         return advice.error("this is a command, not a target")
     return None
@@ -73,7 +84,11 @@ def suggest_for_variables(environment: Mapping[str, str]) -> InvalidInput | None
             advice.add_wait(wait)
         if value and not waits and re.fullmatch("(WAIT|DEPENDENCY)_[A-Z_]+", name):
             advice.left_out.append(name)
-    return advice.error("the variables are for another tool") if advice.targets else None
+    return (
+        advice.error("these environment variables configure another tool, not the gate")
+        if advice.targets
+        else None
+    )
 
 
 def _command_line(arguments: Sequence[str]) -> list[str]:
@@ -124,8 +139,10 @@ class _Advice:
         if not self.targets:
             return InvalidInput(problem, SPECIAL["udp"] if _UDP in self.left_out else _PAGE)
         remedy = suggestion(*dict.fromkeys(self.targets))
-        if self.left_out:
-            remedy += f" (this leaves out {', '.join(dict.fromkeys(self.left_out))})"
+        if OWN_COMMAND in self.left_out:
+            remedy += " -- COMMAND"
+        if left_out := [part for part in dict.fromkeys(self.left_out) if part != OWN_COMMAND]:
+            remedy += f" (this suggestion leaves out {', '.join(left_out)})"
         if changes := safer_waits(self.targets):
             remedy += f"; but in a long-running pod, {', and '.join(changes)}"
         return InvalidInput(problem, remedy)
@@ -196,7 +213,7 @@ class _Advice:
 
     def _server_target(self, address: Address, wait: Wait) -> str:
         if address.is_shortened:
-            self.left_out.append("the login or the query in the URL")
+            self.left_out.append("the credentials or the query in the URL")
         path = self._path(address, wait)
         server = address.host
         if address.port:

@@ -13,6 +13,8 @@ from service_precheck.command_line import NON_BLOCKING_SUBCOMMANDS
 from .script import Command, Context
 from .tools import DEPENDENCY_KINDS, FILE_TESTS, UNKNOWN_TOOL, WAIT_FOR_KIND, Role, Tool, tool_named
 
+# Describes the words after the flags of dockerize, which runs them after the wait.
+OWN_COMMAND = "the command"
 _VARIABLE = r"\$[{(][\w?]+[})]"
 # urlsplit rejects variables as ports, and misreads a password that contains a slash.
 _ADDRESS = re.compile(
@@ -102,9 +104,7 @@ class ToolArguments:
             self._operands.clear()
         # A waiter without operands, such as dockerize, needs no `--` before its command.
         is_command = self.tool.retries and not self.tool.operands
-        self._add(
-            role, word, "the command, which belongs after --" if is_command else "an argument"
-        )
+        self._add(role, word, OWN_COMMAND if is_command else "an argument")
 
     def _read_option(self, word: str) -> None:
         """Read `--name`, `--name=VALUE`, `-name`, or letters as in `-zw5`."""

@@ -147,7 +147,7 @@ class Demands:
             elif needed > self.tls:
                 yield (
                     InvalidInput(
-                        f"the gate does not know {shown}, which seems to demand TLS",
+                        f"the gate does not know {shown}, which seems to require TLS",
                         f"{_how_to_verify(scheme)}, or remove the parameter",
                     )
                 )
@@ -169,9 +169,9 @@ class Demands:
 def cannot_honour(setting: str) -> InvalidInput:
     """Return the error for a setting such as `?sslcrl=`."""
     return InvalidInput(
-        f"the gate cannot honour the security setting in {setting}",
-        "remove it for the gate, which then connects without this protection, "
-        f"or {port_only('TLS or the login')}",
+        f"the gate does not support the security setting in {setting}",
+        "remove it from the target to connect without this protection, "
+        f"or {port_only('TLS or the credentials')}",
     )
 
 

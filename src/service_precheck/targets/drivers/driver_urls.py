@@ -319,7 +319,7 @@ def _drop_path_without_login(address: DriverAddress, options: set[str]) -> None:
     if "user" in options or not options.isdisjoint(_WAIT_FOR_SCHEMA):
         return
     if address.path and address.path_needs_user:
-        note = "the URL contains no login, so the gate checks neither the login nor the database"
+        note = "the URL has no credentials, so the gate neither logs in nor checks the database"
         address.notes.insert(0, f"{note}; to check both, add {LOGIN}")
         address.path = ""
 

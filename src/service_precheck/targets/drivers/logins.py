@@ -4,9 +4,9 @@ For the gate, the login ends at the last `@` before the first `/`, `?` or `#`. S
 elsewhere, and so may the author of a password that is not encoded.
 """
 
-from service_precheck.core.errors import invalid
+from service_precheck.core.errors import UsageError, invalid
 from service_precheck.targets import schemes
-from service_precheck.targets.options.security import ENCODE_LOGIN, UNENCODED_LOGIN
+from service_precheck.targets.options.security import UNENCODED_LOGIN
 
 _SQL = ("postgresql", "mysql")
 _AMQP = ("amqp", "amqps")
@@ -36,9 +36,9 @@ def check_unambiguous(text: str) -> tuple[str, ...]:
         return ()
     if "," in login.partition("@")[2]:
         # In `app:X@a,app:Y@b`, the first host would become a part of the password.
-        advice = "write one login, before the first host; in a password, write @ as %40"
+        advice = "write the credentials once, before the first host; in a password, write @ as %40"
         raise invalid(
-            "the URL seems to contain a login for each of several hosts", advice, part="@"
+            "the URL seems to contain credentials for each of several hosts", advice, part="@"
         )
 
     prefix, _, scheme = start.lower().rpartition(":")
@@ -54,7 +54,7 @@ def check_unambiguous(text: str) -> tuple[str, ...]:
     else:
         return ()
     if differs or _is_cut(name, authority, rest.removeprefix(authority)):
-        raise invalid(UNENCODED_LOGIN, ENCODE_LOGIN, part="@")
+        raise UsageError(UNENCODED_LOGIN)
     return _notes(name, login)
 
 
@@ -80,7 +80,9 @@ def _notes(name: str, login: str) -> tuple[str, ...]:
         return (f"{drivers} the password at its first @; write %40 in a password",)
     if name == "mongodb" and "+" in login:
         # Percent-encoding gives a + no special meaning.
-        return ("unlike the gate, PyMongo reads a + in the login as a space; write %2B or %20",)
+        return (
+            "unlike the gate, PyMongo reads a + in the credentials as a space; write %2B or %20",
+        )
     return ()
 
 

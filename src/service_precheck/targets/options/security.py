@@ -128,8 +128,12 @@ BEHIND_PROXY = (
 )
 # In `app:p@ss/word@db`, the host would be `ss`.
 CUT_LOGIN = InvalidInput("the password contains a / that is not encoded", "write %2F")
-UNENCODED_LOGIN = "the login seems to contain an @, /, ? or # that is not encoded"
-ENCODE_LOGIN = "write %40 (also after the host), %2F, %3F or %23, or use #password-file=PATH"
+UNENCODED_LOGIN = InvalidInput(
+    "the user or password seems to contain an @, /, ? or # that is not encoded",
+    "write %40 for @ (also after the host), %2F for /, %3F for ? and %23 for #, "
+    "or use #password-file=PATH",
+    part="@",
+)
 # HTTP Basic logins and ZooKeeper logins end the user's name at the first colon.
 COLON_IN_USER = InvalidInput(
     "the user contains a colon", "write only the name, and add #password-file=PATH"

@@ -17,7 +17,7 @@ SPECIAL = {
     "sasl_plaintext": "write kafka://HOST:PORT#user=NAME#password-env=VARIABLE",
     "sctp": "the gate cannot check SCTP; wait for kube://service/NAME, or run a client with exec://",
     "sentinel": "write redis+sentinel://HOST:26379/NAME, with the name of the primary",
-    "ssl": "write tls://HOST:PORT (this does not check a login, or the protocol inside TLS)",
+    "ssl": "write tls://HOST:PORT (this does not check credentials, or the protocol inside TLS)",
     "udp": "the gate cannot check a UDP port; write dns://NAME#server=ADDRESS for a DNS server, "
     "or run a client with exec://",
     "ws": "use http:// (this does not check the WebSocket handshake)",
@@ -54,7 +54,7 @@ def substituted(message: str, scheme: str, rest: str) -> InvalidInput | None:
     omitted = "the protocol inside TLS" if substitute.form.startswith("tls://") else "TLS"
     if substitute.port is None:
         omitted += ", the port that clients use"
-    remark = f" (this does not check {omitted}, a login, or what the path names)"
+    remark = f" (this does not check {omitted}, credentials, or the object in the path)"
     return InvalidInput(message, suggestion(example), corrected=corrected, remark=remark)
 
 

@@ -147,8 +147,8 @@ class GroupReader:
     def _check_connection_string(self, member: str) -> None:
         """Reject a comma that may have cut a string of .NET, and with it a password or its TLS."""
         if re.match(",[^ ]", self._rest) and is_dotnet(from_member(member)):
-            message = "a comma can end a member of the group, or belong to its connection string"
-            advice = "for a member add a space after it; for the string write %2C"
+            message = "a comma may end a member of the group, or belong to its connection string"
+            advice = "between two members, add a space after it; inside the string, write %2C"
             raise invalid(message, advice, part=self._rest)
 
     def _check_comma(self, member: str) -> None:
@@ -161,8 +161,8 @@ class GroupReader:
             return
         if "#" in member or "://" in member:
             part = "option" if "#" in member else "URL"
-            message = f"a comma can end a member of the group, or belong to its {part}"
-            advice = f"for a member add a space after it; for the {part} write %2C"
+            message = f"a comma may end a member of the group, or belong to its {part}"
+            advice = f"between two members, add a space after it; inside the {part}, write %2C"
             raise invalid(message, advice, part=self._rest)
 
     def _take(self, text: str) -> bool:
@@ -191,7 +191,7 @@ def _negated(target: Target, text: str) -> Target:
         advice = "write one target for each object, and put them in not(any(A, B))"
         raise invalid(message, advice, part=text)
     if (target.number("successes") or 1) > 1:
-        message = "#successes has no effect in not(), where one proof is enough"
+        message = "#successes has no effect in not(), which needs only one successful attempt"
         raise invalid(message, "remove #successes", part=text)
     if not flag or target.flag(flag):
         return target
@@ -199,7 +199,7 @@ def _negated(target: Target, text: str) -> Target:
     target = replace(target, given=(*others, (flag, True)))
     if errors := scheme.errors(target):
         problem = f"not() implies #{flag}, but {errors[0].problem}"
-        raise invalid(problem, errors[0].correction, part=text)
+        raise invalid(problem, "remove not(), or remove the other options", part=text)
     return target
 
 
@@ -233,11 +233,14 @@ def _check_not(members: tuple[Node, ...], text: str) -> None:
     if can_be_gone(member):
         return
     if isinstance(member, Group):
-        reason, advice = "some members can never be gone", "write not() for each of the others"
+        reason, advice = (
+            "for some members, the gate cannot detect that they are gone",
+            "put not() around each of the other members",
+        )
     elif member.gone:
         reason, advice = "#absent already means that the object is gone", "remove not() or #absent"
     else:
-        reason = f"{member.scheme.name}:// cannot prove that its target is gone"
+        reason = f"{member.scheme.name}:// cannot detect that its target is gone"
         advice = "use exec:// with a command that fails when it is gone"
     raise invalid(f"not() can never be ready here: {reason}", advice, part=text)
 

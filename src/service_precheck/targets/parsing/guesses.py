@@ -34,15 +34,19 @@ _HABITS = (
     ("!|not ", "a negation needs parentheses", "write not(TARGET)"),
     (
         r"([A-Z_\d]+|ConnectionStrings__\w+)=",
-        "the name of a variable is before the target",
+        "the target starts with NAME=, like a variable assignment",
         "remove the name and the =",
     ),
     (r".*\{\{", "Helm has not replaced the text in {{ }}", "use tpl for text in values.yaml"),
     (r"[a-zA-Z]+ ?\(", "there is no such group", f"use one of {', '.join(GroupKind)}"),
-    ("jdbc:(h2|sqlite|hsqldb|derby):", "this database is a part of the application", "remove it"),
+    (
+        "jdbc:(h2|sqlite|hsqldb|derby):",
+        "this is an embedded database, so there is no server to wait for",
+        "remove it",
+    ),
     (
         r"[\w :]+=[^;]*;|(?i:server|host|data source)=",
-        "this connection string does not show its protocol",
+        "this connection string does not show which kind of server it is for",
         "for .NET, write dotnet:PROTOCOL:STRING with postgresql, mysql, sqlserver or redis",
     ),
     (r"[\w.-]+:? \d+$", "there is a space before the port", "write HOST:PORT"),
@@ -107,7 +111,7 @@ def several_urls(scheme: Scheme) -> InvalidInput:
     """Return the problem of a text with several URLs, of which the first has this scheme."""
     if scheme.form == Form.HOSTS:
         return InvalidInput("the scheme is repeated", expected_form(scheme), part="://")
-    return InvalidInput("these are several targets", _ONE_TARGET_EACH, part="://")
+    return InvalidInput("this text contains several URLs", _ONE_TARGET_EACH, part="://")
 
 
 def _habit(text: str) -> InvalidInput | None:
@@ -123,7 +127,9 @@ def without_scheme(address: str) -> InvalidInput | None:
         return problem
     if found := re.fullmatch(r"(?:/dev/tcp/)?(\w[\w.-]*+)(?=.*/)[:/](\d+)(?:/tcp)?", address):
         corrected = f"{found[1]}:{found[2]}"
-        return InvalidInput("a port takes no slash", "write HOST:PORT", corrected=corrected)
+        return InvalidInput(
+            "HOST:PORT cannot contain a slash", "write HOST:PORT", corrected=corrected
+        )
     # In `kafka:9092/x`, kafka is a host.
     found = re.fullmatch(r"(\w+)(?::/?|//)(\D.*)", address)
     if found and (scheme := schemes.built_in(found[1].lower())):
@@ -134,7 +140,9 @@ def without_scheme(address: str) -> InvalidInput | None:
         if re.match(pattern, address):
             return _path_without_scheme(address, name)
     if "@" in address:
-        return InvalidInput("a login needs a scheme", "write SCHEME://USER:PASSWORD@HOST:PORT")
+        return InvalidInput(
+            "a target with credentials needs a scheme", "write SCHEME://USER:PASSWORD@HOST:PORT"
+        )
     return None
 
 
@@ -169,7 +177,8 @@ def unknown_scheme(address: str) -> InvalidInput:
     if meant := _meant_scheme(name, names):
         return InvalidInput(message, f"did you mean {meant}://?", corrected=f"{meant}://{rest}")
     advice = (
-        "write HOST:PORT to check only the port (this does not check TLS, a login or a database), "
+        "write HOST:PORT to check only the port "
+        "(this does not check TLS, credentials or a database), "
         f"or use one of {', '.join(names)}. For a SQLAlchemy dialect, {extras.dialect_remedy()}"
     )
     return InvalidInput(message, advice)

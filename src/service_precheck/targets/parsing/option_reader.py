@@ -56,7 +56,7 @@ def _check_combination(given: dict[str, object]) -> None:
     """Reject common options that are valid alone, but not together."""
     if "on-timeout" in given and "timeout" not in given:
         advice = f"write #timeout=2m#on-timeout={given['on-timeout']}"
-        raise invalid("#on-timeout needs a time limit", advice, part="#on-timeout")
+        raise invalid("#on-timeout needs #timeout", advice, part="#on-timeout")
     if given.get("optional") and given.get("on-lost") == "leave":
         raise invalid(
             "#optional and #on-lost=leave contradict each other",

@@ -17,7 +17,7 @@ from service_precheck.targets import schemes
 from service_precheck.targets.drivers.logins import precedes_url
 from service_precheck.targets.masking import redacted
 from service_precheck.targets.options import proxies
-from service_precheck.targets.options.security import ENCODE_LOGIN, UNENCODED_LOGIN, wants_tls
+from service_precheck.targets.options.security import UNENCODED_LOGIN, wants_tls
 from service_precheck.targets.target import (
     IN_PATH,
     Form,
@@ -83,7 +83,11 @@ def _load_scheme(name: str, address: str) -> Scheme:
         scheme = schemes.load(name.lower()) if name.isascii() and name else None
     except schemes.Unusable as error:
         is_missing = isinstance(error.__cause__, ImportError)
-        advice = "install it with its dependencies" if is_missing else "report this to its authors"
+        advice = (
+            "install it with its dependencies"
+            if is_missing
+            else "report this to the package's authors"
+        )
         raise invalid(f"the package that adds {name}:// does not load: {error}", advice) from None
     if scheme is None:
         raise UsageError(guesses.unknown_scheme(address))
@@ -94,17 +98,16 @@ def _read_parts(target: Target, rest: str, options: list[str]) -> Target:
     """Fill an empty target with its address and options. Code of other packages runs here."""
     scheme = target.scheme
     # If an @ follows the host, other messages might repeat a part of a password as a path.
-    cut_login = InvalidInput(UNENCODED_LOGIN, ENCODE_LOGIN, part="@")
     may_be_cut = scheme.form != Form.PATH and "@" in _split_authority(rest)[1]
     if any("@" in option.partition("=")[0] for option in options):
-        raise UsageError(cut_login)
+        raise UsageError(UNENCODED_LOGIN)
     problems: tuple[InvalidInput, ...] = ()
     try:
         target = _with_address(target, rest)
     except UsageError as error:
         if target.bare and (guess := guesses.without_scheme(rest)):
             raise UsageError(guess) from None
-        problems = (cut_login,) if may_be_cut else error.errors
+        problems = (UNENCODED_LOGIN,) if may_be_cut else error.errors
     try:
         with Secrets() as secrets:
             given = read_options(options, scheme)
@@ -114,7 +117,7 @@ def _read_parts(target: Target, rest: str, options: list[str]) -> Target:
         raise UsageError(*problems)
     target = replace(target, given=given, secrets=tuple(secrets.values))
     if problems := _check(target):
-        raise UsageError(cut_login) if may_be_cut else UsageError(*problems)
+        raise UsageError(UNENCODED_LOGIN) if may_be_cut else UsageError(*problems)
     return replace(target, notes=scheme.notes(target)) if scheme.notes else target
 
 
@@ -173,7 +176,7 @@ def _with_url(target: Target, authority: str, tail: str) -> Target:
     if scheme.form in (Form.NAME, Form.HOST_PORT):
         expected = guesses.expected_form(scheme)
         if at:
-            raise invalid(f"{scheme.name}:// takes no login", expected, part=authority)
+            raise invalid(f"{scheme.name}:// does not take credentials", expected, part=authority)
         if tail not in ("", "/"):
             raise invalid(f"{scheme.name}:// takes no path", expected, part=tail)
         return target
@@ -219,9 +222,12 @@ def _host_and_port(target: Target, where: str) -> tuple[str, int]:
         if after:
             raise invalid("a name lookup takes no port", expected, part=after)
         if is_address(host):
-            raise invalid("this is an address, not a name", "write ADDRESS:PORT to check a port")
+            raise invalid(
+                "this is an IP address, so there is no name to look up",
+                "write ADDRESS:PORT to check a port",
+            )
         if target.bare and host.isdecimal():
-            raise invalid("this is a port without a host", expected)
+            raise invalid("this is a port number without a host", expected)
         return host, 0
     port = read_port(after[1:]) if after else scheme.port
     if port is not None:
@@ -261,7 +267,7 @@ def _missing_secrets(target: Target, environment: Mapping[str, str]) -> Iterator
     """Yield a problem for each secret that a probe could not get."""
     if target.password == "***":  # noqa: S105
         yield InvalidInput(
-            "the password is only a mask of three asterisks",
+            "the password is ***, so it was probably masked",
             "write the real password (in SQLAlchemy, url.render_as_string(hide_password=False))",
         )
     names = {option.name for option in target.scheme.options if option.kind is VARIABLE}
@@ -275,9 +281,9 @@ def _missing_secrets(target: Target, environment: Mapping[str, str]) -> Iterator
         message = f"the environment variable {variable} {reason}"
         advice = "set it before service-precheck starts"
         if not is_usual_name(variable):
-            message, advice = f"this variable {reason}", f"write #{name}=NAME"
+            message, advice = f"the variable that #{name}= names {reason}", f"write #{name}=NAME"
         elif name == "password-env" and variable not in environment:
-            advice += ", or remove the option if the login needs no password"
+            advice += ", or remove the option if the user has no password"
         elif name == "password-env" and not environment[variable]:
             advice += f"; to allow an empty password, write USER:env({variable})@HOST instead"
         kind = ErrorKind.VARIABLE if variable in environment else ErrorKind.UNSET

@@ -66,7 +66,7 @@ def expand(text: str, environment: Mapping[str, str]) -> str:
     """Return a target or group with values in place of its variables. Raises UsageError."""
     if found := _MISSPELT.search(REFERENCE.sub("x", text.partition("#")[0])):
         advice = "write env(NAME), without quotes, spaces or a default inside"
-        raise invalid("this is not the syntax of a variable", advice, part=found[0])
+        raise invalid("the reference to a variable is not valid", advice, part=found[0])
     if len(REFERENCE.findall(text)) > MAX_REFERENCES:
         message = f"the target uses variables more than {MAX_REFERENCES} times"
         raise invalid(message, "write several targets as several arguments or lines")
@@ -139,7 +139,7 @@ def _check_variable(
         shown = name
     subject = f"the environment variable {shown}"
     if prefix == "$" and before.endswith("$"):
-        message = f"$$({shown}) is for Kubernetes manifests, which turn it into $({shown})"
+        message = f"$$({shown}) works only in Kubernetes manifests, which turn it into $({shown})"
         return InvalidInput(message, f"write env({shown}), which works everywhere", part=part)
     if before.endswith("-env="):
         message = "this option takes the name of a variable, not its value"
@@ -196,7 +196,7 @@ def _how_to_set(name: str, environment: Mapping[str, str]) -> str:
     near = [f"env({known})" for known in similar(name, environment, "_")]
     if near:
         return f"did you mean {' or '.join(near)}?"
-    return "set it in the container's env, or export it in your shell script"
+    return "set it in the container's env, or export it if you run the gate from a shell"
 
 
 def reject_shell_variable(text: str) -> None:
@@ -206,7 +206,7 @@ def reject_shell_variable(text: str) -> None:
     found = [word for word in words if word.startswith("${") or word.isupper()]
     found += re.findall(r"(?<=[:=])\$\(cat ", address)
     if found:
-        message = "no shell has replaced the variable after the $"
+        message = "the target contains a shell variable that was not expanded"
         advice = "write env(NAME), which service-precheck replaces itself"
         corrected = re.sub(r"\$\{?(\w+)\}?", r"env(\1)", address)
         raise UsageError(InvalidInput(message, advice, part=found[0], corrected=corrected))
@@ -229,7 +229,7 @@ def secret_values(
         if _is_exempt(name, value, member, after):
             continue
         if _STAND_IN in shown(_expand(before + _STAND_IN + after, environment)[0]):
-            advice = "use it where the gate masks it, such as in a password or in #header="
+            advice = "use it only where the gate masks it, such as in a password or in #header="
             if member.endswith("-file="):
                 advice = f"write the path of a file here, or for a password #password-env={name}"
             raise invalid(

@@ -543,7 +543,7 @@ def test_bad_targets(gate: Callable[..., Gate]) -> None:
         "mysql://me@h/a/b": "contains a slash",
         "mysql://a@h#role=primary#max-lag=3s": "#max-lag= does not work with #role=primary",
         "mysql://a@h#table=orders": "#table=DATABASE.orders",
-        "mysql://a@h#query=DELETE FROM orders": "is not a query that reads",
+        "mysql://a@h#query=DELETE FROM orders": "is not a read-only query",
         "mysql://a@h#query=SELECT 1 INTO OUTFILE '/tmp/x'": "writes a file",
         "mysql://a@h#query=SELECT 1 /*!50000INTO*/\nDumpFile '/tmp/x'": "writes a file",
         "mysql://a@h#role=master": "use primary or replica",

@@ -136,7 +136,9 @@ def _infer(settings: list[Setting], protocols: Mapping[str, Keywords]) -> str:
             possible &= accepting
             has_evidence |= setting.keyword not in WIDESPREAD
     if len(possible) != 1 or not has_evidence:
-        raise invalid("this connection string of .NET does not show its protocol", _HOW_TO_NAME)
+        raise invalid(
+            "this .NET connection string does not show which kind of server it is for", _HOW_TO_NAME
+        )
     return possible.pop()
 
 
@@ -177,8 +179,8 @@ def _ignore(setting: Setting, keywords: Keywords) -> list[str]:
         )
     if setting.keyword in OF_WINDOWS and setting.value.lower() not in OFF:
         raise invalid(
-            "the gate cannot honour a login with a Windows account",
-            f"use User ID= and Password= instead, or {port_only('the login or the database')}",
+            "the gate does not support Windows authentication",
+            f"use User ID= and Password= instead, or {port_only('credentials or the database')}",
         )
     if setting.keyword in keywords.unsupported.split() and setting.value.lower() not in OFF:
         raise UsageError(cannot_honour(f"{setting.keyword}="))

@@ -75,7 +75,7 @@ def _postgresql(given: dict[str, str]) -> str:
         if re.search("[:=]", given["user"]):
             # The output shows the name of the database.
             raise invalid(
-                "the user's name may contain a password", "separate them, or add Database="
+                "the user name seems to contain a password", "separate them, or add Database="
             )
         given["dbname"] = given["user"]
     if mode := given.get("sslmode"):
