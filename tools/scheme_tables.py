@@ -46,7 +46,7 @@ RUNTIMES = {
 SHARED = {
     "migrations": MIGRATION_OPTIONS,
     "logins": (
-        *security.LOGIN_OPTIONS,
+        *security.CREDENTIAL_OPTIONS,
         *(security.TOKEN_FILE, AWS_IAM, AWS_REGION, security.ON_AUTH_REFUSED),
     ),
     "tls": (

@@ -26,11 +26,11 @@ from service_precheck.net.stream import Stream
 from service_precheck.probing.connections import connect
 from service_precheck.targets.options.credentials import password
 from service_precheck.targets.options.security import (
-    LOGIN_OPTIONS,
+    CREDENTIAL_OPTIONS,
     ON_AUTH_REFUSED,
     TLS,
     TLS_OPTIONS,
-    check_login,
+    check_credentials,
     check_tls_choice,
 )
 from service_precheck.targets.target import Option, Scheme, Target
@@ -49,9 +49,9 @@ from service_precheck.targets.values import (
 
 __all__ = [
     "COUNT",
+    "CREDENTIAL_OPTIONS",
     "DURATION",
     "FLAG",
-    "LOGIN_OPTIONS",
     "NUMBER",
     "ON_AUTH_REFUSED",
     "PATH",
@@ -71,7 +71,7 @@ __all__ = [
     "ValueKind",
     "Verdict",
     "blocked",
-    "check_login",
+    "check_credentials",
     "check_tls_choice",
     "choice",
     "connect",

@@ -26,14 +26,14 @@ def probe(_: Target, __: object) -> Verdict:
 
 
 def check(target: Target) -> tuple[InvalidInput, ...]:
-    return (*security.check_login(target), *security.check_tls_choice(target))
+    return (*security.check_credentials(target), *security.check_tls_choice(target))
 
 
 def scheme(
     name: str,
     tls: Option,
     rows: tuple[Option, ...] = security.TLS_OPTIONS,
-    login: tuple[Option, ...] = security.LOGIN_OPTIONS,
+    login: tuple[Option, ...] = security.CREDENTIAL_OPTIONS,
 ) -> Scheme:
     return Scheme(
         *(name, "url", probe),
@@ -224,8 +224,8 @@ def test_a_user_without_a_password(name: str, text: str) -> None:
     assert [f"{error.problem}; {error.correction}" for error in caught.value.errors] == [
         str(security.USER_ALONE)
     ], (
-        "the missing password must be the only error here; call `check_login` in the scheme's "
-        "`check`, and report other errors in a login only if it has a password"
+        "the missing password must be the only error here; call `check_credentials` in "
+        "the scheme's `check`, and report other errors in credentials only if they have a password"
     )
 
 
@@ -281,7 +281,7 @@ def test_connecting_to_another_host() -> None:
 def test_the_tls_variant_of_a_scheme_that_has_tls_options(tls: Option) -> None:
     """The variant always uses TLS, so it has no `#tls`. It has each other option once."""
     secure = scheme("mail", tls).over_tls("mails", "mails://a", security.TLS_OPTIONS)
-    expected = (*security.LOGIN_OPTIONS, security.ON_AUTH_REFUSED, *security.TLS_OPTIONS)
+    expected = (*security.CREDENTIAL_OPTIONS, security.ON_AUTH_REFUSED, *security.TLS_OPTIONS)
     assert secure.options == expected
     assert secure.proves.startswith("the server has a trusted TLS certificate; ")
 
@@ -313,7 +313,7 @@ TLS_ERRORS = {
         (forgetful(*security.TLS_OPTIONS_BESIDE_KEY), "#cert-key=/k.pem", "needs a certificate"),
         (forgetful(security.TLS, *security.TLS_OPTIONS), "#tls=false#ca=/ca.pem", "turns TLS off"),
         (
-            forgetful(*security.LOGIN_OPTIONS),
+            forgetful(*security.CREDENTIAL_OPTIONS),
             "#password-file=/p#password-env=P",
             "more than one password",
         ),

@@ -164,7 +164,7 @@ class ProbeSession:
             lifetime=self._lifetime,
             memory=self._memory,
             poller=self._poller,
-            sends_login=self._plan.target.has_login,
+            sends_login=self._plan.target.has_credentials,
             note=self._note,
             is_abandoned=self._is_abandoned,
         )

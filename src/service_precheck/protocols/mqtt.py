@@ -82,7 +82,7 @@ def _read_return_code(connection: Stream) -> int:
 
 
 def _check(target: Target) -> Iterator[InvalidInput]:
-    yield from security.check_login(target, user_alone=True)
+    yield from security.check_credentials(target, user_alone=True)
     if target.path != "/" or target.query:
         yield InvalidInput(
             "an MQTT target takes no topic or parameters", "remove the path and the query"
@@ -99,7 +99,7 @@ _PLAIN = Scheme(
     cost="one login",
     logins=("password", "client certificate"),
     causes=(Cause.AUTH_REQUIRED, *dict.fromkeys(cause for cause, _, _ in _REFUSALS.values())),
-    options=(*security.LOGIN_OPTIONS, security.ON_AUTH_REFUSED),
+    options=(*security.CREDENTIAL_OPTIONS, security.ON_AUTH_REFUSED),
     port=default_port("mqtt"),
     min_interval=0.05,
     check=_check,

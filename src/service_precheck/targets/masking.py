@@ -38,7 +38,7 @@ def mask(text: str) -> Masked:
     if re.fullmatch(_HARMLESS, text):
         return Masked(text)
     start = re.split(r"[#?\s]", text, maxsplit=1)[0]
-    # Everything before an @ may belong to a login.
+    # Everything before an @ may belong to the credentials.
     if "@" not in text and re.fullmatch(_HARMLESS, start):
         return Masked(f"{text[: len(start) + 1]}***")
     scheme = re.match(_SCHEME, text)
@@ -47,8 +47,8 @@ def mask(text: str) -> Masked:
 
 def secrets_in(text: str) -> Iterator[str]:
     """Yield everything that could be a secret in a URL or a connection string of any driver."""
-    if login := text.rpartition("@")[0]:
-        password = login.split("://", 1)[-1].split(":", 1)[-1]
+    if userinfo := text.rpartition("@")[0]:
+        password = userinfo.split("://", 1)[-1].split(":", 1)[-1]
         yield password
         # Oracle's URLs contain `USER/PASSWORD@`.
         yield password.partition("/")[2]

@@ -153,7 +153,7 @@ class Scheme:
         raises NotReady if it must start again. The deadline limits its requests, but not the
         waiting.
     check: yields an `InvalidInput` for each error in a target. The parser has already checked the
-        value of each option. The shared options for TLS and logins bring their own checks.
+        value of each option. The shared options for TLS and credentials bring their own checks.
     notes: returns sentences about a valid target for the start of the log.
     requires: returns the packages that the probe needs for a target, beyond a plain install.
     proves: what "ready" means.
@@ -170,13 +170,13 @@ class Scheme:
         with a host, the default is NOBODY. For others, the default is empty, and the parser rejects
         `not(...)`. If a server of the target accepted a connection, the causes in NOBODY prove
         nothing.
-    query: the parameters of a URL's query that the scheme reads, except the login. Their values are
-        not secrets.
+    query: the parameters of a URL's query that the scheme reads, except credentials. Their values
+        are not secrets.
     plain: for a scheme that always uses TLS, the name of the same scheme without TLS.
     common_name: True if the protocol's usual clients accept a certificate that contains the
         server's name only as its common name (CN). Go's clients and browsers never do.
     databases: True if the path selects one of the server's databases. `quorum` and `atleast` count
-        servers, so they reject two members that differ only in their database or their login.
+        servers, so they reject two members that differ only in their database or credentials.
     token_as_user: True if a user without a password may itself be the secret, as in
         `https://TOKEN@api`. The gate then masks it.
     not_implies: the name of a flag that `not(...)` sets, because the probe could not otherwise
@@ -275,7 +275,7 @@ class Target:
     given: the options that the target was written with. The methods below also return defaults.
     bare: True for a target without a scheme.
     apart: the options that distinguish this target from others with the same address.
-    secrets: the secrets in the target's text. Those in its login and query are added.
+    secrets: the secrets in the target's text. Those in its userinfo and query are added.
     notes: sentences for the start of the log.
     unusable: the problem with a variable, if `#on-timeout=start` skips it. Such a target has no
         address, and its probe only reports this problem.
@@ -374,7 +374,7 @@ class Target:
             return self.text("user")
         return self.user
 
-    def has_login(self) -> bool:
+    def has_credentials(self) -> bool:
         """Return True if the target contains a secret, or names a file that does."""
         return str(self) != self.spelled() or any(
             name.endswith(("-file", "-env", "aws-iam")) for name, _ in self.given
@@ -440,20 +440,20 @@ class Target:
         if self.scheme.form in (Form.PATH, Form.OBJECT):
             return f"{self.scheme.name}://{quoted(self.path, IN_PATH + b'$')}"
         if masked:
-            login = self._masked_login()
+            userinfo = self._masked_userinfo()
             query = masked_query(self.query, self.scheme.query)
         else:
-            login = written_login(self.user, self.password)
+            userinfo = written_userinfo(self.user, self.password)
             query = self.query
-        url = f"{self.scheme.name}://{login}{where}{self.path}"
+        url = f"{self.scheme.name}://{userinfo}{where}{self.path}"
         return f"{url}?{query}" if query else url
 
-    def _masked_login(self) -> str:
+    def _masked_userinfo(self) -> str:
         if self.password:
-            return written_login(self.user, "***")
+            return written_userinfo(self.user, "***")
         if self.user_may_be_token():
-            return written_login("***", "")
-        return written_login(self.user, "")
+            return written_userinfo("***", "")
+        return written_userinfo(self.user, "")
 
     def _spell_options(self, given: Given, *, masked: bool) -> str:
         spelled = ""
@@ -525,7 +525,7 @@ def enclosed(text: str) -> Iterator[str]:
 
 
 def cut_password(authority: str, query: str) -> InvalidInput | None:
-    """Return the error if a bare `?` in a password has ended a URL's login, or None."""
+    """Return the error if a bare `?` in a password has ended a URL's userinfo, or None."""
     # The name of a real parameter contains no @.
     is_cut = ":" in authority and "@" in query.partition("=")[0]
     return (
@@ -624,7 +624,7 @@ def quoted(text: str, also: bytes = b"") -> str:
     return re.sub("^ | $", "%20", spelled).replace("$(", "$%28")
 
 
-def written_login(user: str, password: str) -> str:
+def written_userinfo(user: str, password: str) -> str:
     """Return `USER:PASSWORD@` as it is written in a URL, without the parts that are empty."""
     user, password = quoted(user, b":/?@$"), quoted(password, b":/?@$")
     # In Go's DSNs, these words start the address.

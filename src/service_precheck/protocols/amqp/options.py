@@ -11,7 +11,7 @@ from service_precheck.targets.values import FLAG, TEXT, choice
 from . import messages
 
 OPTIONS = (
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
     Option("queue", TEXT, "a queue that must exist", many=True),
     Option("exchange", TEXT, "an exchange that must exist", many=True),
@@ -50,9 +50,9 @@ def _in_url(target: Target) -> set[str]:
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
     external, path = is_external(target), target.path[1:]
-    yield from security.check_login(target, user_alone=external)
+    yield from security.check_credentials(target, user_alone=external)
     named = "a vhost" if vhost(target) != "/" else ""
-    yield from security.check_needs_login(target, _NEED_LOGIN, named, certificate=external)
+    yield from security.check_needs_credentials(target, _NEED_LOGIN, named, certificate=external)
     if _in_url(target) and _in_url(target).isdisjoint(("plain", "amqplain")) and not external:
         yield InvalidInput(
             "the gate does not support this ?auth_mechanism=",

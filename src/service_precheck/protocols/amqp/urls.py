@@ -20,7 +20,7 @@ def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) ->
     address = split(url)
     address.group = ""
     if driver == "kombu":
-        address.default_login = ("guest", "guest")
+        address.default_credentials = ("guest", "guest")
         address.hosts = address.hosts or ["localhost"]
     elif driver:
         raise invalid(

@@ -219,7 +219,7 @@ def _read_name(text: str) -> str:
 
 def _check(target: Target) -> Iterator[InvalidInput]:
     path, table = target.path.strip("/"), target.text("table")
-    yield from security.check_login(target)
+    yield from security.check_credentials(target)
     keyspace, separator, rest = path.replace("/", ".").partition(".")
     if separator:
         right = f"write cassandra://HOST/{keyspace}#table={rest}"
@@ -248,7 +248,7 @@ _OPTIONS = (
         "the consistency level at which the table must be readable",
         "local_one",
     ),
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
     security.TLS,
     *security.TLS_OPTIONS,

@@ -9,7 +9,7 @@ from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, NUMBER, SECRET_PATH, TEXT, choice
 
 OPTIONS = (
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     Option("api-key-file", SECRET_PATH, "a file that contains the encoded API key to log in with"),
     security.TOKEN_FILE,
     security.ON_AUTH_REFUSED,
@@ -47,7 +47,7 @@ def is_pattern(name: str) -> bool:
 
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
-    yield from security.check_login(target)
+    yield from security.check_credentials(target)
     if target.query:
         advice = "remove them, and write #tls for TLS"
         yield InvalidInput("an elasticsearch: target has no parameters", advice)

@@ -54,7 +54,7 @@ _OPTIONS = (
     ),
     Option("alarms", FLAG, "wait while the cluster has an alarm (NOSPACE or CORRUPT)", False),
     Option("key", TEXT, "a key that must exist"),
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
     PROXY,
     security.TLS,
@@ -163,7 +163,7 @@ def _hint(target: Target) -> str:
 
 
 def _check(target: Target) -> Iterator[InvalidInput]:
-    yield from security.check_login(target)
+    yield from security.check_credentials(target)
     yield from security.check_data_key(target)
     if target.path not in ("", "/") or target.query:
         example = "NAME" if target.query else target.path

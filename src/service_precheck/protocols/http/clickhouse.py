@@ -135,7 +135,7 @@ def check(target: Target) -> Iterable[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
     if ":" in target.login_user:
         return (security.COLON_IN_USER,)
-    return security.check_login(target, user_alone=True, password_alone=True)
+    return security.check_credentials(target, user_alone=True, password_alone=True)
 
 
 SCHEMES = (
@@ -153,7 +153,7 @@ SCHEMES = (
         options=(
             Option("table", TEXT, "a table that the user can read: [DATABASE.]NAME", many=True),
             Option("query", TEXT, "a query that must return a row, but not only NULL, false or 0"),
-            *security.LOGIN_OPTIONS,
+            *security.CREDENTIAL_OPTIONS,
             security.ON_AUTH_REFUSED,
             PROXY,
             security.TLS,

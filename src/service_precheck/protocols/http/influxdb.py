@@ -118,7 +118,7 @@ SCHEMES = (
             Cause.OVERLOADED,
         ),
         options=(
-            *security.LOGIN_OPTIONS,
+            *security.CREDENTIAL_OPTIONS,
             security.TOKEN_FILE,
             security.ON_AUTH_REFUSED,
             PROXY,

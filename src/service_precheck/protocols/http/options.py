@@ -148,7 +148,7 @@ OPTIONS = (
         "a header to send, with its value read from a file",
         many=True,
     ),
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     security.TOKEN_FILE,
     security.ON_AUTH_REFUSED,
     Option("contains", TEXT, "text that the first 64 KiB of the page must contain", many=True),
@@ -274,7 +274,7 @@ def check(target: Target) -> Iterator[InvalidInput]:
         if error:
             yield InvalidInput(f"in #header=, {error}", "use #header=NAME: VALUE")
     user = target.login_user
-    yield from security.check_login(target, user_alone=True)
+    yield from security.check_credentials(target, user_alone=True)
     if ":" in user:
         yield security.COLON_IN_USER
     logins = [bool(user), bool(target.text("token-file")), "authorization" in names]

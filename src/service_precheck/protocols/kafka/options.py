@@ -49,7 +49,7 @@ OPTIONS = (
         NUMBER,
         "the minimum number of brokers that must answer at their advertised addresses",
     ),
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     security.TOKEN_FILE,
     Option("token-url", ValueKind("https://HOST/PATH", _read_url), "a token endpoint", secret=True),
     *_FOR_ENDPOINT,
@@ -82,7 +82,7 @@ class Spec:
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
-    yield from security.check_login(target)
+    yield from security.check_credentials(target)
     yield from _check_token(target, spec)
     if target.query:
         yield InvalidInput(

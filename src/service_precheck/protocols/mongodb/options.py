@@ -29,7 +29,7 @@ _HARMLESS = (
 )
 MECHANISMS = ("SCRAM-SHA-256", "SCRAM-SHA-1", "PLAIN")
 OPTIONS = (
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
     Option("role", choice("primary", "secondary"), "the role that at least one member must have"),
     Option(
@@ -175,7 +175,7 @@ def _check_hosts(target: Target, spec: Spec) -> Iterator[InvalidInput]:
 def _check_login(target: Target, spec: Spec) -> Iterator[InvalidInput]:
     is_supported = spec.mechanism in ("", *MECHANISMS)
     # With another login mechanism, the user may not need a password.
-    yield from security.check_login(target, user_alone=not is_supported)
+    yield from security.check_credentials(target, user_alone=not is_supported)
     if not is_supported:
         others = f"use {', '.join(MECHANISMS[:-1])} or {MECHANISMS[-1]}"
         advice = f"{others}, or remove the credentials to skip the authentication check"

@@ -26,7 +26,7 @@ def _read_query(text: str) -> str:
 
 
 OPTIONS = (
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     AWS_IAM,
     AWS_REGION,
     security.ON_AUTH_REFUSED,
@@ -84,8 +84,10 @@ class Spec:
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
-    yield from security.check_login(target, user_alone=True)
-    yield from security.check_needs_login(target, NEED_LOGIN, "a database" if spec.database else "")
+    yield from security.check_credentials(target, user_alone=True)
+    yield from security.check_needs_credentials(
+        target, NEED_LOGIN, "a database" if spec.database else ""
+    )
     if target.texts("alpn"):
         yield InvalidInput("MySQL does not support ALPN", "remove #alpn=")
     if "\0" in spec.database:

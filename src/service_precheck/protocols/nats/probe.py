@@ -89,7 +89,7 @@ def _login(target: Target, nonce: str) -> dict[str, str]:
 
 
 def _check(target: Target) -> Iterator[InvalidInput]:
-    yield from security.check_login(target, user_alone=bool(target.user))
+    yield from security.check_credentials(target, user_alone=bool(target.user))
     if target.text("token-file") and target.login_user:
         yield InvalidInput(
             "the target has more than one kind of credentials",
@@ -119,7 +119,7 @@ SCHEMES = (
         options=(
             Option("jetstream", FLAG, "JetStream must have a leader; `stream` implies this", False),
             Option("stream", LINE, "a stream that must exist and have a leader", many=True),
-            *security.LOGIN_OPTIONS,
+            *security.CREDENTIAL_OPTIONS,
             security.TOKEN_FILE,
             Option("creds-file", SECRET_PATH, "a .creds file, or a file with an NKey seed"),
             security.ON_AUTH_REFUSED,

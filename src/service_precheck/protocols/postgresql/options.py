@@ -59,7 +59,7 @@ OPTIONS = (
     ),
     Option("search-path", LINE, "the schemas in which the application looks for its tables"),
     Option("options", TEXT, "settings for the session, as in libpq: -c role=reader"),
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     Option(
         "require-auth",
         choice(*libpq.LOGIN_METHODS),
@@ -121,8 +121,8 @@ def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
     path = "a database" if target.path not in ("", "/") else ""
-    yield from security.check_login(target, user_alone=True)
-    yield from security.check_needs_login(target, NEED_LOGIN, path)
+    yield from security.check_credentials(target, user_alone=True)
+    yield from security.check_needs_credentials(target, NEED_LOGIN, path)
     if spec.role == "primary" and spec.max_lag is not None:
         yield InvalidInput("#max-lag= does not work with #role=primary", "use #role=replica")
     if spec.socket and security.wants_tls(target):

@@ -19,7 +19,7 @@ from service_precheck.targets.values import (
 )
 
 OPTIONS = (
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
     Option(
         "role",
@@ -66,7 +66,7 @@ def sentinel_login(target: Target) -> Target | None:
 
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
-    yield from security.check_login(target, user_alone=True, password_alone=True)
+    yield from security.check_credentials(target, user_alone=True, password_alone=True)
     if database(target) is None:
         yield InvalidInput(
             "the database is not a number",

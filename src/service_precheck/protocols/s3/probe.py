@@ -39,7 +39,7 @@ from service_precheck.targets.values import VARIABLE
 from .client import Client, ServerError, field, is_region, is_s3, quoted
 
 OPTIONS = (
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     Option(
         "session-token-env",
         VARIABLE,
@@ -90,7 +90,7 @@ class Spec:
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
     iam, user = target.flag("aws-iam"), target.login_user
-    yield from security.check_login(target, user_alone=iam, password_alone=iam)
+    yield from security.check_credentials(target, user_alone=iam, password_alone=iam)
     if iam and (user or not target.scheme.plain):
         yield InvalidInput(
             "#aws-iam needs TLS, and gets the access key from AWS's credential chain",

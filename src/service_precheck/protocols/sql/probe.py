@@ -21,10 +21,10 @@ from service_precheck.targets import dialects
 from service_precheck.targets.masking import secrets_in
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.security import (
+    CREDENTIAL_OPTIONS,
     LOGIN,
-    LOGIN_OPTIONS,
     ON_AUTH_REFUSED,
-    check_login,
+    check_credentials,
 )
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target, password_start
 from service_precheck.targets.values import LINE, TEXT, ValueKind
@@ -87,7 +87,7 @@ def _check(target: Target) -> Iterator[InvalidInput]:
         advice = "start with sqlserver://HOST:PORT/ instead"
         yield InvalidInput("pymssql does not support these TLS parameters", advice)
     else:
-        yield from check_login(target, user_alone=True, password_alone=True)
+        yield from check_credentials(target, user_alone=True, password_alone=True)
 
 
 def _port(target: Target) -> int | None:
@@ -190,7 +190,7 @@ SCHEME = Scheme(
     example="mssql://app@db.shop.svc/orders#password-file=/run/secrets/db",
     cost="two connections and one login",
     options=(
-        *LOGIN_OPTIONS,
+        *CREDENTIAL_OPTIONS,
         ON_AUTH_REFUSED,
         Option("table", TEXT, "a table or view that the user can read: [SCHEMA.]NAME", many=True),
         Option(

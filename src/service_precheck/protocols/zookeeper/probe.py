@@ -39,7 +39,7 @@ _OPTIONS = (
     ),
     Option("voters", NUMBER, "how many voters (leaders and followers) of one ensemble must serve"),
     Option("path", TEXT, "a znode that must exist; you can also write it after the hosts"),
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
     security.TLS,
     *security.TLS_OPTIONS,
@@ -174,7 +174,7 @@ def znode(target: Target) -> str:
 
 
 def _check(target: Target) -> Iterator[InvalidInput]:
-    yield from security.check_login(target)
+    yield from security.check_credentials(target)
     yield from _check_path(target)
     if target.query:
         yield InvalidInput("a ZooKeeper target has no query", "remove the part after ?")

@@ -1,1 +1,1 @@
-"""The URLs of drivers, with their logins and their security demands."""
+"""The URLs of drivers, with their credentials and their security demands."""

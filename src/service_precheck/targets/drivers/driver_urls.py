@@ -15,17 +15,17 @@ from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import GROUP_OPTIONS, as_member
-from service_precheck.targets.options.security import CUT_LOGIN, LOGIN
+from service_precheck.targets.options.security import LOGIN, SLASH_IN_PASSWORD
 from service_precheck.targets.target import (
     Scheme,
     cut_password,
     quoted,
     second_query,
     unknown_notes,
-    written_login,
+    written_userinfo,
 )
 
-from .logins import precedes_url
+from .userinfo import precedes_url
 
 if TYPE_CHECKING:
     from .demands import Demands
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 SQL_SERVER = ("jdbc:sqlserver://", "sqlserver://")
 # PHP's names for its drivers.
 _PDO = {"mysql": "mysql", "pgsql": "postgresql"}
-# Celery's library kombu has a default login for these schemes.
+# Celery's library kombu has default credentials for these schemes.
 _OF_KOMBU = ("librabbitmq", "pyamqp")
 # Go's driver for MySQL has the network before the address: `app@tcp(db:3306)/shop`. golang-migrate
 # adds `mysql://`.
@@ -80,9 +80,9 @@ class DriverAddress:
     group: how many of several hosts the driver needs: "any", "all", or "first" for the first one
         and any of the others. It is "" if a target can contain them all.
     query: parameters that the scheme reads itself, as in the URL.
-    default_login: the user and the password that the driver takes if the URL lacks them.
+    default_credentials: the user and the password that the driver takes if the URL lacks them.
     password_variable: the variable from which the driver takes a user's missing password, or "".
-    path_needs_user: True if the gate cannot check the path without a login.
+    path_needs_user: True if the gate cannot check the path without credentials.
     creates_database: True if the driver creates a database that is missing.
     migration_table: the table of migrations, if the URL names one.
     needs: options that the user must add, each with the error if it is missing.
@@ -100,7 +100,7 @@ class DriverAddress:
     options: list[str] = field(default_factory=list)
     group: str = "any"
     query: str = ""
-    default_login: tuple[str, str] = ("", "")
+    default_credentials: tuple[str, str] = ("", "")
     password_variable: str = ""
     path_needs_user: bool = False
     creates_database: bool = False
@@ -117,10 +117,10 @@ def split(url: str) -> DriverAddress:
     """
     rest = url.removeprefix("//").partition("?")[0]
     authority, _, path = rest.partition("/")
-    login, _, hosts = authority.rpartition("@")
-    user, _, password = login.partition(":")
+    userinfo, _, hosts = authority.rpartition("@")
+    user, _, password = userinfo.partition(":")
     if password and "@" in path:
-        raise UsageError(CUT_LOGIN)
+        raise UsageError(SLASH_IN_PASSWORD)
     if error := cut_password(authority, url.partition("?")[2]):
         raise UsageError(error)
     return DriverAddress(
@@ -266,7 +266,7 @@ def as_target(
 ) -> tuple[str, list[str]]:
     """Like `translate`, for an address that has its scheme. `given` has the user's options."""
     names = set(map(_name_of, given))
-    _add_default_login(address, names)
+    _add_default_credentials(address, names)
     if address.user:
         names.add("user")
     if "insecure" in names:
@@ -279,14 +279,14 @@ def as_target(
     address.options = _security_options(address, scheme, given, url) + address.options
     _adapt_to_migrations(address, names)
     if driver:
-        _drop_path_without_login(address, names)
+        _drop_path_without_user(address, names)
     notes = [*address.notes, *unknown_notes(address.unknown, url)]
     return _written(scheme.name, address, given), notes
 
 
-def _add_default_login(address: DriverAddress, options: set[str]) -> None:
+def _add_default_credentials(address: DriverAddress, options: set[str]) -> None:
     """Add the driver's default user and password, unless the URL or these options have them."""
-    user, password = address.default_login
+    user, password = address.default_credentials
     if not address.user and "user" not in options:
         address.user = user
     if address.password or not options.isdisjoint(("password-env", "password-file", "aws-iam")):
@@ -314,8 +314,8 @@ def _adapt_to_migrations(address: DriverAddress, options: set[str]) -> None:
         address.path = ""
 
 
-def _drop_path_without_login(address: DriverAddress, options: set[str]) -> None:
-    """Many applications pass the login separately. But a table needs the database."""
+def _drop_path_without_user(address: DriverAddress, options: set[str]) -> None:
+    """Many applications pass the credentials separately. But a table needs the database."""
     if "user" in options or not options.isdisjoint(_WAIT_FOR_SCHEMA):
         return
     if address.path and address.path_needs_user:
@@ -399,7 +399,7 @@ def _starts_like_libpq(text: str) -> bool:
 
 def _written(scheme: str, address: DriverAddress, given: list[str]) -> str:
     """Return an address as a target, or as a group of targets. `given` contains further options."""
-    start = f"{scheme}://{written_login(address.user, address.password)}"
+    start = f"{scheme}://{written_userinfo(address.user, address.password)}"
     path = f"/{quoted(address.path, b'/?@ $')}" if address.path or address.query else ""
     if address.query:
         path += f"?{address.query}"

@@ -15,10 +15,10 @@ from . import credentials
 
 
 def _parse(url: str, source: str = "the value") -> Proxy:
-    """Return the proxy in a decoded URL, and mask its login. Raises UsageError."""
-    # Remove the login first. A `/` or `?` in the password would turn the user into the host.
-    login, _, address = url.partition("://")[2].rpartition("@")
-    user, _, password = login.partition(":")
+    """Return the proxy in a decoded URL, and mask its credentials. Raises UsageError."""
+    # Remove the userinfo first. A `/` or `?` in the password would turn the user into the host.
+    userinfo, _, address = url.partition("://")[2].rpartition("@")
+    user, _, password = userinfo.partition(":")
     # A user without a password may be a token. A short one would mask ordinary words.
     if password:
         keep_secret(password)
@@ -29,7 +29,7 @@ def _parse(url: str, source: str = "the value") -> Proxy:
         host, port = parts.hostname or "", parts.port
         is_host = is_name(host) or is_address(host)
         if url.lower().startswith("http://") and is_host and port != 0:
-            authorization = credentials.basic(user, password) if login else ""
+            authorization = credentials.basic(user, password) if userinfo else ""
             return Proxy(host, port or 80, authorization)
     raise invalid(f"{source} is not the URL of an HTTP proxy", "use http://HOST:PORT")
 

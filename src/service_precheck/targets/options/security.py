@@ -1,6 +1,6 @@
-"""The TLS and login options that many schemes share.
+"""The options for TLS and credentials that many schemes share.
 
-Each protocol has its own way to send a login.
+Each protocol has its own way to send credentials.
 """
 
 import base64
@@ -39,9 +39,9 @@ def _check_tls_options(target: Target) -> Iterable[InvalidInput]:
 
 
 def _check_password_options(target: Target) -> Iterable[InvalidInput]:
-    # Only the scheme knows whether a login needs both a user and a password.
+    # Only the scheme knows whether it needs both a user and a password.
     whole = _has(target, PASSWORD_OPTIONS)
-    return check_login(target, user_alone=True, password_alone=True) if whole else ()
+    return check_credentials(target, user_alone=True, password_alone=True) if whole else ()
 
 
 TLS_OPTIONS = (
@@ -101,7 +101,7 @@ def _read_user(text: str) -> object:
 
 
 USER = ValueKind("TEXT", _read_user)
-# The login options of services that have a password, but no users.
+# The options of services that have a password, but no users.
 PASSWORD_OPTIONS = (
     Option(
         "password-file",
@@ -111,7 +111,7 @@ PASSWORD_OPTIONS = (
     ),
     Option("password-env", VARIABLE, "an environment variable that contains the password"),
 )
-LOGIN_OPTIONS = (Option("user", USER, "the user to log in as"), *PASSWORD_OPTIONS)
+CREDENTIAL_OPTIONS = (Option("user", USER, "the user to log in as"), *PASSWORD_OPTIONS)
 TOKEN_FILE = Option("token-file", SECRET_PATH, "a file with a bearer token to log in with")
 ON_AUTH_REFUSED = Option(
     "on-auth-refused",
@@ -119,16 +119,16 @@ ON_AUTH_REFUSED = Option(
     "wait: keep retrying, with increasing delays; fail: stop at the first refused login",
     "wait",
 )
-# Ready verdicts contain this text if the target has no login.
+# Ready verdicts contain this text if the target has no credentials.
 NO_LOGIN = "no login given"
-# The hint if a proxy has refused the gate, and the target has no login.
+# The hint if a proxy has refused the gate, and the target has no credentials.
 BEHIND_PROXY = (
     "add a user and a database to check the server behind it; "
     "the proxy's port is open even without that server"
 )
 # In `app:p@ss/word@db`, the host would be `ss`.
-CUT_LOGIN = InvalidInput("the password contains a / that is not encoded", "write %2F")
-UNENCODED_LOGIN = InvalidInput(
+SLASH_IN_PASSWORD = InvalidInput("the password contains a / that is not encoded", "write %2F")
+UNENCODED_CREDENTIALS = InvalidInput(
     "the user or password seems to contain an @, /, ? or # that is not encoded",
     "write %40 for @ (also after the host), %2F for /, %3F for ? and %23 for #, "
     "or use #password-file=PATH",
@@ -138,7 +138,7 @@ UNENCODED_LOGIN = InvalidInput(
 COLON_IN_USER = InvalidInput(
     "the user contains a colon", "write only the name, and add #password-file=PATH"
 )
-# The options to add to a target that needs a login.
+# The options to add to a target that needs credentials.
 LOGIN = "#user=NAME#password-env=VARIABLE"
 # This text describes an error in a target. It is also the hint if a server requires a password.
 USER_ALONE = InvalidInput(
@@ -146,10 +146,10 @@ USER_ALONE = InvalidInput(
 )
 
 
-def check_login(
+def check_credentials(
     target: Target, *, user_alone: bool = False, password_alone: bool = False
 ) -> Iterator[InvalidInput]:
-    """Return what is wrong with the login of a target.
+    """Return what is wrong with the credentials of a target.
 
     `user_alone` allows a user without a password, `password_alone` a password without a user. If
     the scheme has no option `user`, the password needs no user, and a user before the host is an
@@ -174,7 +174,7 @@ def check_login(
         yield USER_ALONE
     if "@" in target.path and target.scheme.name in ("postgresql", "mongodb"):
         # The names of databases rarely contain an @, and %40 is still possible there.
-        yield CUT_LOGIN
+        yield SLASH_IN_PASSWORD
     if not user.isprintable():
         yield InvalidInput("the user contains a character that is not printable", "remove it")
     if not target.password.isprintable():
@@ -192,13 +192,13 @@ def _password_sources(target: Target) -> list[str]:
     return sources
 
 
-def check_needs_login(
+def check_needs_credentials(
     target: Target, names: tuple[str, ...], path: str, *, certificate: bool = False
 ) -> Iterable[InvalidInput]:
-    """Return an error for each option in `names` that the target has, if it has no login.
+    """Return an error for each option in `names` that the target has, if it has no credentials.
 
-    `path` describes an object in the target's path that needs a login, too, such as "a database".
-    A client `certificate` counts as a login.
+    `path` describes an object in the target's path that needs them, too, such as "a database".
+    A client `certificate` counts as credentials.
     """
     if target.login_user or target.password or certificate:
         return ()

@@ -10,7 +10,7 @@ from dataclasses import replace
 from functools import partial
 
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
-from service_precheck.targets.drivers import driver_urls, logins
+from service_precheck.targets.drivers import driver_urls, userinfo
 from service_precheck.targets.groups import GROUP_START, Group, GroupKind, Node, leaves, map_leaves
 from service_precheck.targets.masking import for_display, redacted, secrets_in
 from service_precheck.targets.target import MAX_TARGET_LENGTH, Given, Target
@@ -197,8 +197,8 @@ def _translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str
         from service_precheck.targets.drivers.dotnet import translation  # noqa: PLC0415 rarely used
 
         return translation.translate(text, environment)
-    # SQL Server's URLs have an unencoded login after the host.
-    notes = () if text.startswith(driver_urls.SQL_SERVER) else logins.check_unambiguous(text)
+    # SQL Server's URLs have unencoded credentials after the host.
+    notes = () if text.startswith(driver_urls.SQL_SERVER) else userinfo.check_unambiguous(text)
     target, driver_notes = driver_urls.translate(text, environment)
     return target, [*notes, *driver_notes]
 
@@ -244,5 +244,5 @@ def _without_comment(line: str) -> str:
 def _ends_in_password(text: str) -> bool:
     """Return True if a text ends with `://NAME:TEXT`, and TEXT cannot be a port."""
     _, slashes, rest = text.rpartition("://")
-    login = re.fullmatch(r"[^:/?#\[@,);$]*:(?!\$\(|env\(|[0-9]+\s*(?:[/?#,);]|$))[^@]*", rest)
-    return bool(slashes and login)
+    found = re.fullmatch(r"[^:/?#\[@,);$]*:(?!\$\(|env\(|[0-9]+\s*(?:[/?#,);]|$))[^@]*", rest)
+    return bool(slashes and found)

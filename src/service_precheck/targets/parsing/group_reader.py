@@ -262,7 +262,7 @@ def _what_it_checks(node: Node) -> object:
     ignored = [option.name for option in COMMON]
     user, path = node.user, node.path
     if node.scheme.databases:
-        # Only the server counts, and each of its databases may have its own login.
+        # Only the server counts, and each of its databases may have its own credentials.
         user = path = ""
         ignored += ("user", "password-file", "password-env")
     # The values of another package's options may not be hashable, but their texts are.

@@ -54,7 +54,7 @@ _HABITS = (
     (r"[^/]*:\d+/sctp$", "this port is for SCTP", foreign_schemes.SPECIAL["sctp"]),
     (r"(?!exec:).* |[^/]*[,;|](?!.*:2181/)", "this is not a single target", _ONE_TARGET_EACH),
 )
-# The scheme for a text with a path or a login. The first pattern that matches its start applies.
+# The scheme for a text with a path or credentials. The first match at its start applies.
 _LIKELY_SCHEMES = {
     r"/.*\.sock$": "unix",
     r"/(?!/)|\.\.?/|~/": "file",

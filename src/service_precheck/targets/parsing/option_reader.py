@@ -75,7 +75,7 @@ def _read_values(option: Option, text: str) -> tuple[object, ...]:
         return option.read(value)
     except UsageError as error:
         # The error may quote the value, as the output of a valid target would. It must not do so
-        # if the value may be the rest of a login or a query. `@.` belongs to JSONPath.
+        # if the value may be the rest of a password or a query. `@.` belongs to JSONPath.
         if option.secret or password_start(value) or re.search(r"&|@(?!\.)|[?;]\w+=", value):
             raise invalid(f"the value of #{name} is not valid", expected, part=f"#{text}") from None
         found = error.errors[0]

@@ -18,7 +18,7 @@ from .variables import REFERENCE, expand
 # Reads a text with these environment variables. Raises UsageError.
 Read = Callable[[str, Mapping[str, str]], Node]
 
-# Such a number is a valid host, port, login, path or duration, and a valid end of an IP address.
+# Such a number is a valid host, port, user, path or duration, and a valid end of an IP address.
 _FIRST_NUMBER = 100
 # Further examples for a variable at the start of an address, at its end, or for all after `://`.
 _STARTS = ("db.example.org", "/path", "http://host")

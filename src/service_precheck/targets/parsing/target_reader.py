@@ -14,10 +14,10 @@ from service_precheck.net.addresses import is_address, is_name, one_spelling, re
 from service_precheck.system import extras
 from service_precheck.system.environment import secret_problem
 from service_precheck.targets import schemes
-from service_precheck.targets.drivers.logins import precedes_url
+from service_precheck.targets.drivers.userinfo import precedes_url
 from service_precheck.targets.masking import redacted
 from service_precheck.targets.options import proxies
-from service_precheck.targets.options.security import UNENCODED_LOGIN, wants_tls
+from service_precheck.targets.options.security import UNENCODED_CREDENTIALS, wants_tls
 from service_precheck.targets.target import (
     IN_PATH,
     Form,
@@ -100,14 +100,14 @@ def _read_parts(target: Target, rest: str, options: list[str]) -> Target:
     # If an @ follows the host, other messages might repeat a part of a password as a path.
     may_be_cut = scheme.form != Form.PATH and "@" in _split_authority(rest)[1]
     if any("@" in option.partition("=")[0] for option in options):
-        raise UsageError(UNENCODED_LOGIN)
+        raise UsageError(UNENCODED_CREDENTIALS)
     problems: tuple[InvalidInput, ...] = ()
     try:
         target = _with_address(target, rest)
     except UsageError as error:
         if target.bare and (guess := guesses.without_scheme(rest)):
             raise UsageError(guess) from None
-        problems = (UNENCODED_LOGIN,) if may_be_cut else error.errors
+        problems = (UNENCODED_CREDENTIALS,) if may_be_cut else error.errors
     try:
         with Secrets() as secrets:
             given = read_options(options, scheme)
@@ -117,7 +117,7 @@ def _read_parts(target: Target, rest: str, options: list[str]) -> Target:
         raise UsageError(*problems)
     target = replace(target, given=given, secrets=tuple(secrets.values))
     if problems := _check(target):
-        raise UsageError(UNENCODED_LOGIN) if may_be_cut else UsageError(*problems)
+        raise UsageError(UNENCODED_CREDENTIALS) if may_be_cut else UsageError(*problems)
     return replace(target, notes=scheme.notes(target)) if scheme.notes else target
 
 
@@ -169,7 +169,7 @@ def _check_file_path(scheme: Scheme, path: str) -> None:
 
 def _with_url(target: Target, authority: str, tail: str) -> Target:
     scheme = target.scheme
-    login, at, where = authority.rpartition("@")
+    userinfo, at, where = authority.rpartition("@")
     if scheme.has_driver:
         where, tail = schemes.protocol("sql.jdbc").normalized(scheme.name, where, tail)
     target = _with_hosts(target, where, tail)
@@ -186,7 +186,7 @@ def _with_url(target: Target, authority: str, tail: str) -> Target:
     path, _, query = tail.partition("?")
     if error := cut_password(authority, query):
         raise UsageError(error)
-    user, _, password = map(decode, login.partition(":"))
+    user, _, password = map(decode, userinfo.partition(":"))
     if not path:
         path = "/"
     return replace(target, path=path, query=query, user=user, password=password)

@@ -99,7 +99,7 @@ class SkippingReader:
         return InvalidInput(f"the gate cannot use the value of {suspects}", advice, given=name)
 
     def _display_name(self, text: str) -> Masked:
-        """Return the target's usual name, or else its address as written, without the login."""
+        """Return the target's usual name, or else its address as written, without credentials."""
         with suppress(UsageError):
             return Masked(self._read_unprobed(text, self._environment).name)
         address = text.partition("#")[0]

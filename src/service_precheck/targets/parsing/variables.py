@@ -49,7 +49,7 @@ _IN_BYTES = re.compile(r"(?:(?i:tcp)://|(?![^#]*://))(?>(?:[^#]*+#)+)(?:send|exp
 # `jdbc:postgresql:` and `postgresql+psycopg:`.
 _NOT_AN_ADDRESS = re.compile(rf"{GROUP_START.pattern}|(?i:(?:\w+:)*exec(?:\+\w+)*:/)")
 # These characters would end a user's name, a password or a parameter, so they are encoded there.
-_IN_LOGIN = b"+:/?@ $"
+_IN_USERINFO = b"+:/?@ $"
 _IN_QUERY = b"&=+;/:?@ $"
 # A variable is a secret if its name ends like this. A wrong guess rejects a valid target, so this
 # rule is narrower than the one for the output of commands: KEYCLOAK_HOST, SECRET_DIR and CACHE_KEY
@@ -257,8 +257,8 @@ def is_secret(name: str, value: str) -> bool:
 
 def _has_password(value: str) -> bool:
     """Return True for a URL or a connection string with a password."""
-    logins = (url.partition("/")[0].rpartition("@")[0] for url in value.split("://")[1:])
-    return password_start(value) > 0 or any(":" in login for login in logins)
+    userinfos = (url.partition("/")[0].rpartition("@")[0] for url in value.split("://")[1:])
+    return password_start(value) > 0 or any(":" in userinfo for userinfo in userinfos)
 
 
 def _is_exempt(name: str, value: str, before: str, after: str) -> bool:
@@ -298,7 +298,7 @@ def _special_characters(before: str, after: str) -> bytes | None:
         # These drivers decode nothing, so an encoded password would be a wrong one.
         return None
     if re.match("[^/?#,]*@", after):
-        return _IN_LOGIN
+        return _IN_USERINFO
     if "?" in before:
         return _IN_QUERY
     name, _, rest = before.partition("://")
@@ -333,7 +333,7 @@ def _is_in_string(before: str, after: str) -> bool:
         parameter = before.partition("?")[2].rpartition("&")[2]
         return before.startswith("jdbc:mariadb:") and "=" in parameter
     if any(network in after.partition(",")[0] for network in ("@tcp(", "@unix(")):
-        # This is the login in a string of Go's driver for MySQL.
+        # These are the credentials in a string of Go's driver for MySQL.
         return True
     return "=" in before and ends_in_value(before)
 
@@ -349,5 +349,5 @@ def _may_be_empty(before: str, after: str) -> bool:
         return not (before.endswith("#arg=") and after[:1] in ("", "#"))
     if "#" in before:
         return False
-    in_login = before.endswith(":") and after.startswith("@")
-    return in_login or before.endswith(("?password=", "&password="))
+    in_userinfo = before.endswith(":") and after.startswith("@")
+    return in_userinfo or before.endswith(("?password=", "&password="))

@@ -1,12 +1,12 @@
-"""Decide whether the login in a driver's URL has only one reading.
+"""Decide whether the userinfo (`USER:PASSWORD`) in a driver's URL has only one reading.
 
-For the gate, the login ends at the last `@` before the first `/`, `?` or `#`. Some drivers end it
-elsewhere, and so may the author of a password that is not encoded.
+For the gate, the userinfo ends at the last `@` before the first `/`, `?` or `#`. Some drivers end
+it elsewhere, and so may the author of a password that is not encoded.
 """
 
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.targets import schemes
-from service_precheck.targets.options.security import UNENCODED_LOGIN
+from service_precheck.targets.options.security import UNENCODED_CREDENTIALS
 
 _SQL = ("postgresql", "mysql")
 _AMQP = ("amqp", "amqps")
@@ -22,19 +22,19 @@ def precedes_url(text: str, marks: str = ",;| ") -> bool:
 
 
 def check_unambiguous(text: str) -> tuple[str, ...]:
-    """Raise UsageError if a URL's login may end elsewhere. Return notes if some drivers differ."""
+    """Raise UsageError if a URL's userinfo may end elsewhere. Return notes if drivers differ."""
     start, separator, rest = text.partition("://")
     url = rest.partition("#")[0]
     if not separator or "#" in start or precedes_url(url):
         return ()
     authority = url.partition("/")[0].partition("?")[0]
-    login = authority.rpartition("@")[0]
-    if not _has_further_at(text, authority) and "+" not in login:
+    userinfo = authority.rpartition("@")[0]
+    if not _has_further_at(text, authority) and "+" not in userinfo:
         return ()
     # In Go's DSNs, the password ends at the network.
     if "tcp(" in rest or "unix(" in rest:
         return ()
-    if "," in login.partition("@")[2]:
+    if "," in userinfo.partition("@")[2]:
         # In `app:X@a,app:Y@b`, the first host would become a part of the password.
         advice = "write the credentials once, before the first host; in a password, write @ as %40"
         raise invalid(
@@ -42,24 +42,24 @@ def check_unambiguous(text: str) -> tuple[str, ...]:
         )
 
     prefix, _, scheme = start.lower().rpartition(":")
-    # Java's drivers usually get the login in parameters.
+    # Java's drivers usually get the credentials in parameters.
     if prefix.startswith("jdbc"):
         return ()
     name = schemes.canonical(scheme.removeprefix("db+").partition("+")[0])
     if _is_for_sqlalchemy(name, scheme):
-        differs = _login_for_sqlalchemy(url) != login
+        differs = _userinfo_for_sqlalchemy(url) != userinfo
     elif name in _WITH_DRIVERS:
-        # MongoDB's drivers reject such a login.
-        differs = name == "mongodb" and "@" in login
+        # MongoDB's drivers reject such credentials.
+        differs = name == "mongodb" and "@" in userinfo
     else:
         return ()
     if differs or _is_cut(name, authority, rest.removeprefix(authority)):
-        raise UsageError(UNENCODED_LOGIN)
-    return _notes(name, login)
+        raise UsageError(UNENCODED_CREDENTIALS)
+    return _notes(name, userinfo)
 
 
 def _has_further_at(text: str, authority: str) -> bool:
-    """Return True if a text has an `@` besides the one that ends its login."""
+    """Return True if a text has an `@` besides the one that ends its userinfo."""
     if "@" in authority:
         return text.count("@") > 1
     return "@" in text
@@ -72,13 +72,13 @@ def _is_for_sqlalchemy(name: str, scheme: str) -> bool:
     return name not in _WITH_DRIVERS and schemes.is_dialect(scheme)
 
 
-def _notes(name: str, login: str) -> tuple[str, ...]:
-    """Return how some drivers read a login, if the URL does not name its driver."""
-    if name in _SQL and "@" in login.partition(":")[2]:
+def _notes(name: str, userinfo: str) -> tuple[str, ...]:
+    """Return how some drivers read the userinfo, if the URL does not name its driver."""
+    if name in _SQL and "@" in userinfo.partition(":")[2]:
         # Those of Go and Node read it as the gate does.
         drivers = "libpq and SQLAlchemy end" if name == "postgresql" else "SQLAlchemy ends"
         return (f"{drivers} the password at its first @; write %40 in a password",)
-    if name == "mongodb" and "+" in login:
+    if name == "mongodb" and "+" in userinfo:
         # Percent-encoding gives a + no special meaning.
         return (
             "unlike the gate, PyMongo reads a + in the credentials as a space; write %2B or %20",
@@ -86,8 +86,8 @@ def _notes(name: str, login: str) -> tuple[str, ...]:
     return ()
 
 
-def _login_for_sqlalchemy(url: str) -> str:
-    """Return the login for SQLAlchemy: any `@` ends a password, but the user may contain one."""
+def _userinfo_for_sqlalchemy(url: str) -> str:
+    """Return SQLAlchemy's userinfo: any `@` ends a password, but the user may contain one."""
     user, colon, rest = url.partition(":")
     if colon and "/" not in user and "@" in rest:
         return f"{user}:{rest.partition('@')[0]}"
@@ -98,7 +98,7 @@ def _is_cut(name: str, authority: str, tail: str) -> bool:
     """Return True if an `@` in the `tail` may end a password that starts in the authority."""
     if "@" not in tail or ":" not in authority:
         return False
-    login, _, hosts = authority.rpartition("@")
+    userinfo, _, hosts = authority.rpartition("@")
     if name in _S3:
         # The name of an object may contain an @, but not that of a bucket. At AWS, the bucket may
         # be in the host.
@@ -112,7 +112,7 @@ def _is_cut(name: str, authority: str, tail: str) -> bool:
         return True
     if "/" not in path and _has_path_after_at(query):
         return True
-    if _path_may_have_at(name, login):
+    if _path_may_have_at(name, userinfo):
         return "/" in path.partition("@")[2]
     return "@" in path
 
@@ -138,8 +138,8 @@ def _has_path_after_at(query: str) -> bool:
     return "/" in after and "/" not in before
 
 
-def _path_may_have_at(name: str, login: str) -> bool:
-    """A virtual host may contain an @. After a login, so may the name of a MySQL database."""
+def _path_may_have_at(name: str, userinfo: str) -> bool:
+    """A virtual host may contain an @. After credentials, so may the name of a MySQL database."""
     if name == "mysql":
-        return bool(login)
+        return bool(userinfo)
     return name in _AMQP
