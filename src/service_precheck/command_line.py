@@ -1,21 +1,21 @@
 """The gate's options, and the reader of command lines.
 
 The commands in `cli` read their own arguments with it, and `stack` those of the gates in manifests.
-It prints nothing, opens no file, and collects the mistakes instead of stopping at the first one.
+It prints nothing, opens no file, and collects the errors instead of stopping at the first one.
 """
 
 import argparse
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import cache, partial
 from typing import Any, NoReturn
 
-from service_precheck.core.errors import Masked, Mistake, MistakeKind, closest
+from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageError, closest
 from service_precheck.core.runtime import Runtime
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, Wrong, choice
+from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, choice
 
 GATE = "service-precheck"
 VARIABLE_PREFIX = "PRECHECK_"
@@ -31,7 +31,9 @@ FROM = Option(
 )
 GATE_OPTIONS = (
     Option(
-        "timeout", DURATION, "give up after this long (default: never, which is right for pods)"
+        "timeout",
+        DURATION,
+        "give up after this long (default: wait forever, as recommended in pods)",
     ),
     Option(
         "interval",
@@ -54,29 +56,33 @@ GATE_OPTIONS = (
         "read targets from a pod's annotation, and ignore the gate's variables, which belong to "
         "the application; the admission policy sets this option",
     ),
-    Option("allow-empty", FLAG, "open the gate if there are no targets", False),
-    Option("keep-waiting", FLAG, "keep waiting if a Job, a rollout or a query has failed", False),
-    Option("ready-file", PATH, "create this file and keep running, for Docker's health check"),
+    Option("allow-empty", FLAG, "succeed even if there are no targets", False),
+    Option("keep-waiting", FLAG, "do not give up if a Job, a rollout or a query has failed", False),
+    Option(
+        "ready-file",
+        PATH,
+        "once all targets are ready, create this file and keep running, for a Docker health check",
+    ),
     Option(
         "termination-log",
         PATH,
-        "write what blocks the gate to this file, and keep it up to date",
+        "write the targets that are not ready to this file, and keep it up to date",
         TERMINATION_LOG,
     ),
 )
 # The subcommands of `precheck`. `service-precheck` runs none of them.
 SUBCOMMANDS = {
-    "wait": "wait until all targets are ready; you can leave this subcommand out",
+    "wait": "wait until all targets are ready (the default subcommand)",
     "check": "probe each target once and print all results",
-    "monitor": "watch targets while an application runs, and serve status pages",
-    "explain": "show what a target means, without sending anything",
-    "why": "name the cause that keeps workloads in a cluster from being up",
-    "lint": "find mistakes about waiting in manifests",
-    "graph": "show who needs whom, and in which order a stack can start",
-    "suggest": "write the gates that manifests lack",
+    "monitor": "watch targets while an application runs, and report their health",
+    "explain": "show what a target checks, without connecting to it",
+    "why": "explain why a workload is not ready",
+    "lint": "find problems in how workloads wait for their dependencies",
+    "graph": "show the dependencies between workloads, and their start order",
+    "suggest": "generate init containers that wait for dependencies",
     "policy": "print the admission policy that adds gates to annotated pods",
     "rbac": "print the smallest Role that your kube: targets need",
-    "causes": "explain a cause and what to do about it",
+    "causes": "explain a cause from the log, such as refused, and how to fix it",
     "completion": "print a completion script for bash or zsh",
     "demo": "show a gate that waits for four services to start",
     "help": "show the options of a scheme or a subcommand",
@@ -85,7 +91,7 @@ SUBCOMMANDS = {
 # The subcommands that do not hold anything back.
 NON_BLOCKING_SUBCOMMANDS = SUBCOMMANDS.keys() - {"check", "wait"}
 # The commands of these tools may consist of valid targets, such as "nslookup db". Other commands
-# contain a mistake anyway. Only these two cases load the parser for shell.
+# contain an error anyway. Only these two cases load the parser for shell.
 _TOOL_NAMES = (
     *("bash", "cqlsh", "curl", "dig", "getent", "http", "job", "job-we", "job-wr", "kubectl"),
     *("mysqladmin", "npx", "nslookup", "pg_isready", "pod", "pod-we", "pod-wr", "psql"),
@@ -181,13 +187,13 @@ class Arguments:
     options: the value of each option, by its name.
     operands: each other word before `--` with its place, such as "argument 2".
     command: the words after `--`.
-    mistakes: the mistakes in the options and in the command. The operands are not checked.
+    errors: the errors in the options and in the command. The operands are not checked.
     """
 
     options: dict[str, Any]
     operands: list[tuple[str, str]] = field(default_factory=list)
     command: tuple[str, ...] = ()
-    mistakes: list[Mistake] = field(default_factory=list)
+    errors: list[InvalidInput] = field(default_factory=list)
     wants_help: bool = False
     wants_version: bool = False
 
@@ -255,22 +261,23 @@ def before_command(arguments: Sequence[str]) -> Sequence[str]:
 def read_gate_arguments(arguments: Sequence[str], environment: Mapping[str, str]) -> Arguments:
     """Read the command line of the gate.
 
-    With targets, `--help` and `--version` are mistakes, because exit status 0 would mean that the
+    With targets, `--help` and `--version` are errors, because exit status 0 would mean that the
     targets are ready. `db:5432 node --version` only lacks its `--`.
     """
     parsed = read_arguments(arguments, GATE, GATE_OPTIONS, environment)
     has_files = any(word.startswith("--from") for word in before_command(arguments))
     if (parsed.wants_help or parsed.wants_version) and (parsed.operands or has_files):
         name = Masked("--help" if parsed.wants_help else "--version")
-        advice = "use it alone, or put -- before the command that it belongs to"
-        parsed.mistakes.append(Mistake(name, "this option does not work with targets", advice))
+        advice = "use it without targets; if it belongs to your command, put -- before that command"
+        problem = "this option cannot be combined with targets"
+        parsed.errors.append(InvalidInput(problem, advice, given=name))
         parsed.wants_help = parsed.wants_version = False
     if "--" in arguments and not any(parsed.command[:1]):
         advice = "write -- COMMAND [ARG...]; if it is a variable, check that it is set"
-        parsed.mistakes.append(Mistake("", "the command after -- is empty", advice))
+        parsed.errors.append(InvalidInput("the command after -- is empty", advice))
     elif parsed.command and parsed.options["ready-file"]:
-        problem = "with --ready-file, the gate keeps running, and never starts the command after --"
-        parsed.mistakes.append(Mistake("", problem, "remove one of them"))
+        problem = "with --ready-file, the gate keeps running and never starts the command after --"
+        parsed.errors.append(InvalidInput(problem, "remove one of them"))
     return parsed
 
 
@@ -285,7 +292,7 @@ def read_arguments(
     try:
         namespace, rest = _parser(program, tuple(table)).parse_known_args(words)
     except argparse.ArgumentError as error:
-        parsed.mistakes.append(_malformed_option(error, program, table))
+        parsed.errors.append(_malformed_option(error, program, table))
     else:
         given = vars(namespace)
         _read_rest(rest, parsed, program, table)
@@ -305,8 +312,8 @@ def starts_with_tool(parsed: Arguments) -> bool:
     return bool(parsed.operands) and parsed.operands[0][0] in _TOOL_NAMES
 
 
-def misplaced_commands(parsed: Arguments) -> list[Mistake]:
-    """Return a mistake if valid targets form a command, such as `alembic upgrade head`.
+def misplaced_commands(parsed: Arguments) -> list[InvalidInput]:
+    """Return an error if valid targets form a command, such as `alembic upgrade head`.
 
     The gate would wait forever for hosts with these names.
     """
@@ -320,59 +327,61 @@ def misplaced_commands(parsed: Arguments) -> list[Mistake]:
                 "to run it after the wait, write service-precheck TARGET... -- COMMAND. "
                 "For a host with this name, put dns:// before it"
             )
-            return [Mistake(mask(word), "this is a command, not a target", advice, place)]
+            return [
+                InvalidInput("this is a command, not a target", advice, place, given=mask(word))
+            ]
     return []
 
 
-def foreign_exec(parsed: Arguments) -> list[Mistake]:
-    """Return a mistake for `exec COMMAND`, which is the syntax of wait4x and of shells."""
+def foreign_exec(parsed: Arguments) -> list[InvalidInput]:
+    """Return an error for `exec COMMAND`, which is the syntax of wait4x and of shells."""
     if len(parsed.operands) < 2 or parsed.operands[0][0] != "exec":
         return []
     advice = (
         "to wait until the command succeeds, write exec:///PATH#arg=ARGUMENT; to run it after the "
         "wait, write TARGET... -- COMMAND (for a host with this name, write dns://exec)"
     )
-    return [Mistake("", "exec COMMAND is not a target", advice, parsed.operands[0][1])]
+    return [InvalidInput("exec COMMAND is not a target", advice, parsed.operands[0][1])]
 
 
-def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> Mistake | None:
-    """Return a mistake if the first target of a gate is a subcommand of `precheck`."""
+def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> InvalidInput | None:
+    """Return an error if the first target of a gate is a subcommand of `precheck`."""
     if not parsed.operands or parsed.operands[0][0] not in SUBCOMMANDS:
         return None
     subcommand, place = parsed.operands[0]
-    command = f"precheck {subcommand} ..."
+    advice = f"did you mean `precheck {subcommand}`? "
     if runtime is Runtime.POD:
-        command += f", or in a pod command: [precheck, {subcommand}]"
+        advice += f"In a pod, write command: [precheck, {subcommand}]. "
     elif runtime is Runtime.CONTAINER:
-        command += f", or docker run --entrypoint precheck IMAGE {subcommand} ..."
-    problem = f"{subcommand} is a subcommand only directly after precheck"
-    advice = f"write {command} (for a host with this name, write dns://{subcommand})"
-    return Mistake("", problem, advice, place)
+        advice += f"With Docker, write docker run --entrypoint precheck IMAGE {subcommand}. "
+    advice += f"To wait for a host with this name, write dns://{subcommand}"
+    problem = f"{subcommand} is a subcommand of precheck"
+    return InvalidInput(problem, advice, place)
 
 
-def foreign_start(parsed: Arguments) -> Mistake | None:
-    """Return a mistake if the first target is valid, but looks like another tool's syntax."""
+def foreign_start(parsed: Arguments) -> InvalidInput | None:
+    """Return an error if the first target is valid, but looks like another tool's syntax."""
     if not parsed.operands:
         return None
     word, place = parsed.operands[0]
     if word.startswith("tcp:") and (port := word.removeprefix("tcp:")).isdecimal():
         advice = f"write localhost:{port} (for a host named tcp, write tcp://{word})"
-        return Mistake("", f"{word} is the syntax of wait-on", advice, place)
+        return InvalidInput(f"{word} is wait-on's syntax", advice, place)
     address = _WAIT4X_ADDRESSES.get(word)
     if address and any(re.match(address, second) for second, _ in parsed.operands[1:2]):
         advice = f"remove it (for a host with this name, write dns://{word})"
-        return Mistake("", f"{word} before a URL is the syntax of wait4x", advice, place)
+        return InvalidInput(f"{word} before a URL is wait4x's syntax", advice, place)
     return None
 
 
-def with_advice(mistakes: Sequence[Mistake], arguments: Sequence[str]) -> list[Mistake]:
-    """Return the mistakes of a gate, with advice if it got a command without `--`."""
+def with_advice(errors: Sequence[InvalidInput], arguments: Sequence[str]) -> list[InvalidInput]:
+    """Return the errors of a gate, with advice if it got a command without `--`."""
     advice = "to run it as a command, put -- before it; to wait for the file, "
     return [
-        replace(mistake, right=advice + mistake.right)
-        if mistake.kind is MistakeKind.PATH_WITHOUT_SCHEME and arguments and "--" not in arguments
-        else mistake
-        for mistake in mistakes
+        error._replace(correction=advice + error.correction)
+        if error.kind is ErrorKind.PATH_WITHOUT_SCHEME and arguments and "--" not in arguments
+        else error
+        for error in errors
     ]
 
 
@@ -408,7 +417,8 @@ def _read_rest(words: list[str], parsed: Arguments, program: str, table: Sequenc
         elif word == "--version" and program == GATE:
             parsed.wants_version = True
         elif word.startswith("-") and word != "-":
-            parsed.mistakes.append(_unknown_option(typed, parsed, program, table).at(place))
+            error = _unknown_option(typed, parsed, program, table)
+            parsed.errors.append(error._replace(place=place))
             if not number:
                 # This is the rest of a word like `-vp`, so the place of its value is unknown.
                 return
@@ -417,8 +427,10 @@ def _read_rest(words: list[str], parsed: Arguments, program: str, table: Sequenc
             parsed.operands.append((str(word), place))
 
 
-def _unknown_option(word: str, parsed: Arguments, program: str, table: Sequence[Option]) -> Mistake:
-    """Return the mistake about an unknown option, without its value."""
+def _unknown_option(
+    word: str, parsed: Arguments, program: str, table: Sequence[Option]
+) -> InvalidInput:
+    """Return the error about an unknown option, without its value."""
     name = re.split(r"[=\s]", word)[0]
     advice = _foreign_advice(name, table)
     similar = closest(name.lstrip("-"), ["help", *(option.name for option in table)], 0.5)
@@ -431,7 +443,7 @@ def _unknown_option(word: str, parsed: Arguments, program: str, table: Sequence[
             advice = f"if it belongs to a command, put -- before the command; otherwise, {advice}"
     # In `-pSECRET`, the value follows the letter.
     shown = mask(name) if name.startswith("--") or len(name) <= 2 else Masked(f"{name[:2]}***")
-    return Mistake(shown, "unknown option", advice)
+    return InvalidInput("unknown option", advice, given=shown)
 
 
 def _foreign_advice(name: str, table: Sequence[Option]) -> str:
@@ -439,7 +451,7 @@ def _foreign_advice(name: str, table: Sequence[Option]) -> str:
     shapes = {option.name: option.kind.shape for option in table}
     if name == "--json" and "json" in shapes.get("output", ""):
         if FROM in table:
-            return "write --output json, or 'URL#json=status:UP' to check a page"
+            return "write --output json, or 'URL#json=status:UP' to check a response"
         return "write --output json"
     for names, ours in _FOREIGN_NAMES.items():
         if name in names.split() and ours in shapes:
@@ -455,15 +467,15 @@ def _foreign_advice(name: str, table: Sequence[Option]) -> str:
 
 def _malformed_option(
     error: argparse.ArgumentError, program: str, table: Sequence[Option]
-) -> Mistake:
-    """Return the mistake for an error of argparse, whose own text repeats the input."""
+) -> InvalidInput:
+    """Return our error for one of argparse, whose own text repeats the input."""
     names = (error.argument_name or "").split("/")
     for option in table:
         if (name := f"--{option.name}") in names and option.kind is not FLAG:
             advice = f"write {name} {option.kind.shape}"
-            return Mistake(Masked(name), "the value is missing", advice)
+            return InvalidInput("the value is missing", advice, given=Masked(name))
     shown = Masked(f"{names[0]}***")
-    return Mistake(shown, "unknown option", f"{program} --help lists all options")
+    return InvalidInput("unknown option", f"{program} --help lists all options", given=shown)
 
 
 def _read_values(option: Option, texts: Sequence[str], place: str, parsed: Arguments) -> None:
@@ -473,14 +485,19 @@ def _read_values(option: Option, texts: Sequence[str], place: str, parsed: Argum
     for text in (str(text or "") for text in texts):
         try:
             values.append(option.kind.read(text))
-        except Wrong as error:
+        except UsageError as error:
             # If the value is missing, the next target takes its place, perhaps with a password.
-            shown, problem = mask(text), str(error)
+            shown, found = mask(text), error.errors[0]
+            problem, advice = found.problem, found.correction
             if shown != text:
-                problem = f"the value is wrong; write --{option.name} {option.kind.shape}"
+                problem, advice = (
+                    "the value is not valid",
+                    f"write --{option.name} {option.kind.shape}",
+                )
             elif option.name == "timeout" and text in ("0", "0s"):
-                problem = "it must be greater than zero; remove the option to wait forever"
+                advice = "remove the option to wait forever"
             problem = f"--{option.name}: {problem}"
-            parsed.mistakes.append(Mistake(shown, problem, place=place, is_unset="$(" in text))
+            kind = ErrorKind.UNSET if "$(" in text else ErrorKind.OTHER
+            parsed.errors.append(InvalidInput(problem, advice, place, given=shown, kind=kind))
     if values:
         parsed.options[option.name] = tuple(values) if option.many else values[-1]

@@ -158,12 +158,12 @@ def test_custom_kind_is_looked_up(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (("tcp://a:1",), "so none needs rights"),
+        (("tcp://a:1",), "so the gate needs no RBAC permissions"),
         (("kube://job/a", "--namespace", "a_b"), "is not a valid name"),
         (("kube://jobb/a",), "write kube://job/a"),
     ],
 )
-def test_mistakes(arguments: tuple[str, ...], message: str) -> None:
+def test_errors(arguments: tuple[str, ...], message: str) -> None:
     """Wrong arguments end the command with status 2, and a message explains them."""
     done = rbac(*arguments)
     assert done.status == 2

@@ -1,4 +1,4 @@
-"""`#on-timeout=start` skips the value of a variable, but no mistake in the target's own text."""
+"""`#on-timeout=start` skips the value of a variable, but no error in the target's own text."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def test_missing_variable(text: str) -> None:
     """A variable may be missing in any place. The warning names it, and shows no password."""
     (target,) = leaves(read(text + START))
     assert target.unusable is not None
-    assert "A is not set" in target.unusable.wrong
+    assert "A is not set" in target.unusable.problem
     assert "hunter2" not in f"{target} {target.unusable}"
 
 
@@ -82,16 +82,16 @@ def test_unusable_value(value: str, form: str) -> None:
     (target,) = leaves(read(form.format("env(URL)#role=primary") + START, URL=value))
     assert target.name == "env(URL)"
     assert target.unusable is not None
-    assert "URL" in target.unusable.wrong
+    assert "URL" in target.unusable.problem
     assert "ter2" not in f"{target} {target.unusable}"
 
 
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("db:80#on-timeout=start", "needs a time limit"),
-        ("any(a, b)#on-timeout=fail", "needs a time limit"),
-        ("env(A)#on-timeout=start", "needs a time limit"),
+        ("db:80#on-timeout=start", "needs #timeout"),
+        ("any(a, b)#on-timeout=fail", "needs #timeout"),
+        ("env(A)#on-timeout=start", "needs #timeout"),
         ("env(A)#timeout=1s#on-timeout=go", "fail or start"),
         ("env(A)#timeout=1s#on-timeout=fail", "A is not set"),
         ("db:80#timeout=env(A)#on-timeout=start", "A is not set"),
@@ -108,7 +108,7 @@ def test_unusable_value(value: str, form: str) -> None:
         (f"postgresql://env(A)/shop{START}", "user"),
         (f"postgresql://app@db/shop#password-env=A#role=boss{START}", "boss"),
         (f"$$(A){START}", "Kubernetes"),
-        (f"${{A}}{START}", "no shell"),
+        (f"${{A}}{START}", "shell variable that was not expanded"),
         (f"any(env(A), db:99999){START}", "port"),
         (f"any(env(A){START}, env(B))", "B is not set"),
         (f"any(env(A){START}, db", "not closed"),
@@ -117,8 +117,8 @@ def test_unusable_value(value: str, form: str) -> None:
         (f"any(env(A),\ndb){START}", "A is not set"),
     ],
 )
-def test_own_mistake(text: str, words: str) -> None:
-    """The parser reports such a mistake, even if a variable is missing, too."""
+def test_own_error(text: str, words: str) -> None:
+    """The parser reports such an error, even if a variable is missing, too."""
     with pytest.raises(UsageError, match=words):
         read(text)
 
@@ -142,12 +142,12 @@ def test_other_members_stay(text: str, expected: list[bool]) -> None:
     [
         ("#privilege=insert", "needs a table"),
         ("#tabel=orders", "#table"),
-        ("#migration-tool=flyway", "waits for nothing"),
+        ("#migration-tool=flyway", "without a migration to wait for"),
         ("#migration=V2#migration-tool=flyway", "not an id"),
     ],
 )
 def test_good_url_gets_no_blame(options: str, words: str) -> None:
-    """Options that fit no address are a mistake, also after a variable with the whole URL."""
+    """Options that fit no address are an error, also after a variable with the whole URL."""
     with pytest.raises(UsageError, match=words):
         read(f"env(URL){options}{START}", URL="postgresql://app:hunter2@db/shop")
 

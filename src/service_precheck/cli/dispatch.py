@@ -32,7 +32,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
             return _complete()
         case []:
             print_error(OVERVIEW)
-            return ExitStatus.MISTAKE
+            return ExitStatus.INVALID_INPUT
         case ["-h" | "help"] | ["--help", *_]:
             return print_result(OVERVIEW, 0)
         case ["--version"]:
@@ -45,9 +45,8 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         case [subcommand, *rest] if subcommand in SUBCOMMANDS:
             return _run_subcommand(subcommand, rest, environment)
         case [word, *_] if subcommand := _similar_subcommand(word):
-            advice = (
-                f"did you mean {subcommand}? To wait for the name, write service-precheck {word}"
-            )
+            host = f"To wait for a host with this name, write service-precheck {word}"
+            advice = f"did you mean {subcommand}? {host}"
             return _refuse(f"there is no subcommand {word!r}; {advice}")
         case _:
             signals.install_handlers()
@@ -77,14 +76,14 @@ def _run_subcommand(subcommand: str, arguments: list[str], environment: Mapping[
     except HelpRequested:
         return print_result(subcommands.load(subcommand).SYNTAX.parser().format_help(), 0)
     except UsageError as error:
-        print_error("".join(f"precheck {subcommand}: {mistake}\n" for mistake in error.mistakes))
-        return ExitStatus.MISTAKE
+        print_error("".join(f"precheck {subcommand}: {found}\n" for found in error.errors))
+        return ExitStatus.INVALID_INPUT
     return result.finish(status)
 
 
 def _refuse(message: str) -> int:
     print_error(f"precheck: {message}\n")
-    return ExitStatus.MISTAKE
+    return ExitStatus.INVALID_INPUT
 
 
 def _similar_subcommand(word: str) -> str:

@@ -44,19 +44,19 @@ from .syntax import Syntax
 WAIT = "precheck wait"
 VARIABLES = (TARGETS_VARIABLE, *map(variable, GATE_OPTIONS))
 DESCRIPTION = """\
-Wait until every TARGET is ready, and report which one blocks and why.
+Wait until every TARGET is ready, and report which ones are not, and why.
 Then exit with 0, or run COMMAND.
 
 targets:
   mysql-0.mysql.shop.svc        a name that must resolve
   mysql-read.shop.svc:3306      a port that must accept connections
-  http://api.shop.svc/healthz   a page that must return a 2xx status
+  http://api.shop.svc/healthz   an endpoint that must return a 2xx status
   mysql://app@db/shop#role=primary#password-file=/run/secrets/db
-                                a login that must succeed
+                                a database that must accept these credentials
   any(a, b)  quorum(a, b, c)    groups; also all(...), atleast(N, ...), not(...)
 """
 EPILOG = """\
-The variables in brackets set the same options, but the command line wins.
+The environment variables in brackets set the same options. Flags override them.
 $PRECHECK_TARGETS adds more targets, one per line.
 The options of a target follow a #. In a shell, put targets in single quotes.
 `precheck help SCHEME` lists them, and `precheck explain TARGET` shows what a
@@ -69,9 +69,9 @@ schemes:
 exit status:
   0      every target is ready, optional, or skipped by #on-timeout=start
   1      a target has failed, so the gate stopped waiting
-  2      a mistake in the input
-  70     a defect in the gate itself
-  124    time ran out
+  2      invalid input
+  70     an internal error in the gate
+  124    the timeout expired
   126    COMMAND cannot be executed
   127    COMMAND was not found
   128+N  ended by signal N
@@ -90,7 +90,7 @@ def exit_after(gate: Callable[[], ExitStatus]) -> NoReturn:
     """Call a function that runs a gate, and end the process with its result."""
     if sys.platform == "win32":
         sys.stderr.write(f"{GATE}: the gate does not run on Windows; run it in WSL\n")
-        sys.exit(ExitStatus.MISTAKE)
+        sys.exit(ExitStatus.INVALID_INPUT)
     status = ExitStatus.DEFECT
     try:
         status = gate()
@@ -121,7 +121,7 @@ def run(arguments: list[str], environment: Mapping[str, str], program: str = GAT
         )
         return _wait_and_open(request, arguments)
     except UsageError as error:
-        return report_mistakes(error, parsed.options)
+        return report_errors(error, parsed.options)
     except TimeoutError as error:
         output.write(output.STDERR, f"{GATE}: {error}\n")
         return ExitStatus.TIMED_OUT
@@ -157,13 +157,13 @@ def wait(
     ).run()
 
 
-def report_mistakes(error: UsageError, options: Mapping[str, Any]) -> ExitStatus:
-    """Print the mistakes in the input, also to the termination log. Return the exit status."""
-    text = f"{GATE}: {counted(len(error.mistakes), 'mistake')} in the input\n"
-    text += "".join(f"  {mistake}\n" for mistake in error.mistakes)
+def report_errors(error: UsageError, options: Mapping[str, Any]) -> ExitStatus:
+    """Print the errors in the input, also to the termination log. Return the exit status."""
+    text = f"{GATE}: {counted(len(error.errors), 'error')} in the input\n"
+    text += "".join(f"  {found}\n" for found in error.errors)
     output.write(output.STDERR, _wrapped(text) if os.isatty(output.STDERR) else text)
     TerminationLog(options["termination-log"]).write(text)
-    return ExitStatus.MISTAKE
+    return ExitStatus.INVALID_INPUT
 
 
 def understand(arguments: list[str], environment: Mapping[str, str]) -> Request:
@@ -187,15 +187,15 @@ def _check_first_word(program: str, parsed: Arguments, environment: Mapping[str,
     In a pod, only print a note, because a Service may have this name.
     """
     runtime = detect_runtime(environment)
-    mistake = foreign_start(parsed)
-    if mistake is None and program != WAIT:
-        mistake = misplaced_subcommand(parsed, runtime)
-    if mistake is None:
+    error = foreign_start(parsed)
+    if error is None and program != WAIT:
+        error = misplaced_subcommand(parsed, runtime)
+    if error is None:
         return
-    if runtime is not Runtime.POD or parsed.mistakes:
-        raise UsageError((mistake,))
-    note = f"{mistake.wrong}, and the gate takes it for a host"
-    output.write(output.STDERR, f"{GATE}: note: {note}; if that is wrong, {mistake.right}\n")
+    if runtime is not Runtime.POD or parsed.errors:
+        raise UsageError(error)
+    note = f"{error.problem}, but the gate treats it as a host name here"
+    output.write(output.STDERR, f"{GATE}: note: {note}; {error.correction}\n")
 
 
 def _missing_dashes(target: Target, arguments: list[str], request: Request) -> str:
@@ -224,7 +224,7 @@ def _note_misspelled_variables(environment: Mapping[str, str]) -> None:
 
 
 def _wrapped(text: str) -> str:
-    """Break long lines between words, for a terminal. A log keeps one line for each mistake."""
+    """Break long lines between words, for a terminal. A log keeps one line for each error."""
     wrapper = textwrap.TextWrapper(
         HELP_COLUMNS, subsequent_indent="    ", break_long_words=False, break_on_hyphens=False
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from service_precheck.core.errors import Mistake, UsageError
+from service_precheck.core.errors import invalid
 from service_precheck.core.text import escaped
 from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.graph import drawing, show
@@ -38,7 +38,7 @@ file, a folder or a repository. - means standard input:
   helm template . | precheck graph -o dot - | dot -Tsvg > stack.svg
   precheck graph --cluster -n shop
 
-The exit status is 0, or 2 for wrong usage or a broken file.
+The exit status is 0, or 2 for invalid input or a broken file.
 """
 SYNTAX = Syntax("precheck graph", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION, OPTIONS)
 
@@ -52,14 +52,14 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         inputs = read_inputs(SYNTAX.program, parsed)
         stacks = inputs.stacks
         warn_about_fields(SYNTAX.program, stacks)
-        status = ExitStatus.MISTAKE if inputs.broken else 0
+        status = ExitStatus.INVALID_INPUT if inputs.broken else 0
         if not parsed.options["namespace"]:
             stacks = list(map(_in_likely_namespace, stacks))
     graphs = [Graph(stack) for stack in stacks if stack.workloads or stack.releases]
     if not graphs and status:
         return status
     if not graphs:
-        raise UsageError((Mistake("", "there are no workloads", "check the path or namespace"),))
+        raise invalid("there are no workloads", "check the path or namespace")
     for stack in stacks:
         _note_missing_templates(stack)
     print(*FORMATS[parsed.options["output"]](graphs), sep="\n")

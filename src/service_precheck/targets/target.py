@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import re
 import string
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import KW_ONLY, dataclass, field, replace
 from enum import StrEnum
 from typing import Any
 from urllib.parse import quote
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import Mistake
+from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import escaped, percent_decoded
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
@@ -39,7 +39,7 @@ class Option:
     given. An option with `many` may be repeated, and its value is a tuple. The value of a `secret`
     option is masked. `check` is like a scheme's `check`, and runs for every scheme that has this
     option. `read_files` runs once if a target has the option and will be probed on this machine. It
-    raises Wrong for a mistake in the files. `not(...)` rejects an option that is not `negatable`.
+    raises UsageError for invalid files. `not(...)` rejects an option that is not `negatable`.
     """
 
     name: str
@@ -50,7 +50,7 @@ class Option:
     many: bool = False
     secret: bool = False
     negatable: bool = True
-    check: Callable[[Target], tuple[str, ...]] | None = None
+    check: Callable[[Target], Iterable[InvalidInput]] | None = None
     read_files: Callable[[Target], object] | None = None
 
     def __post_init__(self) -> None:
@@ -58,7 +58,7 @@ class Option:
             object.__setattr__(self, "default", ())
 
     def read(self, text: str) -> tuple[object, ...]:
-        """Return the values in a text, which may list choices: `200|404`. Raises Wrong."""
+        """Return the values in a text, which may list choices: `200|404`. Raises UsageError."""
         if self.many and "|" in self.kind.shape:
             return tuple(self.kind.read(word.strip()) for word in re.split("[,|]", text))
         return (self.kind.read(text),)
@@ -152,9 +152,8 @@ class Scheme:
     watch: replaces `probe` if the server reports changes. It yields a verdict for each change, and
         raises NotReady if it must start again. The deadline limits its requests, but not the
         waiting.
-    check: returns the mistakes in a target, each as "what is wrong; what to write instead". The
-        parser has already checked the value of each option. The shared options for TLS and logins
-        bring their own checks.
+    check: yields an `InvalidInput` for each error in a target. The parser has already checked the
+        value of each option. The shared options for TLS and credentials bring their own checks.
     notes: returns sentences about a valid target for the start of the log.
     requires: returns the packages that the probe needs for a target, beyond a plain install.
     proves: what "ready" means.
@@ -171,13 +170,13 @@ class Scheme:
         with a host, the default is NOBODY. For others, the default is empty, and the parser rejects
         `not(...)`. If a server of the target accepted a connection, the causes in NOBODY prove
         nothing.
-    query: the parameters of a URL's query that the scheme reads, except the login. Their values are
-        not secrets.
+    query: the parameters of a URL's query that the scheme reads, except credentials. Their values
+        are not secrets.
     plain: for a scheme that always uses TLS, the name of the same scheme without TLS.
     common_name: True if the protocol's usual clients accept a certificate that contains the
         server's name only as its common name (CN). Go's clients and browsers never do.
     databases: True if the path selects one of the server's databases. `quorum` and `atleast` count
-        servers, so they reject two members that differ only in their database or their login.
+        servers, so they reject two members that differ only in their database or credentials.
     token_as_user: True if a user without a password may itself be the secret, as in
         `https://TOKEN@api`. The gate then masks it.
     not_implies: the name of a flag that `not(...)` sets, because the probe could not otherwise
@@ -205,7 +204,7 @@ class Scheme:
     port: int | None = None
     min_interval: float = 0.025
     attempt_timeout: float = 5.0
-    check: Callable[[Target], tuple[str, ...]] | None = None
+    check: Callable[[Target], Iterable[InvalidInput]] | None = None
     notes: Callable[[Target], tuple[str, ...]] | None = None
     requires: Callable[[Target], tuple[Requirement, ...]] = lambda _: ()
     watch: Callable[[Target, Attempt], Iterator[Verdict]] | None = None
@@ -238,7 +237,7 @@ class Scheme:
         It has the options of this scheme except `tls`, and those in `options` that this scheme
         lacks. `changes` replaces other fields, such as `port`.
         """
-        # Two different options with one name are a mistake, which a test reports.
+        # Two different options with one name are an error, which a test reports.
         unique = {id(row): row for row in (*self.options, *options) if row.name != "tls"}
         fields: dict[str, Any] = {
             "proves": f"the server has a trusted TLS certificate; {self.proves}",
@@ -248,9 +247,9 @@ class Scheme:
         }
         return replace(self, name=name, example=example, **(fields | changes))
 
-    def mistakes(self, target: Target) -> tuple[str, ...]:
-        """Return the mistakes that the checks of this scheme and its options find, each once."""
-        found: list[str] = []
+    def errors(self, target: Target) -> tuple[InvalidInput, ...]:
+        """Return the errors that the checks of this scheme and its options find, each once."""
+        found: list[InvalidInput] = []
         if self.check:
             found += self.check(target)
         for option in self.options:
@@ -276,7 +275,7 @@ class Target:
     given: the options that the target was written with. The methods below also return defaults.
     bare: True for a target without a scheme.
     apart: the options that distinguish this target from others with the same address.
-    secrets: the secrets in the target's text. Those in its login and query are added.
+    secrets: the secrets in the target's text. Those in its userinfo and query are added.
     notes: sentences for the start of the log.
     unusable: the problem with a variable, if `#on-timeout=start` skips it. Such a target has no
         address, and its probe only reports this problem.
@@ -296,7 +295,7 @@ class Target:
     apart: Given = field(default=(), compare=False)
     secrets: tuple[str, ...] = field(default=(), compare=False)
     notes: tuple[str, ...] = field(default=(), compare=False)
-    unusable: Mistake | None = None
+    unusable: InvalidInput | None = None
 
     def __post_init__(self) -> None:
         secrets = {*self.secrets, self.password, *query_secrets(self.query, self.scheme.query)}
@@ -375,7 +374,7 @@ class Target:
             return self.text("user")
         return self.user
 
-    def has_login(self) -> bool:
+    def has_credentials(self) -> bool:
         """Return True if the target contains a secret, or names a file that does."""
         return str(self) != self.spelled() or any(
             name.endswith(("-file", "-env", "aws-iam")) for name, _ in self.given
@@ -441,20 +440,20 @@ class Target:
         if self.scheme.form in (Form.PATH, Form.OBJECT):
             return f"{self.scheme.name}://{quoted(self.path, IN_PATH + b'$')}"
         if masked:
-            login = self._masked_login()
+            userinfo = self._masked_userinfo()
             query = masked_query(self.query, self.scheme.query)
         else:
-            login = written_login(self.user, self.password)
+            userinfo = written_userinfo(self.user, self.password)
             query = self.query
-        url = f"{self.scheme.name}://{login}{where}{self.path}"
+        url = f"{self.scheme.name}://{userinfo}{where}{self.path}"
         return f"{url}?{query}" if query else url
 
-    def _masked_login(self) -> str:
+    def _masked_userinfo(self) -> str:
         if self.password:
-            return written_login(self.user, "***")
+            return written_userinfo(self.user, "***")
         if self.user_may_be_token():
-            return written_login("***", "")
-        return written_login(self.user, "")
+            return written_userinfo("***", "")
+        return written_userinfo(self.user, "")
 
     def _spell_options(self, given: Given, *, masked: bool) -> str:
         spelled = ""
@@ -525,21 +524,27 @@ def enclosed(text: str) -> Iterator[str]:
                 yield value
 
 
-def cut_password(authority: str, query: str) -> str:
-    """Return the mistake if a bare `?` in a password has ended a URL's login, or ""."""
+def cut_password(authority: str, query: str) -> InvalidInput | None:
+    """Return the error if a bare `?` in a password has ended a URL's userinfo, or None."""
     # The name of a real parameter contains no @.
     is_cut = ":" in authority and "@" in query.partition("=")[0]
-    return "the password contains a ? that is not encoded; write %3F" if is_cut else ""
+    return (
+        InvalidInput("the password contains a ? that is not encoded", "write %3F")
+        if is_cut
+        else None
+    )
 
 
-def second_query(query: str) -> str:
-    """Return the mistake if a URL's query contains `?NAME=`, or ""."""
+def second_query(query: str) -> InvalidInput | None:
+    """Return the error if a URL's query contains `?NAME=`, or None."""
     for pair in query.split("&"):
         before, _, after = pair.partition("?")
         # A password may contain any text, and some drivers do not decode it.
         if "=" in after and not password_start(before):
-            return "the URL contains a second ?; write & between parameters, or %3F in a value"
-    return ""
+            return InvalidInput(
+                "the URL contains a second ?", "write & between parameters, or %3F in a value"
+            )
+    return None
 
 
 def password_start(text: str) -> int:
@@ -619,7 +624,7 @@ def quoted(text: str, also: bytes = b"") -> str:
     return re.sub("^ | $", "%20", spelled).replace("$(", "$%28")
 
 
-def written_login(user: str, password: str) -> str:
+def written_userinfo(user: str, password: str) -> str:
     """Return `USER:PASSWORD@` as it is written in a URL, without the parts that are empty."""
     user, password = quoted(user, b":/?@$"), quoted(password, b":/?@$")
     # In Go's DSNs, these words start the address.

@@ -18,8 +18,8 @@ from service_precheck.protocols.elasticsearch.health import check_health, check_
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
+from tests.helpers.errors import reports
 from tests.helpers.http_servers import ScriptedHTTP, later, respond
-from tests.helpers.mistakes import reports
 from tests.helpers.tls import TLS, Authority
 from tests.net.test_http1 import read
 
@@ -375,8 +375,8 @@ def test_names_are_encoded() -> None:
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("elasticsearch://a@es#token-file=/x", "more than one login"),
-        ("elasticsearch://es#api-key-file=/x#token-file=/y", "more than one login"),
+        ("elasticsearch://a@es#token-file=/x", "more than one kind of credentials"),
+        ("elasticsearch://es#api-key-file=/x#token-file=/y", "more than one kind of credentials"),
         ("elasticsearch://es#user=a:b", "the user contains a colon"),
         ("elasticsearch://es#password-file=/x", "#password-file= needs a user"),
         ("elasticsearch://es#index=a,b", "write #index=a#index=b"),
@@ -384,8 +384,8 @@ def test_names_are_encoded() -> None:
         ("elasticsearch://es#tls=false#ca=/x", "#tls= turns TLS off"),
     ],
 )
-def test_mistakes(text: str, words: str) -> None:
-    """The parser reports a mistake in a target before the probe connects."""
+def test_invalid_targets(text: str, words: str) -> None:
+    """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)

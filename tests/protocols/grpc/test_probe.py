@@ -1,5 +1,5 @@
 """Tests of `grpc:` with a scripted server: requests, statuses, proxies, invalid replies, and
-mistakes.
+errors.
 
 The folder `real` has the tests with a real server.
 """
@@ -17,7 +17,7 @@ from service_precheck.net import protobuf
 from service_precheck.net.protobuf import Message
 from service_precheck.targets.parsing import grammar
 from tests.helpers.attempts import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.sockets import Server
 from tests.helpers.tls import TLS, Authority
 from tests.protocols.grpc.scripted import Reply, Scripted, only, reply, status
@@ -220,7 +220,7 @@ def test_tls_with_http2(ask: Ask, authority: Authority) -> None:
     ("text", "words"),
     [
         ("grpc://cart.shop", "the port is missing"),
-        ("grpc://user@cart.shop:1", "takes no login"),
+        ("grpc://user@cart.shop:1", "does not take credentials"),
         ("grpc://cart.shop:1/Health", "takes no path"),
         ("grpc://cart.shop:1#metadata=X-Key: a", "is not a valid metadata name"),
         ("grpc://cart.shop:1#metadata=: a", "is not a valid metadata name"),
@@ -231,14 +231,17 @@ def test_tls_with_http2(ask: Ask, authority: Authority) -> None:
         ("grpc://cart.shop:1#metadata-file=x-key", "is not a metadata name and a path"),
         ("grpc://cart.shop:1#metadata-file=X=/a", "is not a metadata name and a path"),
         ("grpc://cart.shop:1#authority=a b", "is not a host name"),
-        ("grpc://cart.shop:1#token-file=/t#metadata=authorization:x", "more than one login"),
+        (
+            "grpc://cart.shop:1#token-file=/t#metadata=authorization:x",
+            "more than one kind of credentials",
+        ),
         ("grpc://cart.shop:1#ca=/ca.pem", "has no option #ca"),
         ("grpcs://cart.shop:1#alpn=http/1.1", "uses only HTTP/2 (h2)"),
         ("grpcs://cart.shop:1#key=/k.pem", "#key= needs a certificate"),
     ],
 )
-def test_mistakes(text: str, words: str) -> None:
-    """The parser reports a mistake in a target before the probe connects."""
+def test_errors(text: str, words: str) -> None:
+    """The parser reports an error in a target before the probe connects."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)
     assert reports(caught.value, words)

@@ -16,6 +16,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.net.attempt import Attempt
 from service_precheck.targets.parsing import grammar
 from tests.helpers.attempts import Ask
+from tests.helpers.errors import reports
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import (
     HOLD,
@@ -33,7 +34,6 @@ from tests.helpers.http_servers import (
     respond,
     slow,
 )
-from tests.helpers.mistakes import reports
 from tests.helpers.sockets import Behaviour, Connection, Full, Server, close, hang, reset, say
 from tests.helpers.tls import TLS, Authority
 from tests.helpers.webservers import Asgi, Health, Nginx
@@ -1029,7 +1029,7 @@ def test_a_small_body_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
     assert ends == [b""]
 
 
-# -- mistakes and secrets
+# -- errors and secrets
 
 
 @pytest.mark.parametrize(
@@ -1052,9 +1052,9 @@ def test_a_small_body_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
         ("#password-file=/x", "needs a user"),
         ("#password-env=X", "needs a user"),
         ("#user=a#password-file=/x#password-env=X", "more than one password"),
-        ("#user=a#token-file=/x", "more than one login"),
-        ("#token-file=/x#header=Authorization: y", "more than one login"),
-        ("#token-file=/x#header-file=authorization=/y", "more than one login"),
+        ("#user=a#token-file=/x", "more than one kind of credentials"),
+        ("#token-file=/x#header=Authorization: y", "more than one kind of credentials"),
+        ("#token-file=/x#header-file=authorization=/y", "more than one kind of credentials"),
         ("#json=status:>x", '; for a text that starts with >, write status:">x"'),
         ("#json=:x", "lacks a name"),
         ("#json=a[x]:1", "not an index"),
@@ -1069,8 +1069,8 @@ def test_a_small_body_is_read_to_its_end(enter: Enter, ask: Ask) -> None:
         ("#ca=/x", "no option #ca"),
     ],
 )
-def test_mistakes_in_options(options: str, words: str) -> None:
-    """The parser reports a mistake in an option before the probe connects."""
+def test_errors_in_options(options: str, words: str) -> None:
+    """The parser reports an error in an option before the probe connects."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(f"http://x/{options}")
     assert reports(caught.value, words)
@@ -1086,7 +1086,7 @@ def test_mistakes_in_options(options: str, words: str) -> None:
         ("https://x/#key=/k", "needs a certificate"),
     ],
 )
-def test_mistakes_in_the_url(text: str, words: str) -> None:
+def test_errors_in_the_url(text: str, words: str) -> None:
     """The parser reports options that contradict the URL."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)

@@ -12,8 +12,8 @@ import pytest
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
 from tests.helpers.attempts import Ask
+from tests.helpers.errors import reports
 from tests.helpers.http_servers import ScriptedHTTP, redirect, respond
-from tests.helpers.mistakes import reports
 
 HEALTHY = respond(
     200, b'{"name":"influxdb", "message":"ready for queries and writes", "status":"pass"}'
@@ -103,10 +103,13 @@ def test_a_token_that_is_not_checked(web: ScriptedHTTP, ask: Ask, tmp_path: Path
         ("influxdb://i/name", "cannot check a database called name; use influxdb://HOST"),
         ("influxdb://i#database=shop", "write it after the host, as in influxdb://HOST/DATABASE"),
         ("influxdb://i#tls=false#insecure", "#tls= turns TLS off, but another TLS option needs it"),
-        ("influxdb://me:pw@i#token-file=/t", "the target has more than one login; keep only"),
+        (
+            "influxdb://me:pw@i#token-file=/t",
+            "the target has more than one kind of credentials; keep only",
+        ),
     ],
 )
-def test_mistakes(text: str, words: str) -> None:
+def test_errors(text: str, words: str) -> None:
     """Each message states what is wrong and what to write instead."""
     with pytest.raises(UsageError) as caught:
         grammar.parse(text)

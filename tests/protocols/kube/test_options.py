@@ -1,4 +1,4 @@
-"""Tests of the options of `kube:` targets: mistakes, names, and comparisons of fields."""
+"""Tests of the options of `kube:` targets: errors, names, and comparisons of fields."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from service_precheck.protocols.kube import fields
 from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.kubernetes.objects import ANY_OBJECT, READY, Object, condition
 from tests.kubernetes.scripted import ApiServer, listed
 
@@ -101,10 +101,10 @@ from tests.kubernetes.scripted import ApiServer, listed
         ),
         (
             "any(kube://pod#selector=app in (x,y))",
-            "for the option write %2C",
+            "inside the option, write %2C",
         ),
         ("kube://pod/a#key=x", "a pod has no keys; use #key= with a configmap or a secret"),
-        ("kube://pod/a#min=2", "#min= needs several objects; use it with a service"),
+        ("kube://pod/a#min=2", "#min= applies only to several objects; use it with a service"),
         ("kube://shop/ep/db", "no endpoint is ready; write kube://shop/service/db, or add #exists"),
         ("kube://endpointslice/db-x1", "write kube://service/NAME, or add #exists"),
         ("kube://pod/a#failed=wait", "#failed= is for jobs and deployments, not for a pod"),
@@ -144,8 +144,8 @@ from tests.kubernetes.scripted import ApiServer, listed
         ),
     ],
 )
-def test_mistake_is_explained(text: str, expected_text: str) -> None:
-    """The parser reports a mistake in a target and explains it, before the probe connects."""
+def test_error_is_explained(text: str, expected_text: str) -> None:
+    """The parser reports an error in a target and explains it, before the probe connects."""
     with pytest.raises(UsageError) as error:
         parse(text)
     assert reports(error.value, expected_text)

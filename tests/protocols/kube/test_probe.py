@@ -16,7 +16,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes import locate
 from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.attempts import Ask
-from tests.helpers.mistakes import reports
+from tests.helpers.errors import reports
 from tests.helpers.sockets import Server, say
 from tests.helpers.tls import Authority
 from tests.kubernetes.objects import READY_OBJECTS, Changes, Object, changed, condition
@@ -511,7 +511,9 @@ def test_not_leaves_targets_that_must_be_ready(text: str) -> None:
 @pytest.mark.parametrize("member", ["secret/s#key=a", "daemonset/d#same-node", "service/s#min=2"])
 def test_not_rejects_options_about_the_content(member: str) -> None:
     """`not(...)` rejects the same options as `#absent`."""
-    with pytest.raises(UsageError, match=r"not\(\) ignores the object's content"):
+    with pytest.raises(
+        UsageError, match=r"not\(\) implies #exists, but #exists ignores the object's content"
+    ):
         parse(f"not(kube://{member})")
 
 

@@ -8,11 +8,12 @@ of CPU time.
 """
 
 import shlex
+from collections.abc import Iterator
 from functools import partial
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import InvalidInput, NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net import grpc
@@ -54,7 +55,7 @@ _OPTIONS = (
     ),
     Option("alarms", FLAG, "wait while the cluster has an alarm (NOSPACE or CORRUPT)", False),
     Option("key", TEXT, "a key that must exist"),
-    *security.LOGIN_OPTIONS,
+    *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
     PROXY,
     security.TLS,
@@ -169,14 +170,16 @@ def _hint(target: Target) -> str:
     return f"{silent}; if it requires a client certificate, add #cert= and #cert-key="
 
 
-def _check(target: Target) -> tuple[str, ...]:
-    mistakes = [*security.check_login(target), *security.check_data_key(target)]
+def _check(target: Target) -> Iterator[InvalidInput]:
+    yield from security.check_credentials(target)
+    yield from security.check_data_key(target)
     if target.path not in ("", "/") or target.query:
         example = "NAME" if target.query else target.path
-        mistakes.append(f"etcd has no databases or parameters; use #key={example} to check a key")
+        yield InvalidInput(
+            "etcd has no databases or parameters", f"use #key={example} to check a key"
+        )
     if any(name != "h2" for name in target.texts("alpn")):
-        mistakes.append("etcd uses only HTTP/2 (h2); remove #alpn=")
-    return tuple(mistakes)
+        yield InvalidInput("etcd uses only HTTP/2 (h2)", "remove #alpn=")
 
 
 SCHEMES = (

@@ -10,11 +10,12 @@ the databases that the user can access. This request also checks a password, whi
 ignore.
 """
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady
+from service_precheck.core.errors import InvalidInput, NotReady
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
@@ -77,16 +78,17 @@ def _endpoint(target: Target, path: str, *expected: tuple[str, object], query: s
     return replace(target, scheme=scheme, path=path, query=query, given=given)
 
 
-def check(target: Target) -> tuple[str, ...]:
-    """Return the mistakes in a target. The parser has already checked the value of each option."""
+def check(target: Target) -> Iterator[InvalidInput]:
+    """Return the errors in a target. The parser has already checked the value of each option."""
     if target.query:
-        return ("influxdb:// takes no parameters; remove the ? and the text after it",)
-    if target.path in ("/health", "/ping", "/ready") or "/" in target.path[1:]:
-        return ("only a database can follow the host; use influxdb://HOST/DATABASE",)
-    if target.path == "/name":
+        yield InvalidInput("influxdb:// takes no parameters", "remove the ? and the text after it")
+    elif target.path in ("/health", "/ping", "/ready") or "/" in target.path[1:]:
+        yield InvalidInput("only a database can follow the host", "use influxdb://HOST/DATABASE")
+    elif target.path == "/name":
         # Every list of databases contains this word.
-        return ("the gate cannot check a database called name; use influxdb://HOST",)
-    return options.check(_endpoint(target, "/ping"))
+        yield InvalidInput("the gate cannot check a database called name", "use influxdb://HOST")
+    else:
+        yield from options.check(_endpoint(target, "/ping"))
 
 
 SCHEMES = (
@@ -117,7 +119,7 @@ SCHEMES = (
             Cause.OVERLOADED,
         ),
         options=(
-            *security.LOGIN_OPTIONS,
+            *security.CREDENTIAL_OPTIONS,
             security.TOKEN_FILE,
             security.ON_AUTH_REFUSED,
             PROXY,

@@ -5,8 +5,7 @@ import re
 from service_precheck.catalogue.lookup import substitute_for
 from service_precheck.catalogue.rows import Substitute
 from service_precheck.catalogue.services import SERVICES
-from service_precheck.core.errors import suggestion
-from service_precheck.targets.problems import Problem
+from service_precheck.core.errors import InvalidInput, suggestion
 
 # Schemes for which we cannot build a target from the URL.
 SPECIAL = {
@@ -18,7 +17,7 @@ SPECIAL = {
     "sasl_plaintext": "write kafka://HOST:PORT#user=NAME#password-env=VARIABLE",
     "sctp": "the gate cannot check SCTP; wait for kube://service/NAME, or run a client with exec://",
     "sentinel": "write redis+sentinel://HOST:26379/NAME, with the name of the primary",
-    "ssl": "write tls://HOST:PORT (this does not check a login, or the protocol inside TLS)",
+    "ssl": "write tls://HOST:PORT (this does not check credentials, or the protocol inside TLS)",
     "udp": "the gate cannot check a UDP port; write dns://NAME#server=ADDRESS for a DNS server, "
     "or run a client with exec://",
     "ws": "use http:// (this does not check the WebSocket handshake)",
@@ -38,7 +37,7 @@ def our_scheme(name: str) -> str:
     return ""
 
 
-def substituted(message: str, scheme: str, rest: str) -> Problem | None:
+def substituted(message: str, scheme: str, rest: str) -> InvalidInput | None:
     """Return a problem whose advice is a scheme's substitute, if it has one.
 
     `rest` follows the URL's `://`. The advice names what the substitute does not check.
@@ -55,8 +54,8 @@ def substituted(message: str, scheme: str, rest: str) -> Problem | None:
     omitted = "the protocol inside TLS" if substitute.form.startswith("tls://") else "TLS"
     if substitute.port is None:
         omitted += ", the port that clients use"
-    remark = f" (this does not check {omitted}, a login, or what the path names)"
-    return Problem(message, suggestion(example), corrected=corrected, remark=remark)
+    remark = f" (this does not check {omitted}, credentials, or the object in the path)"
+    return InvalidInput(message, suggestion(example), corrected=corrected, remark=remark)
 
 
 def _filled(substitute: Substitute, host: str, port: str | None) -> str:

@@ -119,7 +119,7 @@ def test_no_login(ask: Ask, db: MariaDB) -> None:
 def test_refused_login(ask: Ask, db: MariaDB, user: str, password: str) -> None:
     """If the password is wrong or the user is unknown, the cause is `auth-refused`."""
     verdict = ask(f"mysql://{user}:{password}@{db.place}")
-    not_ready(verdict, "auth-refused", "1045: Access denied", "" if password else USER_ALONE)
+    not_ready(verdict, "auth-refused", "1045: Access denied", "" if password else str(USER_ALONE))
     assert not driver(db, user=user, password=password)
 
 
@@ -538,12 +538,12 @@ def test_unix_socket(ask: Ask, db: MariaDB, folder: Path) -> None:
 
 
 def test_bad_targets(gate: Callable[..., Gate]) -> None:
-    """If several targets have mistakes, the gate reports all of them at once."""
-    mistakes = {
+    """If several targets have errors, the gate reports all of them at once."""
+    errors = {
         "mysql://me@h/a/b": "contains a slash",
         "mysql://a@h#role=primary#max-lag=3s": "#max-lag= does not work with #role=primary",
         "mysql://a@h#table=orders": "#table=DATABASE.orders",
-        "mysql://a@h#query=DELETE FROM orders": "is not a query that reads",
+        "mysql://a@h#query=DELETE FROM orders": "is not a read-only query",
         "mysql://a@h#query=SELECT 1 INTO OUTFILE '/tmp/x'": "writes a file",
         "mysql://a@h#query=SELECT 1 /*!50000INTO*/\nDumpFile '/tmp/x'": "writes a file",
         "mysql://a@h#role=master": "use primary or replica",
@@ -552,10 +552,10 @@ def test_bad_targets(gate: Callable[..., Gate]) -> None:
         "mysql://h#galera": "#galera needs a user",
         "mysql://a@h#tls=off#ca=/x": "turns TLS off, but another TLS option needs it",
     }
-    done = gate(*mistakes).wait()
+    done = gate(*errors).wait()
     assert done.status == 2
-    for mistake in mistakes.values():
-        assert mistake in done.stderr
+    for error in errors.values():
+        assert error in done.stderr
 
 
 def test_hangs(ask: Ask, maria: MariaDB) -> None:

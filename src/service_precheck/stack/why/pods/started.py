@@ -198,8 +198,8 @@ class StartedContainer(ContainerExplainer):
             return self._step(f"starts without {first_few(skipped)}{self._which}", cause)
         return self._step(f"has found its dependencies ready{self._which}", cause)
 
-    def mistakes(self, lines: list[str]) -> Step:
-        """Explain that a gate has found mistakes in its input. `lines` are its messages."""
+    def errors(self, lines: list[str]) -> Step:
+        """Explain that a gate has found errors in its input. `lines` are its messages."""
         what, action = "its arguments", "then correct the arguments"
         if is_injected(self._container.spec):
             what, action = f"the annotation {WAIT_FOR}", "then correct this annotation"

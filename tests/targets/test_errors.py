@@ -13,7 +13,7 @@ from service_precheck.targets.parsing.grammar import parse, parse_all
 def messages_about(*texts: str) -> list[str]:
     with pytest.raises(UsageError) as caught:
         parse_all([(text, "") for text in texts])
-    return [str(mistake) for mistake in caught.value.mistakes]
+    return [str(error) for error in caught.value.errors]
 
 
 def test_the_wording() -> None:
@@ -43,7 +43,7 @@ def test_the_position(marked: str) -> None:
     """The position, marked with ^ here, refers to the text as the user wrote it."""
     with pytest.raises(UsageError) as caught:
         parse_all([(marked.replace("^", ""), "")], {"HOST": "a-long-name"})
-    assert caught.value.mistakes[0].position == marked.index("^") + 1
+    assert caught.value.errors[0].position == marked.index("^") + 1
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ def test_a_scheme_does_not_quote_a_secret_variable() -> None:
 
 
 @pytest.mark.parametrize("name", schemes.BUILT_IN)
-def test_an_option_that_cannot_be_read_is_one_mistake(name: str) -> None:
+def test_an_option_that_cannot_be_read_is_one_error(name: str) -> None:
     """If an option's value is invalid, the error does not also claim that the option is missing."""
     scheme = schemes.load(name)
     assert scheme is not None
@@ -82,11 +82,11 @@ def test_an_option_that_cannot_be_read_is_one_mistake(name: str) -> None:
         parse(bare)
         without = []
     except UsageError as error:
-        without = [mistake.wrong for mistake in error.mistakes]
+        without = [found.problem for found in error.errors]
     for option in scheme.options:
         with pytest.raises(UsageError) as caught:
             parse(f"{bare}#{option.name}=%FF")
-        first, *others = (mistake.wrong for mistake in caught.value.mistakes)
+        first, *others = (found.problem for found in caught.value.errors)
         assert first == "the percent-encoded text is not UTF-8"
         assert set(others) <= set(without)
 
@@ -94,13 +94,13 @@ def test_an_option_that_cannot_be_read_is_one_mistake(name: str) -> None:
 def test_a_variable_that_is_not_set() -> None:
     """Before the gate probes a target, the environment variables in its options must be set.
 
-    A missing variable is a mistake.
+    A missing variable is an error.
     """
     with pytest.raises(UsageError) as caught:
         parse_all([("mysql://start@h#password-env=NOPE", "")], {})
     assert "the environment variable NOPE is not set" in str(caught.value)
     assert "set it before service-precheck starts" in str(caught.value)
-    assert str(caught.value).endswith(", or remove the option if the login needs no password")
+    assert str(caught.value).endswith(", or remove the option if the user has no password")
     with pytest.raises(UsageError) as caught:
         parse_all([("mysql://start@h#password-env=EMPTY", "")], {"EMPTY": ""})
     assert str(caught.value).endswith(
@@ -149,12 +149,12 @@ def test_a_possible_secret_stays_masked(text: str, secret: str) -> None:
 @pytest.mark.parametrize(
     ("text", "omitted"),
     [
-        ("ldap://app:hidden@dir/dc=shop", "a login, or what the path names"),
+        ("ldap://app:hidden@dir/dc=shop", "credentials, or the object in the path"),
         ("ldaps://dir", "the protocol inside TLS"),
         ("bolt://hidden@a:7687,b:7687", "the port that clients use"),
-        ("smtp+tls://app:hidden@mail:587", "TLS, a login"),
-        ("jdbc:redshift://db;databaseName=shop;password=hidden", "a login or a database"),
-        ("stomp://app:hidden@queue:61613/orders", "a login"),
+        ("smtp+tls://app:hidden@mail:587", "TLS, credentials"),
+        ("jdbc:redshift://db;databaseName=shop;password=hidden", "credentials or a database"),
+        ("stomp://app:hidden@queue:61613/orders", "credentials"),
         ("wss://api/chat", "the WebSocket handshake"),
     ],
 )
@@ -219,7 +219,7 @@ def test_ports_without_tcp(text: str) -> None:
     ],
 )
 def test_passwords_for_a_shell(url: str, password: str) -> None:
-    """A password that only a shell replaces is a mistake, also in the URL of a driver."""
+    """A password that only a shell replaces is an error, also in the URL of a driver."""
     (message,) = messages_about(url.format(password))
     assert "shell" in message
     assert "env(PW)" in message or "env(NAME)" in message
@@ -228,12 +228,12 @@ def test_passwords_for_a_shell(url: str, password: str) -> None:
 @pytest.mark.parametrize(
     ("text", "right"),
     [
-        ("any(http://a/?checks=db,hidden, b:1)", "for the URL write %2C"),
-        ("any(exec:///bin/false#arg=--hosts=db,localhost, b:1)", "for the option write %2C"),
-        ("any(exec:///bin/false#arg=--peers=http://a,http://b)", "for the option write %2C"),
-        ("any(http://a/#header=X: Zq7Xk9,hidden, b:1)", "for the option write %2C"),
-        ("any(redis://a:1,localhost, b:1)", "for the URL write %2C"),
-        ("any(file:///data/a,localhost)", "for the URL write %2C"),
+        ("any(http://a/?checks=db,hidden, b:1)", "inside the URL, write %2C"),
+        ("any(exec:///bin/false#arg=--hosts=db,localhost, b:1)", "inside the option, write %2C"),
+        ("any(exec:///bin/false#arg=--peers=http://a,http://b)", "inside the option, write %2C"),
+        ("any(http://a/#header=X: Zq7Xk9,hidden, b:1)", "inside the option, write %2C"),
+        ("any(redis://a:1,localhost, b:1)", "inside the URL, write %2C"),
+        ("any(file:///data/a,localhost)", "inside the URL, write %2C"),
         ("unix:///run/redis.sock?db=1", "%3F"),
         ("mysql://a@db/shop;password=hidden", "use #password-file=PATH"),
         ("quorum(mysql://a:hidden@db,mysql://a:hidden@db, b:1)", "member 2 twice"),
@@ -249,12 +249,12 @@ def test_a_separator_with_two_meanings(text: str, right: str) -> None:
 
 @pytest.mark.parametrize("line", ["password: S3CRETPW", '- "apiKey": "S3CRETPW x"'])
 def test_a_secret_in_a_line_of_yaml_is_masked(line: str) -> None:
-    """Somebody may pass a YAML file to --from by mistake."""
+    """Somebody may pass a YAML file to --from by error."""
     assert "S3CRETPW" not in "".join(messages_about(line))
 
 
 @pytest.mark.parametrize("text", ["not(a:1#successes=5)", "not(any(a:1, b:1#successes=2))"])
-def test_successes_in_not_is_a_mistake(text: str) -> None:
+def test_successes_in_not_is_an_error(text: str) -> None:
     """The gate would ignore the option, and open after the first proof."""
     (message,) = messages_about(text)
     assert message.endswith("remove #successes")
@@ -276,7 +276,7 @@ def test_successes_in_not_is_a_mistake(text: str) -> None:
     ],
 )
 def test_a_password_in_a_path_or_a_host(text: str, mark: str) -> None:
-    """The output shows paths and hosts, so a password in them is a mistake, after any separator."""
+    """The output shows paths and hosts, so a password in them is an error, after any separator."""
     assert "hidden" not in "".join(messages_about(text.format(mark)))
 
 
@@ -321,7 +321,7 @@ def test_the_advice_for_a_repeated_option_keeps_both_checks() -> None:
 def test_a_comma_that_cuts_off_a_required_path(kind: str) -> None:
     """The advice names `%2C` even if the member is not valid without the rest."""
     messages = messages_about(f"{kind}(redis+sentinel://a:1,b:2/main)")
-    assert messages[-1].endswith("for the URL write %2C")
+    assert messages[-1].endswith("inside the URL, write %2C")
     assert "http://" not in "".join(messages)
     parse(f"{kind}(redis+sentinel://a:1%2Cb:2/main)")
 
