@@ -1,18 +1,18 @@
-"""Which stores the applications of public repositories need.
+"""Which backing services the applications of public repositories need.
 
 We sorted the Flux and the Argo CD repositories by the SHA-256 of `OWNER/NAME`, and dealt them into
 two halves. Most are home labs, so we later added a third set, from organisations. The labels come
 from the manifests, the charts and our knowledge of the applications. We ran neither `precheck` nor
 the applications.
 
-- A store is a database, queue, cache or search index outside the pod. Object storage and workflow
-  servers do not count.
-- An application needs a store if, as configured, it cannot start or do its main job without it.
-  Any other store in its settings is optional, even one that it only inherits from shared settings.
-- Every deployed application that needs a store counts, even if an operator creates its pods. If a
-  repository has more than 15, we take the first 15 by the SHA-256 of their names.
+- A backing service is a database, queue, cache or search index outside the pod. Object storage and
+  workflow servers do not count.
+- An application needs a backing service if, as configured, it cannot start or do its main job
+  without it. Any other one in its settings is optional, even if it comes from shared settings.
+- Every deployed application that needs a backing service counts, even if an operator creates its
+  pods. If a repository has more than 15, we take the first 15 by the SHA-256 of their names.
 
-Only the verdicts on targets come after a run. A target is right if it names a store that the
+Only the verdicts on targets come after a run. A target is right if it names a server that the
 workload really uses, at the right address, and if it can become ready against a healthy server.
 """
 
@@ -29,8 +29,8 @@ HALVES = Path(__file__).with_name("halves")
 class Application:
     """The labels of one application.
 
-    workloads: `NAMESPACE/NAME` of its main workloads. Each needs all stores in `needs`.
-    needs, optional: for each store's scheme, the variables and the host that name the store.
+    workloads: `NAMESPACE/NAME` of its main workloads. Each needs all servers in `needs`.
+    needs, optional: for each server's scheme, the variables and the host that name the server.
     awaited: the schemes for which an init container already waits.
     chart: the name of its chart, if that is not in the repository.
     """

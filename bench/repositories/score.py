@@ -1,8 +1,8 @@
 """Compare suggested gates with labels. These rules were fixed before the first result.
 
-- A target covers a store if it has the store's scheme. If its scheme does not tell the kind of
-  server, it must contain one of the store's labelled variables or its host.
-- An application's gate is complete if each main workload has a target for each needed store.
+- A target covers a server if it has the server's scheme. If its scheme does not tell the kind of
+  server, it must contain one of the server's labelled variables or its host.
+- An application's gate is complete if each main workload has a target for each needed server.
 - Every application counts, even if its chart is not available, or if it already waits by itself.
 - A person judges each target after the run. The same target of a workload counts once, even if
   several clusters have it.
@@ -49,7 +49,7 @@ class Wait:
     scheme: str
 
     def covers(self, scheme: str, names: list[str]) -> bool:
-        """Return True if this waits for the store with this scheme and these names."""
+        """Return True if this waits for the server with this scheme and these names."""
         if self.scheme not in GENERIC_SCHEMES:
             return WITHOUT_TLS.get(self.scheme, self.scheme) == scheme
         return self.mentions(names)

@@ -17,7 +17,7 @@ from service_precheck.targets.parsing.grammar import parse
 from tests.stack.test_suggest import Object, checks, gates, pod, server, suggested
 
 PROBED = [row for row in SERVICES if row.probe]
-STORES = [row for row in SERVICES if row.category.is_store]
+BACKING_SERVICES = [row for row in SERVICES if row.category.is_backing_service]
 
 
 def each(rows: list[KnownService]) -> pytest.MarkDecorator:
@@ -90,7 +90,7 @@ def test_graph(row: KnownService, tmp_path: Path, capsys: pytest.CaptureFixture[
         assert edge["category"] == row.category
 
 
-@each(STORES)
+@each(BACKING_SERVICES)
 def test_suggest(row: KnownService, tmp_path: Path) -> None:
     """`suggest` uses the scheme if the row has login rules, and else the port."""
     expected = f"far:{row.default_port}"
@@ -100,7 +100,7 @@ def test_suggest(row: KnownService, tmp_path: Path) -> None:
     assert checks(gates(component)["app"]) == [expected]
 
 
-@each([row for row in STORES if row.urls_name_servers])
+@each([row for row in BACKING_SERVICES if row.urls_name_servers])
 def test_lint(row: KnownService, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """`lint` reports a URL with a port that the Service does not have."""
     lint.run([written(tmp_path, stack(row.name, row.default_port, f"{row.name}://far:7000"))], {})

@@ -78,7 +78,8 @@ def test_matching(targets: str, attributes: Attributes, expected: list[int]) -> 
 
 
 @pytest.mark.parametrize(
-    ("system", "port"), [(row.name, row.default_port) for row in SERVICES if row.category.is_store]
+    ("system", "port"),
+    [(row.name, row.default_port) for row in SERVICES if row.category.is_backing_service],
 )
 def test_default_ports(system: str, port: int) -> None:
     """A span without a port has the default port of its system in the catalogue."""

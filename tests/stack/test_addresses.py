@@ -148,12 +148,12 @@ def test_large_file(piece: str) -> None:
     ("names", "expected"), [(("cart", "user"), "mq shop-db"), (("cart",), "cart-db mq shop-db")]
 )
 def test_shared_file(names: tuple[str, ...], expected: str) -> None:
-    """If a file lists a store for each of at least three readers, each uses only its own."""
+    """If a file lists a database for each of at least three readers, each uses only its own."""
     volumes = [{"name": "settings", "configMap": {"name": "settings"}}]
     readers = [with_pod(workload(name), containers=[MOUNT], volumes=volumes) for name in names]
-    stores = [f"{name}-db" for name in ("shop", *names)]
-    shared = settings("ConfigMap", data={"conf": f"hosts: mq,{','.join(stores)}"})
-    assert shown(found_in(MOUNT, shared, *readers, *map(service, stores))) == expected
+    databases = [f"{name}-db" for name in ("shop", *names)]
+    shared = settings("ConfigMap", data={"conf": f"hosts: mq,{','.join(databases)}"})
+    assert shown(found_in(MOUNT, shared, *readers, *map(service, databases))) == expected
 
 
 def test_secrets() -> None:
@@ -273,7 +273,7 @@ def test_output_has_no_secret(subcommand: str) -> None:
     assert "4242" not in output
 
 
-def test_section_names_the_store() -> None:
+def test_section_names_the_backing_service() -> None:
     """In a file, the key above a host shows its default port."""
     file = "mqtt:\n  host: 10.0.0.4\ncamera:\n  host: 10.0.0.5\n"
     assert shown(found_in(MOUNT, settings("ConfigMap", data={"a.yaml": file}))) == "10.0.0.4:1883?"

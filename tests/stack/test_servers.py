@@ -72,7 +72,7 @@ def test_server(
     ],
 )
 def test_server_outside_the_input(variables: dict[str, str], expected: str) -> None:
-    """The names in a client's settings show the store and its default port."""
+    """The names in a client's settings show the backing service and its default port."""
     shop = with_pod(workload("web"), containers=[shell("serve", **variables)])
     stack = graph_of(shop).stack
     (edge,) = needs(stack.workloads[0], stack)

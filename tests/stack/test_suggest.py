@@ -227,7 +227,7 @@ def test_file_in_a_url(tmp_path: Path, mode: Object) -> None:
 
 @pytest.mark.slow
 def test_overlapping_cycles(tmp_path: Path) -> None:
-    """Neighbors that call each other wait only for their store, and the cost is linear."""
+    """Neighbors that call each other wait only for their database, and the cost is linear."""
 
     def calls(count: int) -> int:
         objects = server("cache", "redis", 6379)
@@ -316,8 +316,8 @@ def test_database_of_an_operator(tmp_path: Path, metadata: Object) -> None:
 
 
 @pytest.mark.parametrize("image", ["rabbitmq", "zookeeper"])
-def test_stores_with_shared_settings(tmp_path: Path, image: str) -> None:
-    """Of stores that all name each other, only the queue waits, for its coordination service."""
+def test_backing_services_with_shared_settings(tmp_path: Path, image: str) -> None:
+    """Of servers that all name each other, only the queue waits, for its coordination service."""
     env = {"A_HOST": "one", "B_HOST": "two", "C_HOST": "queue"}
     objects = [*server("one", "zookeeper", 2181, **env), *server("two", "zookeeper", 2181, **env)]
     objects += server("queue", image, 5672, **env)
@@ -439,7 +439,7 @@ def test_values_outrank_names(tmp_path: Path, env: Object, targets: list[str]) -
     ],
 )
 def test_excluded_by_name(tmp_path: Path, name: str, value: object, is_listed: bool) -> None:
-    """No address of a store is dropped silently because of the name of its variable."""
+    """No address of a backing service is dropped silently because of the name of its variable."""
     report = json.loads(
         suggested(tmp_path, [*SERVERS, pod("shop", {name: value})], "--output=json")
     )

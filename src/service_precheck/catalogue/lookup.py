@@ -3,7 +3,7 @@
 from .rows import KnownService, LoginRules, Substitute
 from .services import SERVICES
 
-STORES = tuple(service for service in SERVICES if service.category.is_store)
+BACKING_SERVICES = tuple(service for service in SERVICES if service.category.is_backing_service)
 _BY_WORD = {word: service for service in SERVICES for word in service.words}
 
 

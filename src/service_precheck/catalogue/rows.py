@@ -21,7 +21,7 @@ class Category(StrEnum):
     SERVICE = "service"
 
     @property
-    def is_store(self) -> bool:
+    def is_backing_service(self) -> bool:
         """True for databases, queues, caches and coordination services."""
         return self not in (Category.TELEMETRY, Category.SERVICE)
 
@@ -89,7 +89,7 @@ class KnownService(NamedTuple):
     urls_name_servers: False if its URLs may be links, or start with a bucket or another name.
     has_other_protocols: True if its other ports may expect TLS, WebSocket or a native protocol.
     port_depends_on_driver: True if drivers disagree about the default port.
-    has_pages: True if its own port also serves pages over HTTP.
+    serves_http: True if its own port also serves HTTP.
     has_quorum: True if its cluster serves as long as a majority of the members does.
     login: without these rules, `suggest` checks only a whole URL or the port.
     """
@@ -109,7 +109,7 @@ class KnownService(NamedTuple):
     urls_name_servers: bool = True
     has_other_protocols: bool = False
     port_depends_on_driver: bool = False
-    has_pages: bool = False
+    serves_http: bool = False
     has_quorum: bool = False
     login: LoginRules | None = None
 

@@ -89,7 +89,7 @@ SERVICES = (
         ports=(2379,),
         has_quorum=True,
         urls_name_servers=False,
-        has_pages=True,
+        serves_http=True,
         login=LoginRules(is_optional=True),
     ),
     KnownService(
@@ -150,10 +150,10 @@ SERVICES = (
         aliases=("opensearch",),
         nicknames=("es", "elastic"),
         shared_ports=(9200,),
-        has_pages=True,
+        serves_http=True,
     ),
     KnownService(
-        "influxdb", Category.DATABASE, probe="http.influxdb", shared_ports=(8086,), has_pages=True
+        "influxdb", Category.DATABASE, probe="http.influxdb", shared_ports=(8086,), serves_http=True
     ),
     # This row precedes ClickHouse, because `clickhouse-minio:9000` is an object store.
     KnownService(
@@ -165,7 +165,7 @@ SERVICES = (
         nicknames=("s3a",),
         shared_ports=(9000,),
         urls_name_servers=False,
-        has_pages=True,
+        serves_http=True,
     ),
     KnownService(
         "clickhouse",
@@ -177,7 +177,7 @@ SERVICES = (
         native=NativePorts("ClickHouse", (9000, 9440), http=8123, https=8443),
         has_other_protocols=True,
         port_depends_on_driver=True,
-        has_pages=True,
+        serves_http=True,
         login=LoginRules(),
     ),
     KnownService("grpc", probe="grpc.probe", tls=TlsScheme("grpcs")),
@@ -203,9 +203,9 @@ SERVICES = (
         ports=(7687,),
     ),
     KnownService("oracle", Category.DATABASE, ports=(1521,)),
-    KnownService("meilisearch", Category.DATABASE, shared_ports=(7700,), has_pages=True),
-    KnownService("qdrant", Category.DATABASE, shared_ports=(6333, 6334), has_pages=True),
-    KnownService("typesense", Category.DATABASE, shared_ports=(8108,), has_pages=True),
+    KnownService("meilisearch", Category.DATABASE, shared_ports=(7700,), serves_http=True),
+    KnownService("qdrant", Category.DATABASE, shared_ports=(6333, 6334), serves_http=True),
+    KnownService("typesense", Category.DATABASE, shared_ports=(8108,), serves_http=True),
     KnownService("solr", Category.DATABASE, ports=(8983,)),
     KnownService(
         "consul",

@@ -8,7 +8,7 @@ from service_precheck.stack.model.names.keys import Meaning, key_named
 
 
 @pytest.mark.parametrize(
-    ("name", "meaning", "connection", "store"),
+    ("name", "meaning", "connection", "product"),
     [
         ("SHOP_DB_HOST", Meaning.HOST, "shopdb", ""),
         ("-Dshop.db.port", Meaning.PORT, "shopdb", ""),
@@ -28,8 +28,8 @@ from service_precheck.stack.model.names.keys import Meaning, key_named
         ("KAFKA_SERVER_CONFIG", Meaning.NAME, "", ""),
     ],
 )
-def test_key(name: str, meaning: Meaning, connection: str, store: str) -> None:
+def test_key(name: str, meaning: Meaning, connection: str, product: str) -> None:
     """In any style, a name gives a meaning, a connection and perhaps a product."""
     key = key_named(name)
     assert (key.meaning, key.connection) == (meaning, connection)
-    assert (key.store.name if key.store else "") == store
+    assert (key.backing_service.name if key.backing_service else "") == product

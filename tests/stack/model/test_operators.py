@@ -279,10 +279,10 @@ def test_secret_value(name: str, spec: str, source: str, expected: str) -> None:
 )
 def test_labels(name: str, spec: str) -> None:
     """The pods get the user's labels from the spec. Some operators copy those of their object."""
-    store = example(name, spec)
+    database = example(name, spec)
     if not spec:
-        store["metadata"] = {"name": name, "labels": {"team": "a"}}
-    stack = graph_of(store, service("own", selector={"team": "a"})).stack
+        database["metadata"] = {"name": name, "labels": {"team": "a"}}
+    stack = graph_of(database, service("own", selector={"team": "a"})).stack
     assert operated_server(stack.services["default", "own"], stack)
 
 
@@ -384,10 +384,10 @@ def test_tls(name: str, spec: str, expected: bool) -> None:
 @pytest.mark.parametrize("name", [item["metadata"]["name"] for item in OPERATORS])
 def test_why_requests_the_kind(name: str) -> None:
     """The default name of each product leads `why` to the operator's kind."""
-    store = stack_of(name, "managed: null").objects[0]
-    assert store.products
-    for product in store.products:
-        assert PRODUCER_KINDS[store.reference.full_kind] in kinds_for(product)
+    database = stack_of(name, "managed: null").objects[0]
+    assert database.products
+    for product in database.products:
+        assert PRODUCER_KINDS[database.reference.full_kind] in kinds_for(product)
 
 
 @pytest.mark.parametrize(("allowed", "gated"), [("shop", ["shop"]), ("other", [])])

@@ -34,13 +34,13 @@ def _diagram(graphs: list[Graph]) -> Diagram:
 
 
 def _boxes(graph: Graph, suffix: str) -> Iterator[Box]:
-    stores: set[Object] = set()
+    backing_services: set[Object] = set()
     for dependency in graph.dependencies:
-        if dependency.category.is_store:
-            stores.update(dependency.backends)
+        if dependency.category.is_backing_service:
+            backing_services.update(dependency.backends)
     blocked = set(graph.blocked)
     for client in graph.clients:
-        shape = Shape.CYLINDER if client in stores else Shape.PLAIN
+        shape = Shape.CYLINDER if client in backing_services else Shape.PLAIN
         yield Box(graph.label(client) + suffix, shape, is_marked=client in blocked)
 
 

@@ -207,7 +207,7 @@ def _full_host(edge: Edge, stack: Stack) -> str:
 def _why_needless(server: Server, *, with_services: bool) -> Reason | None:
     if server.category is Category.TELEMETRY:
         return Reason.TELEMETRY
-    if server.category.is_store or with_services:
+    if server.category.is_backing_service or with_services:
         return None
     return Reason.NOT_BACKING_SERVICE if server.port else Reason.UNKNOWN_ADDRESS
 

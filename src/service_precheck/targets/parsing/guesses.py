@@ -59,7 +59,7 @@ _LIKELY_SCHEMES = {
     **{
         f".*:{service.default_port}/": service.name
         for service in SERVICES
-        if service.probe and service.ports and not service.has_pages
+        if service.probe and service.ports and not service.serves_http
     },
     "minio:9000/(?!minio/)": "s3",
     ".*[/?].": "http",

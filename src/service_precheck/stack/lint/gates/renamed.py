@@ -36,8 +36,12 @@ def renamed_service(workload: Workload, edge: Edge, stack: Stack) -> Finding | N
     what = f"service {old.service}"
     problem = f"it {action_of(edge)}, but there is no {what}, and the application uses {present}"
     # Unrelated web servers share their ports.
-    is_store = any(server_of(found, stack).category.is_store for found in successors)
-    level = Level.of(is_sure=edge.waits and is_store and _shows_all_stores(workload, stack))
+    is_backing_service = any(
+        server_of(found, stack).category.is_backing_service for found in successors
+    )
+    level = Level.of(
+        is_sure=edge.waits and is_backing_service and _shows_all_backing_services(workload, stack)
+    )
     return Finding(level, Rule.MISSING, workload, problem, f"wait for {present} instead", what)
 
 
@@ -56,7 +60,7 @@ def _successors(workload: Workload, old: Place, port: int, stack: Stack) -> list
     return found
 
 
-def _shows_all_stores(workload: Workload, stack: Stack) -> bool:
+def _shows_all_backing_services(workload: Workload, stack: Stack) -> bool:
     """Return False if the old Service or the application's use of it may be hidden from us."""
     is_exact = workload.chart.is_exact if workload.chart else not stack.has_unseen_parts
     if not is_exact:
@@ -66,6 +70,6 @@ def _shows_all_stores(workload: Workload, stack: Stack) -> bool:
             continue
         for name in container.declarations:
             key = key_named(name)
-            if key.is_address and key.names_store and container.reveal(name) is None:
+            if key.is_address and key.names_backing_service and container.reveal(name) is None:
                 return False
     return True

@@ -8,7 +8,7 @@ from service_precheck.stack.lint.findings import Finding, Rule
 from service_precheck.stack.lint.replicas import is_autoscaled
 from service_precheck.stack.model.names.targets import named_by
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.operators.stores import StoreResource
+from service_precheck.stack.model.objects.operators.backing_services import BackingServiceResource
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
@@ -50,7 +50,7 @@ def check_replicas(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
     if spec is None or spec.exists or spec.conditions or spec.paths:
         return
     namespace = spec.namespace or required.client.namespace
-    for database in stack.all(StoreResource):
+    for database in stack.all(BackingServiceResource):
         service = database.creates.primary_service
         is_named = (database.namespace, database.name) == (namespace, spec.name)
         if service and is_named and database.is_of_kind(spec.kind):

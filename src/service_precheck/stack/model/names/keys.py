@@ -56,8 +56,8 @@ _ENDINGS = {
     **_endings(Meaning.DATABASE_NAME, "db database", "name"),
     "id": Meaning.NAME,
 }
-# These count only after a store: in `REDIS_IP`, but not in `POD_IP`.
-_STORE_ENDINGS = _endings(Meaning.URL, "conn str string connectionstring") | {"ip": Meaning.HOST}
+# These count only after a backing service: in `REDIS_IP`, but not in `POD_IP`.
+_BACKING_ENDINGS = _endings(Meaning.URL, "conn str string connectionstring") | {"ip": Meaning.HOST}
 _WHOLE_NAMES = {"h": Meaning.HOST, "u": Meaning.CREDENTIAL, "chown": Meaning.CREDENTIAL}
 # Unlike `PROXY_PASS`, these are not passwords.
 _PROXY_DIRECTIVES = ("ProxyPass", "fastcgi_pass", "grpc_pass", "proxy_pass", "uwsgi_pass")
@@ -69,7 +69,7 @@ _CATEGORIES = {
     **dict.fromkeys(("broker", "mq"), Category.QUEUE),
     "cache": Category.CACHE,
 }
-# After these words, a name still means the store itself, unlike `mongo-express` or `KAFKA_UI`.
+# After these words, a name still means the server itself, unlike `mongo-express` or `KAFKA_UI`.
 _QUALIFIER = re.compile(
     r"conn(ect(ion)?)?|bootstrap|cluster|server|service|svc|config|default|main|master|primary|ha"
     r"|direct|headless|replicas?|read(er|only)?|writer?|r[ow]|pool(er)?|internal|private|a?sync"
@@ -111,9 +111,9 @@ class Key:
         return "".join(self.subject)
 
     @cached_property
-    def store(self) -> KnownService | None:
+    def backing_service(self) -> KnownService | None:
         """The product that the subject names: in `REDIS_URL`, but not in `REDIS_BACKUP_URL`."""
-        return store_in(" ".join(self.subject))
+        return backing_service_in(" ".join(self.subject))
 
     @cached_property
     def category(self) -> Category | None:
@@ -125,15 +125,16 @@ class Key:
         return _CATEGORIES.get(words[-1]) if words else None
 
     @property
-    def names_store(self) -> bool:
-        """True if the subject is a database, or a store whose name implies its port."""
-        return self.category is Category.DATABASE or bool(self.store and not self.store.has_pages)
+    def names_backing_service(self) -> bool:
+        """True if the subject is a database, or a backing service whose name implies its port."""
+        product = self.backing_service
+        return self.category is Category.DATABASE or bool(product and not product.serves_http)
 
     @cached_property
     def is_no_destination(self) -> bool:
         """True for an address to which a program does not connect, such as `LISTEN_ADDR`."""
         # In `PUBLIC_API_DATABASE_URL`, the end outranks the word `public`.
-        if self.names_store and self.meaning in (Meaning.URL, Meaning.HOST):
+        if self.names_backing_service and self.meaning in (Meaning.URL, Meaning.HOST):
             return False
         return bool(_NO_DESTINATION.search("_".join(self.words)))
 
@@ -200,10 +201,10 @@ def key_named(name: str) -> Key:
         return found
     if found.is_name:
         return replace(key, meaning=found.meaning)
-    # A store's address has more forms, such as `DB_CONN` and `DB_HOST_READ`.
-    found = _by_ending(key, _ENDINGS | _STORE_ENDINGS, after=_QUALIFIER)
-    is_store = found.meaning in ADDRESSES and (found.store or found.category)
-    if is_store and not _NAME.search(key.words[-1]):
+    # A backing service's address has more forms, such as `DB_CONN` and `DB_HOST_READ`.
+    found = _by_ending(key, _ENDINGS | _BACKING_ENDINGS, after=_QUALIFIER)
+    is_backing_service = found.meaning in ADDRESSES and (found.backing_service or found.category)
+    if is_backing_service and not _NAME.search(key.words[-1]):
         return replace(found, is_doubtful=True)
     return replace(key, meaning=Meaning.NAME) if _NAME.search(letters) else key
 
@@ -249,12 +250,12 @@ def names_scheme(name: str, scheme: str) -> bool:
     return any(known.name == scheme for known in products_in(name))
 
 
-def store_in(name: str) -> KnownService | None:
-    """Return the store at the end of a host or a driver, as in `shop-postgres16-rw`, or None."""
+def backing_service_in(name: str) -> KnownService | None:
+    """Return the backing service at the end of a name such as `shop-postgres16-rw`, or None."""
     for word in reversed(words_in(name)):
         if word not in _CATEGORIES and not _QUALIFIER.fullmatch(word):
             known = _product(word)
-            return known if known and known.category.is_store else None
+            return known if known and known.category.is_backing_service else None
     return None
 
 

@@ -9,7 +9,7 @@ from dataclasses import replace
 from itertools import chain
 from pathlib import PurePosixPath
 
-from service_precheck.catalogue.lookup import STORES
+from service_precheck.catalogue.lookup import BACKING_SERVICES
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.containers.gates import has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import (
@@ -51,7 +51,7 @@ _NO_SERVER = re.compile(
     r"|true|false|yes|no|on|off|none|null|nil|auto|default"
 )
 # `DATABASE_URL=shop.db` names a file.
-_STORE_FILES = (".conf", ".db", ".db3", ".duckdb", ".json", ".sock", ".sqlite", ".sqlite3")
+_DATABASE_FILES = (".conf", ".db", ".db3", ".duckdb", ".json", ".sock", ".sqlite", ".sqlite3")
 _DOCUMENTS = (".crt", ".html", ".md", ".pem", ".sql")
 
 
@@ -93,20 +93,23 @@ def _is_named_after(key: Key, workload: Workload) -> bool:
 
 
 def doubted_variables(container: ResolvedContainer) -> Iterator[str]:
-    """Yield the variables that look like a store's address, but whose names speak against it."""
+    """Yield the variables that may be a backing service's address, but whose names exclude them."""
     for name in container.declarations:
         key, value = key_named(name), container.reveal(name)
         if not key.is_skipped and not _is_named_after(key, container.workload):
             continue
         hosts = [found for found in candidates(value or "") if not _NO_SERVER.fullmatch(found.host)]
-        has_store_word = key.category or any(known in STORES for known in products_in(name))
-        is_store_by_name = key.meaning in ADDRESSES and has_store_word and (value is None or hosts)
-        if is_store_by_name or any(map(_has_scheme_or_port_of_store, hosts)):
+        has_hint = key.category or any(known in BACKING_SERVICES for known in products_in(name))
+        fits_by_name = key.meaning in ADDRESSES and has_hint and (value is None or hosts)
+        if fits_by_name or any(map(_has_known_scheme_or_port, hosts)):
             yield name
 
 
-def _has_scheme_or_port_of_store(found: Candidate) -> bool:
-    return any(store in products_in(found.scheme) or found.port in store.ports for store in STORES)
+def _has_known_scheme_or_port(found: Candidate) -> bool:
+    return any(
+        product in products_in(found.scheme) or found.port in product.ports
+        for product in BACKING_SERVICES
+    )
 
 
 def _despite_their_names(
@@ -181,7 +184,7 @@ def _readers(stack: Stack) -> dict[tuple[str, str], set[Workload]]:
 def _in_file(namespace: str, content: str, stack: Stack) -> _ByUser:
     """Return the servers in a file.
 
-    A shared file may list a store for each of its readers: `cart-db`, `user-db` and so on. Each
+    A shared file may list a database for each of its readers: `cart-db`, `user-db` and so on. Each
     then belongs only to the workload with the matching name.
     """
     readers = _readers(stack).get((namespace, content), set())
@@ -207,12 +210,14 @@ def _in_file(namespace: str, content: str, stack: Stack) -> _ByUser:
 
 
 def _with_default_port(found: Candidate, namespace: str, stack: Stack) -> Candidate:
-    """Give a bare host outside the stack the port of the store that its key or section names."""
+    """Give a bare host outside the stack the port of the product that its key or section names."""
     is_bare = found.key.is_address and not found.scheme and found.port is None
     if not is_bare or "." not in found.host or service_at(found.host, namespace, stack):
         return found
-    store = key_named(f"{found.section} {found.key.name}").store
-    return replace(found, port=store.default_port) if store and not store.has_pages else found
+    product = key_named(f"{found.section} {found.key.name}").backing_service
+    return (
+        replace(found, port=product.default_port) if product and not product.serves_http else found
+    )
 
 
 def _by_unique_word(workloads: set[Workload]) -> dict[str, Workload]:
@@ -294,7 +299,7 @@ def _is_other_server(found: Candidate, namespace: str, stack: Stack, *, is_setti
         return True
     if not is_setting:
         return has_port and not found.scheme
-    if key.names_store and not found.scheme and not host.endswith(_STORE_FILES):
+    if key.names_backing_service and not found.scheme and not host.endswith(_DATABASE_FILES):
         return True
     return key.is_other_server(has_port=has_port)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from service_precheck.catalogue.lookup import (
-    STORES,
+    BACKING_SERVICES,
     default_port,
     service_named,
     tls_schemes,
@@ -17,10 +17,10 @@ from service_precheck.stack.model.containers.resolved import resolved_containers
 from service_precheck.stack.model.containers.settings import port_in
 from service_precheck.stack.model.names.keys import (
     Meaning,
+    backing_service_in,
     key_named,
     names_scheme,
     products_in,
-    store_in,
 )
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
@@ -55,13 +55,13 @@ class Server:
 
 
 def server_of(edge: Edge, stack: Stack) -> Server:
-    """Return what an edge leads to. The exporter or the web page of a store is not the store."""
+    """Return what an edge leads to. A database's exporter or web interface is not a database."""
     port = _port_of(edge)
-    # An application may send its traces to a queue. For a collector, this queue is a store.
+    # An application may send its traces to a queue. For a collector, it is a backing service.
     if _names_telemetry(edge.evidence.name) and not _names_telemetry(edge.client.name):
         return Server(Category.TELEMETRY, port=port)
     for known in products_in(edge.scheme):
-        if known.category.is_store:
+        if known.category.is_backing_service:
             return _server(known, port or _usual_port(known, edge))
     if port or not edge.service or not edge.service.ports:
         return _at_port(edge, port, stack)
@@ -88,26 +88,26 @@ def _port_of(edge: Edge) -> int | None:
     return None
 
 
-def _usual_port(store: KnownService, edge: Edge) -> int | None:
-    """Return the port that a client probably uses for a store's URL without a port."""
-    if store.port_depends_on_driver:
+def _usual_port(product: KnownService, edge: Edge) -> int | None:
+    """Return the port that a client probably uses for a backing service's URL without a port."""
+    if product.port_depends_on_driver:
         offered = edge.service.ports if edge.service else ()
-        return next((port for port in store.shared_ports if port in offered), None)
+        return next((port for port in product.shared_ports if port in offered), None)
     # Examples are `mqtt+ssl://` and `nats-leaf://`.
     is_variant = not edge.scheme.isalnum()
-    if store.has_other_protocols and is_variant:
+    if product.has_other_protocols and is_variant:
         return None
-    return store.default_port
+    return product.default_port
 
 
 def _most_likely(servers: list[Server], setting: str) -> Server:
     """Choose among the servers at the ports of a Service, for a setting that has no port."""
-    stores = [server for server in servers if server.category.is_store]
-    for store in stores:
-        if names_scheme(setting, store.scheme):
-            return store
-    if stores:
-        return stores[0]
+    backing_services = [server for server in servers if server.category.is_backing_service]
+    for server in backing_services:
+        if names_scheme(setting, server.scheme):
+            return server
+    if backing_services:
+        return backing_services[0]
     likely = [server for server in servers if server.category is Category.SERVICE]
     if not likely:
         likely = servers
@@ -151,12 +151,12 @@ def _at_port(edge: Edge, port: int | None, stack: Stack) -> Server:
     has_telemetry_port = any(port in known.ports for known in _TELEMETRY)
     if has_telemetry_port or _names_telemetry(f"{clues.label} {clues.image}"):
         return Server(Category.TELEMETRY, port=port)
-    if store := _store_by_port(edge, port, clues):
-        return _server(store, port)
-    if store := _store_by_name(edge, port, clues):
-        return _server(store, port)
-    if store := _store_by_settings(edge, stack):
-        return _server(store, port or store.default_port)
+    if product := _product_by_port(edge, port, clues):
+        return _server(product, port)
+    if product := _product_by_name(edge, port, clues):
+        return _server(product, port)
+    if product := _product_by_settings(edge, stack):
+        return _server(product, port or product.default_port)
     if _names_telemetry(clues.names):
         return Server(Category.TELEMETRY, port=port)
     if not edge.scheme and key_named(edge.evidence.name).category is Category.DATABASE:
@@ -164,47 +164,47 @@ def _at_port(edge: Edge, port: int | None, stack: Stack) -> Server:
     return Server(Category.SERVICE, port=port)
 
 
-def _store_by_port(edge: Edge, port: int | None, clues: _Clues) -> KnownService | None:
-    """Return the store that usually has the port of the Service, or that of its pods."""
+def _product_by_port(edge: Edge, port: int | None, clues: _Clues) -> KnownService | None:
+    """Return the backing service that usually has the port of the Service, or that of its pods."""
     ports = {port, clues.pod_port}
     named = products_in(f"{clues.names} {edge.evidence.name}")
-    for store in STORES:
-        if ports.intersection(store.ports):
-            return store
-        if store in named and ports.intersection(store.shared_ports):
-            return store
+    for product in BACKING_SERVICES:
+        if ports.intersection(product.ports):
+            return product
+        if product in named and ports.intersection(product.shared_ports):
+            return product
     return None
 
 
-def _store_by_name(edge: Edge, port: int | None, clues: _Clues) -> KnownService | None:
-    """Return the store at an unusual port. Only a whole name counts, unlike `mongo-express`."""
+def _product_by_name(edge: Edge, port: int | None, clues: _Clues) -> KnownService | None:
+    """Return the product at an unusual port. Only a whole name counts, unlike `mongo-express`."""
     names = [clues.label.removeprefix("tcp-")]
     is_only_port = edge.service is not None and edge.service.ports == (port,)
     if is_only_port and edge.scheme not in _WEB_SCHEMES:
         names.append(clues.image)
     for name in names:
         known = service_named(name)
-        if known and known.category.is_store:
+        if known and known.category.is_backing_service:
             return known
     return None
 
 
-def _store_by_settings(edge: Edge, stack: Stack) -> KnownService | None:
-    """Return the store that a client's own words suggest for a server that the stack lacks."""
+def _product_by_settings(edge: Edge, stack: Stack) -> KnownService | None:
+    """Return the product that a client's own words suggest for a server that the stack lacks."""
     if edge.scheme not in ("", "tcp") or edge.wait or not isinstance(edge.client, Workload):
         return None
     if edge.service and not edge.service.is_external:
         return None
     setting = edge.evidence.name
-    stores = [
-        store_in(container.reveal(name) or "")
+    products = [
+        backing_service_in(container.reveal(name) or "")
         for container in resolved_containers(edge.client, stack)
         if container.name == edge.evidence.container
         for name in container.partners(setting, Meaning.DRIVER)
     ]
-    stores.append(key_named(setting).store)
-    # At an unusual port, the host `rabbitmq` may serve its web page.
+    products.append(key_named(setting).backing_service)
+    # At an unusual port, the host `rabbitmq` may serve its web interface.
     if not edge.port:
-        stores.append(store_in(edge.address.partition(".")[0]))
-    # A server with pages is often behind an Ingress, at another port.
-    return next((store for store in stores if store and not store.has_pages), None)
+        products.append(backing_service_in(edge.address.partition(".")[0]))
+    # An HTTP server is often behind an Ingress, at another port.
+    return next((product for product in products if product and not product.serves_http), None)

@@ -16,6 +16,7 @@ from .events import Event
 from .limits import LimitRange, ResourceQuota
 from .networking import NetworkPolicy, Service
 from .operators.applications import Application
+from .operators.backing_services import BackingServiceResource
 from .operators.custom import CustomResource
 from .operators.releases import FluxSource, Release
 from .operators.secret_producers import (
@@ -25,7 +26,6 @@ from .operators.secret_producers import (
     SealedSecret,
     SecretStore,
 )
-from .operators.stores import StoreResource
 from .pods import Claim, Pod
 from .rbac import AccessRole, RoleBinding
 from .routers import ROUTE_KINDS, GatewayRoute, Ingress
@@ -78,7 +78,7 @@ _CLASSES: dict[str, type[Object]] = {
     "clustersecretstore.external-secrets.io": SecretStore,
     "secretstore.external-secrets.io": SecretStore,
     **SECRET_PRODUCERS,
-    **dict.fromkeys(OPERATOR_KINDS, StoreResource),
+    **dict.fromkeys(OPERATOR_KINDS, BackingServiceResource),
 }
 BUILT_IN_GROUP = re.compile(r"\w*|.*\.k8s\.io")
 

@@ -3,6 +3,6 @@
 | module | what it knows |
 |---|---|
 | `table` | all kinds |
-| `postgresql`, `mysql`, `redis`, `queues`, `other_stores` | the kinds for each type of server |
+| `postgresql`, `mysql`, `redis`, `queues`, `other_databases` | the kinds for each type of server |
 | `products` | the types that these modules share |
 """

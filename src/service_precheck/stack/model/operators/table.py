@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from . import mysql, other_stores, postgresql, queues, redis
+from . import mysql, other_databases, postgresql, queues, redis
 
-_KINDS = (*postgresql.KINDS, *mysql.KINDS, *redis.KINDS, *queues.KINDS, *other_stores.KINDS)
+_KINDS = (*postgresql.KINDS, *mysql.KINDS, *redis.KINDS, *queues.KINDS, *other_databases.KINDS)
 # The keys are KIND.GROUP in lower case.
 OPERATOR_KINDS = {f"{known.kind.lower()}.{known.group}": known for known in _KINDS}

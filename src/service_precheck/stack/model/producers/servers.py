@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.operators.stores import StoreResource
+from service_precheck.stack.model.objects.operators.backing_services import BackingServiceResource
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.routing.selectors import servers
 
@@ -29,7 +29,9 @@ def operated_server(service: Service | None, stack: Stack) -> OperatedServer | N
     if service is None:
         return None
     for workload in servers(service, stack):
-        store = stack.get(workload.expected_from)
-        if isinstance(store, StoreResource):
-            return OperatedServer(store.scheme, store.creates.demands_tls, store.creates.is_open)
+        resource = stack.get(workload.expected_from)
+        if isinstance(resource, BackingServiceResource):
+            return OperatedServer(
+                resource.scheme, resource.creates.demands_tls, resource.creates.is_open
+            )
     return None

@@ -7,5 +7,5 @@ variable. If its value turns out to be unusable, `#on-timeout=start` skips the t
 |---|---|
 | `suggestions` | which variables get a target, and which only a reason; start here |
 | `hosts` | how to check a host without a login |
-| `addresses` | which variables hide the address of a store, and of which one |
+| `addresses` | which variables hide the address of a backing service, and of which one |
 """

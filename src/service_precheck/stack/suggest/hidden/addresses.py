@@ -1,4 +1,4 @@
-"""Recognize the variables that hide the address of a store. Mostly, only names show this."""
+"""Recognize the variables that hide the address of a backing service, mostly by their names."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from service_precheck.catalogue.lookup import STORES
+from service_precheck.catalogue.lookup import BACKING_SERVICES
 from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.stack.model.api.sources import EnvVar
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
@@ -19,13 +19,13 @@ _URL_START = re.compile(r"([a-z][\w+:]*)://")
 
 @dataclass(frozen=True)
 class HiddenAddress:
-    """A variable with the address of a store. `store` is None if only its category is known."""
+    """A variable with a hidden address. `backing_service` is None if only the category is known."""
 
     variable: EnvVar
     container: ResolvedContainer
     meaning: Meaning
     category: Category
-    store: KnownService | None
+    backing_service: KnownService | None
 
     @property
     def name(self) -> str:
@@ -34,29 +34,32 @@ class HiddenAddress:
 
     @property
     def scheme(self) -> str:
-        """The scheme of the store. Without a `store`, this is a guess from the pod, or ""."""
-        store = self.store or _only_store(_names_in_pod(self.container), self.category)
-        return store.name if store else ""
+        """The server's scheme. Without a `backing_service`, this is a guess from the pod, or ""."""
+        product = self.backing_service or _only_product(
+            _names_in_pod(self.container), self.category
+        )
+        return product.name if product else ""
 
 
-def store_address(variable: EnvVar, container: ResolvedContainer) -> HiddenAddress | None:
-    """Return what a variable's name, source or scheme shows, or None if this is not a store."""
+def hidden_address(variable: EnvVar, container: ResolvedContainer) -> HiddenAddress | None:
+    """Return what a variable's name, source or scheme shows, or None for other variables."""
     if key_named(variable.name).meaning is Meaning.CREDENTIAL:
         return None
     url = _URL_START.match(container.reveal(variable.name) or "")
-    if url and (store := _only_store(url[1])):
-        return HiddenAddress(variable, container, Meaning.URL, store.category, store)
+    if url and (product := _only_product(url[1])):
+        return HiddenAddress(variable, container, Meaning.URL, product.category, product)
     if url and not url[1].startswith(("http", "tcp")):
         return None
     if key_named(variable.name).is_no_destination:
         return None
     for key in map(key_named, (*_names(variable), _without_own_name(variable.name, container))):
-        store = key.store if key.store and key.store.urls_name_servers else None
-        category = store.category if store else key.category
+        named = key.backing_service
+        product = named if named and named.urls_name_servers else None
+        category = product.category if product else key.category
         if key.is_address and category:
-            store = store or _store_in_settings(variable, container)
+            product = product or _product_in_settings(variable, container)
             meaning = Meaning.URL if url else key.meaning
-            return HiddenAddress(variable, container, meaning, category, store)
+            return HiddenAddress(variable, container, meaning, category, product)
     return None
 
 
@@ -76,15 +79,15 @@ def _without_own_name(name: str, container: ResolvedContainer) -> str:
     return name.removeprefix(f"{container.spec.image_name.upper()}_")
 
 
-def _store_in_settings(variable: EnvVar, container: ResolvedContainer) -> KnownService | None:
-    """Return the store that a variable's names, its port or a setting such as `DB_TYPE` shows."""
+def _product_in_settings(variable: EnvVar, container: ResolvedContainer) -> KnownService | None:
+    """Return the product that a variable's names, its port or a setting such as `DB_TYPE` shows."""
     names = container.partners(variable.name, Meaning.PORT)
     ports = {port_in(container.reveal(name) or "") for name in names}
-    for known in STORES:
+    for known in BACKING_SERVICES:
         if ports.intersection(known.ports):
             return known
     drivers = map(container.reveal, container.partners(variable.name, Meaning.DRIVER))
-    return _only_store(" ".join(filter(None, (*_names(variable), variable.value, *drivers))))
+    return _only_product(" ".join(filter(None, (*_names(variable), variable.value, *drivers))))
 
 
 def _names_in_pod(container: ResolvedContainer) -> str:
@@ -95,11 +98,15 @@ def _names_in_pod(container: ResolvedContainer) -> str:
     return " ".join(names)
 
 
-def _only_store(text: str, category: Category | None = None) -> KnownService | None:
-    """Return the store that a text names, or None if it names none or several."""
-    named = (known for known in products_in(text) if known in STORES and known.urls_name_servers)
-    stores = [known for known in named if category in (None, known.category)]
-    return stores[0] if len(stores) == 1 else None
+def _only_product(text: str, category: Category | None = None) -> KnownService | None:
+    """Return the product that a text names, or None if it names none or several."""
+    named = (
+        known
+        for known in products_in(text)
+        if known in BACKING_SERVICES and known.urls_name_servers
+    )
+    products = [known for known in named if category in (None, known.category)]
+    return products[0] if len(products) == 1 else None
 
 
 def shared_reference(name: str, container: ResolvedContainer) -> EnvVar | None:

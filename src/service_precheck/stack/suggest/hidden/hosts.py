@@ -13,7 +13,7 @@ from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.names.keys import Meaning, words_in
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.start.membership import owner_chain
-from service_precheck.stack.suggest.risks.stores import has_database_proxy
+from service_precheck.stack.suggest.risks.backing_services import has_database_proxy
 from service_precheck.stack.suggest.targets.check import Strength, TargetCheck
 from service_precheck.targets.parsing.variables import is_secret
 
@@ -27,8 +27,8 @@ _SERVER = re.compile(
     (?P<host>{_PART}) (?: :(?P<port>{_PART}) )? (?: [/?;)] [^@]*+ )?""",
     re.VERBOSE,
 )
-# If only the category of a store is known, any of these may answer.
-_USUAL_STORES = {
+# If only the category of a backing service is known, any of these may answer.
+_USUAL_SCHEMES = {
     Category.DATABASE: ("postgresql", "mysql", "mongodb", "mssql"),
     Category.CACHE: ("redis", "memcached"),
 }
@@ -52,10 +52,10 @@ def host_checks(address: HiddenAddress) -> list[TargetCheck]:
         return []
     if not port and not scheme:
         port = _port_setting(address)
-    store = address.store
-    if store and store.login and store.login.negotiates_tls:
+    product = address.backing_service
+    if product and product.login and product.login.negotiates_tls:
         # This form also works if the value of a variable has a port.
-        targets = [f"{store.name}://{host}:{port}" if port else f"{store.name}://{host}"]
+        targets = [f"{product.name}://{host}:{port}" if port else f"{product.name}://{host}"]
     else:
         targets = [f"{host}:{port}"] if port else _with_default_ports(host, scheme, address)
     checks = (_check(target, address) for target in targets)
@@ -80,20 +80,20 @@ def _port_setting(address: HiddenAddress) -> str:
 
 
 def _with_default_ports(host: str, scheme: str | None, address: HiddenAddress) -> list[str]:
-    store = address.store
+    product = address.backing_service
     if scheme:
         port = default_port(scheme)
         return [f"{host}:{port}"] if port else []
-    if store is None:
-        return [f"{host}:{default_port(name)}" for name in _USUAL_STORES.get(address.category, ())]
-    if store.port_depends_on_driver:
+    if product is None:
+        return [f"{host}:{default_port(name)}" for name in _USUAL_SCHEMES.get(address.category, ())]
+    if product.port_depends_on_driver:
         return []
-    if address.meaning is Meaning.ADDRESS and store.has_pages:
+    if address.meaning is Meaning.ADDRESS and product.serves_http:
         # A managed service has an endpoint such as `https://HOST`, with another port.
-        return [f"{host}#status=200-499", f"tcp://{host}", f"{host}:{store.default_port}"]
+        return [f"{host}#status=200-499", f"tcp://{host}", f"{host}:{product.default_port}"]
     if address.meaning is Meaning.ADDRESS:
-        return [f"tcp://{host}", f"{host}:{store.default_port}"]
-    return [f"{host}:{store.default_port}"]
+        return [f"tcp://{host}", f"{host}:{product.default_port}"]
+    return [f"{host}:{product.default_port}"]
 
 
 def _check(target: str, address: HiddenAddress) -> TargetCheck | None:

@@ -23,8 +23,8 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
 from service_precheck.stack.suggest.decisions import Decisions
 from service_precheck.stack.suggest.reasons import Reason
+from service_precheck.stack.suggest.risks.backing_services import has_database_proxy
 from service_precheck.stack.suggest.risks.reasons import risks_of_hidden_server
-from service_precheck.stack.suggest.risks.stores import has_database_proxy
 from service_precheck.stack.suggest.suggestion import Suggestion
 from service_precheck.stack.suggest.targets.address import named_servers
 from service_precheck.stack.suggest.targets.check import TargetCheck
@@ -32,7 +32,7 @@ from service_precheck.stack.suggest.targets.choice import url_check
 from service_precheck.stack.suggest.targets.connection import Connection
 from service_precheck.targets.parsing.grammar import parse_all
 
-from .addresses import HiddenAddress, store_address
+from .addresses import HiddenAddress, hidden_address
 from .hosts import host_checks
 
 
@@ -43,7 +43,7 @@ def for_hidden_addresses(
     suggestions = []
     addresses: dict[Source | str, HiddenAddress] = {}
     for variable, container in _hidden_variables(workload, incomplete, stack):
-        if address := store_address(variable, container):
+        if address := hidden_address(variable, container):
             addresses.setdefault(variable.source or variable.name, address)
         elif variable.source and decisions.about({variable.name}).is_wanted:
             address = HiddenAddress(variable, container, Meaning.URL, Category.SERVICE, None)
@@ -70,7 +70,7 @@ def for_hidden_addresses(
 def for_dropped_variables(
     workload: Workload, handled: set[str], decisions: Decisions, stack: Stack
 ) -> list[Suggestion]:
-    """Return a reason for each address of a store that only the name of its variable excludes."""
+    """Return a reason for each backing service that only the name of its variable excludes."""
     dropped = {
         name: _left_out(container.declarations[name], container, decisions, Reason.EXCLUDED_BY_NAME)
         for container in resolved_containers(workload, stack)
@@ -162,12 +162,12 @@ def _checks(address: HiddenAddress, server: Server) -> list[TargetCheck] | Reaso
     """Return the check of a whole URL, or else alternative checks of its host."""
     if address.meaning is not Meaning.URL:
         return host_checks(address)
-    # Without a `store`, the scheme is a mere guess.
-    known = server if address.store else replace(server, scheme="")
+    # Without a `backing_service`, the scheme is a mere guess.
+    known = server if address.backing_service else replace(server, scheme="")
     check = url_check(Connection(address.name, known, address.container))
     if isinstance(check, Reason):
         return host_checks(address) or check
-    if address.store and address.store.has_pages:
+    if address.backing_service and address.backing_service.serves_http:
         # The application may have its token in another variable.
         return [replace(check, target=f"{check.target}#status=200-499")]
     return [check]

@@ -31,10 +31,10 @@ from service_precheck.stack.model.routing.route import Outside, Route, route
 from service_precheck.stack.suggest.reasons import Reason
 from service_precheck.targets.drivers.demands import OFF
 
+from .backing_services import may_serve_itself, risks_between_services
 from .lost_fields import partly_read
 from .mesh import has_late_proxy
 from .order import is_created_in_time, may_run_alone, risks_of_order
-from .stores import may_serve_itself, risks_between_stores
 
 _EMBEDDED = re.compile(r"(?i)sqlite|\b(?:h2|memory)\b")
 
@@ -43,7 +43,7 @@ def risks(edge: Edge, server: Server, client: Workload, stack: Stack) -> Iterato
     """Yield the reasons not to wait for a server, the clearest first."""
     container = resolved_container(edge.evidence.container, client, stack)
     yield from _of_client(edge.evidence.name, container)
-    if not edge.is_sure and not _is_likely_store(edge, server):
+    if not edge.is_sure and not _is_likely_backing_service(edge, server):
         yield Reason.MAY_BE_UNUSED
     if not server.port and edge.service and not edge.service.is_external:
         yield Reason.UNKNOWN_ADDRESS
@@ -84,9 +84,9 @@ def _is_turned_off(setting: str, container: ResolvedContainer) -> bool:
     return is_off or any(_EMBEDDED.search(value or "") for value in drivers)
 
 
-def _is_likely_store(edge: Edge, server: Server) -> bool:
-    """Return True if a doubtful address is worth a limited wait, because its store should exist."""
-    if not server.category.is_store:
+def _is_likely_backing_service(edge: Edge, server: Server) -> bool:
+    """Return True if a doubtful address is worth a short wait, because its server should exist."""
+    if not server.category.is_backing_service:
         return False
     return edge.service is not None or edge.evidence.origin is Origin.FILE
 
@@ -126,7 +126,7 @@ def _of_pods(found: Route, server: Server, client: Workload, stack: Stack) -> It
     if found.pod and not found.has_stable_pod_name:
         yield Reason.NO_SUCH_POD
     for backend in found.servers:
-        yield from risks_between_stores(backend, server, client, stack)
+        yield from risks_between_services(backend, server, client, stack)
         yield from risks_of_order(backend, client, stack)
 
 
@@ -160,7 +160,7 @@ def _of_unseen_server(
 
 def _may_appear(place: Place, server: Server, client: Workload, stack: Stack) -> bool:
     """Return True if an operator, an unread chart or another repository should add a Service."""
-    if not server.category.is_store:
+    if not server.category.is_backing_service:
         return False
     if creators_of(place.service, place.namespace, stack):
         return is_created_in_time(place, client, stack)

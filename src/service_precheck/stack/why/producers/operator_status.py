@@ -5,12 +5,12 @@ from dataclasses import replace
 
 from service_precheck.core.verdict import Verdict
 from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.operators.backing_services import BackingServiceResource
 from service_precheck.stack.model.objects.operators.custom import CustomResource
 from service_precheck.stack.model.objects.operators.secret_producers import (
     ExternalSecret,
     SecretProducer,
 )
-from service_precheck.stack.model.objects.operators.stores import StoreResource
 from service_precheck.stack.why.answer.steps import Diagnosis
 from service_precheck.stack.why.answer.troubles import Trouble
 from service_precheck.stack.why.answer.words import first_few
@@ -76,7 +76,7 @@ def state_of(resource: Object, verdict: Verdict) -> str:
 
 
 def _is_hibernated(resource: Object) -> bool:
-    is_stopped = isinstance(resource, StoreResource) and resource.creates.is_stopped
+    is_stopped = isinstance(resource, BackingServiceResource) and resource.creates.is_stopped
     return is_stopped and "cnpg.io/hibernation" in resource.annotations
 
 

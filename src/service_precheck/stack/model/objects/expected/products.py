@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.operators.stores import StoreResource
+from service_precheck.stack.model.objects.operators.backing_services import BackingServiceResource
 from service_precheck.stack.model.objects.stack import Stack
 
 from .secrets import expected_secrets
@@ -19,6 +19,6 @@ def with_expected(objects: Iterable[Object]) -> list[Object]:
     """
     found = [resource for resource in objects if not resource.expected_from]
     written = Stack(found)
-    for store in written.all(StoreResource):
-        found += [item for item in expected_servers(store) if not written.get(item.reference)]
+    for owner in written.all(BackingServiceResource):
+        found += [item for item in expected_servers(owner) if not written.get(item.reference)]
     return [*found, *expected_secrets(written)]

@@ -19,13 +19,13 @@ from service_precheck.stack.model.api.templates import rendered
 from service_precheck.stack.model.api.unknown import MARK
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.configs import ConfigMap, Secret
+from service_precheck.stack.model.objects.operators.backing_services import BackingServiceResource
 from service_precheck.stack.model.objects.operators.secret_producers import (
     ClusterExternalSecret,
     ExternalSecret,
     SealedSecret,
     SecretStore,
 )
-from service_precheck.stack.model.objects.operators.stores import StoreResource
 from service_precheck.stack.model.objects.stack import Stack
 
 
@@ -45,10 +45,10 @@ class _Content:
 def expected_secrets(written: Stack) -> Iterator[Secret]:
     """Yield the Secrets with known keys that the files lack, or leave empty."""
     forecast = _Forecast(written)
-    for store in written.all(StoreResource):
-        for secret in store.creates.secrets:
+    for resource in written.all(BackingServiceResource):
+        for secret in resource.creates.secrets:
             content = _Content(dict(secret.values), secret.is_complete)
-            forecast.add(store, store.namespace, secret.name, content)
+            forecast.add(resource, resource.namespace, secret.name, content)
     for sealed in written.all(SealedSecret):
         forecast.add(sealed, sealed.namespace, sealed.secret_name, _sealed(sealed))
     # These come last, because they may copy the others.

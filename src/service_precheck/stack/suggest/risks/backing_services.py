@@ -1,4 +1,4 @@
-"""Judge whether a store may wait for another one. They often get the same list of addresses."""
+"""Judge whether a backing service may wait for another one. They often share their settings."""
 
 from __future__ import annotations
 
@@ -18,20 +18,20 @@ from service_precheck.stack.suggest.reasons import Reason
 _DATABASE_PROXY = re.compile("(?:sql|gce|db-auth)-?proxy|proxysql|bouncer|pgpool|pgcat")
 
 
-def risks_between_stores(
+def risks_between_services(
     backend: Workload, server: Server, client: Workload, stack: Stack
 ) -> Iterator[Reason]:
-    """Yield the reasons not to wait that arise if the client is a store itself."""
+    """Yield the reasons not to wait that arise if the client is a backing service itself."""
     wanted = (server.category, server.scheme)
-    provided = set(_stores_of(client, stack))
+    provided = set(_provided_by(client, stack))
     has_same_image = not _images(backend).isdisjoint(_images(client))
     has_same_port = not _ports(backend).isdisjoint(_ports(client))
     has_same_role = has_same_port or wanted in provided
-    if server.category.is_store and has_same_image and has_same_role:
+    if server.category.is_backing_service and has_same_image and has_same_role:
         yield Reason.PEER
-    # Kafka needs ZooKeeper, and a pooler its database. Other stores only share their settings.
-    other_stores = provided - {wanted}
-    if other_stores and server.category is not Category.COORDINATION:
+    # Kafka needs ZooKeeper, and a pooler its database. Others only share their settings.
+    others = provided - {wanted}
+    if others and server.category is not Category.COORDINATION:
         yield Reason.SHARED_SETTINGS
 
 
@@ -41,23 +41,23 @@ def has_database_proxy(client: Workload) -> bool:
 
 
 def may_serve_itself(server: Server, client: Workload, stack: Stack) -> bool:
-    """Return True if a container that starts after the gate may be a store, or a proxy for it."""
+    """Return True if a container that starts after the gate may be the server, or its proxy."""
     images = [container.image_name for container in client.pod.containers]
     if len(images) == 1:
-        return any(_stores_of(client, stack))
+        return any(_provided_by(client, stack))
     if server.category is Category.DATABASE and any(map(_DATABASE_PROXY.search, images)):
         return True
     categories = [known.category for known in map(service_named, images) if known]
-    categories += (category for category, _ in _stores_of(client, stack))
+    categories += (category for category, _ in _provided_by(client, stack))
     return server.category in categories
 
 
-def _stores_of(workload: Workload, stack: Stack) -> Iterator[tuple[Category, str]]:
-    """Yield the category and the scheme of each store that a workload provides."""
+def _provided_by(workload: Workload, stack: Stack) -> Iterator[tuple[Category, str]]:
+    """Yield the category and the scheme of each backing service that a workload provides."""
     for service in services_of(workload, stack):
         to_itself = Edge(workload, service.name, service, Evidence(Origin.VARIABLE))
         server = server_of(to_itself, stack)
-        if server.category.is_store:
+        if server.category.is_backing_service:
             yield server.category, server.scheme
 
 

@@ -13,7 +13,7 @@ from service_precheck.stack.model.operators.table import OPERATOR_KINDS
 from .custom import CustomResource
 
 
-class StoreResource(CustomResource):
+class BackingServiceResource(CustomResource):
     """An object from which an operator `creates` a server, or the Secret for one of its users."""
 
     def __init__(self, document: Document) -> None:
