@@ -9,6 +9,6 @@ same manifests and settings give the same files.
 | `notes` | what the summary adds about the files |
 | `trial` | whether the new files render as promised |
 | `edits` | the new text of each file |
-| `slots` | where the gates of each object go, and which must stay as they are |
+| `placements` | where the gates of each object go, and which must stay as they are |
 | `scope` | which objects the user has named, and what else uses their files |
 """

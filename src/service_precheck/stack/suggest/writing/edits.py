@@ -12,7 +12,7 @@ from service_precheck.stack.inputs.manifests import KUSTOMIZATIONS
 from service_precheck.stack.suggest.output.component import SIGNATURE, component_with
 from service_precheck.stack.suggest.reasons import Reason
 
-from .slots import COMPONENT, Slot
+from .placements import COMPONENT, Placement
 
 _SOPS = re.compile(r"^sops:|ENC\[AES256_GCM,", re.MULTILINE)
 
@@ -22,20 +22,20 @@ class _Refused(Exception):
         self.refusal = refusal
 
 
-def edited_files(slots: list[Slot], boundary: Boundary) -> dict[Path, bytes]:
-    """Return the files that change, in a safe order. A slot that does not fit gets a refusal."""
+def edited_files(placements: list[Placement], boundary: Boundary) -> dict[Path, bytes]:
+    """Return the files that change, in a safe order. A failed placement gets a refusal."""
     by_file = defaultdict(list)
-    for slot in slots:
-        if not slot.refusal:
-            by_file[slot.file].append(slot)
+    for placement in placements:
+        if not placement.refusal:
+            by_file[placement.file].append(placement)
 
     texts: dict[Path, str] = {}
     for group in by_file.values():
         try:
             texts |= _component(group, boundary)
         except _Refused as error:
-            for slot in group:
-                slot.refusal = error.refusal
+            for placement in group:
+                placement.refusal = error.refusal
 
     changed = {}
     for file, text in texts.items():
@@ -46,9 +46,9 @@ def edited_files(slots: list[Slot], boundary: Boundary) -> dict[Path, bytes]:
     return changed
 
 
-def _component(slots: list[Slot], boundary: Boundary) -> dict[Path, str]:
+def _component(placements: list[Placement], boundary: Boundary) -> dict[Path, str]:
     """Return an overlay's Component, and then the kustomization that lists it."""
-    home, file = slots[0].home, slots[0].file
+    home, file = placements[0].home, placements[0].file
     if boundary.has_entry(home, COMPONENT.parent.name):
         is_ours = boundary.is_file(file) and SIGNATURE.search(_editable_text(file, boundary))
         if not is_ours:
@@ -61,7 +61,10 @@ def _component(slots: list[Slot], boundary: Boundary) -> dict[Path, str]:
         overlay = with_folder(overlay, "components", COMPONENT.parent.name)
     except NotEditable:
         raise _Refused(Reason.NOT_EDITABLE) from None
-    return {file: component_with("".join(slot.lines for slot in slots)), home / names[0]: overlay}
+    return {
+        file: component_with("".join(placement.lines for placement in placements)),
+        home / names[0]: overlay,
+    }
 
 
 def _editable_text(file: Path, boundary: Boundary) -> str:

@@ -12,9 +12,15 @@ from .write import Draft
 
 def notes(draft: Draft) -> Iterator[str]:
     """Yield the lines about earlier gates."""
-    for refusal in dict.fromkeys(slot.refusal for slot in draft.earlier if slot.refusal):
-        kept = [slot.key for slot in draft.earlier if slot.refusal is refusal]
+    for refusal in dict.fromkeys(
+        placement.refusal for placement in draft.earlier if placement.refusal
+    ):
+        kept = [placement.key for placement in draft.earlier if placement.refusal is refusal]
         yield from note(f"cannot update {counted(len(kept), 'gate')}: {refusal.value}", kept)
-    removed = [slot.key for slot in draft.earlier if not slot.refusal and not slot.lines]
+    removed = [
+        placement.key
+        for placement in draft.earlier
+        if not placement.refusal and not placement.lines
+    ]
     if removed:
         yield from note(f"{counted(len(removed), 'gate')} had no targets left", removed)

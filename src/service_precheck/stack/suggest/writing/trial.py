@@ -14,53 +14,53 @@ from service_precheck.stack.suggest.output.patches import gate_list
 from service_precheck.stack.suggest.position import gate_position
 from service_precheck.stack.suggest.suggestion import Suggestion
 
+from .placements import Placement, Survey, Use, counterpart
 from .scope import home_of
-from .slots import Slot, Survey, Use, counterpart
 
 
 @dataclass(frozen=True)
 class Surprise:
-    """An object that is not as promised, and the slots that may be the cause."""
+    """An object that is not as promised, and the placements that may be the cause."""
 
     resource: Object
-    suspects: tuple[Slot, ...]
+    suspects: tuple[Placement, ...]
 
 
-def surprises(slots: list[Slot], survey: Survey, result: Inputs) -> Iterator[Surprise]:
+def surprises(placements: list[Placement], survey: Survey, result: Inputs) -> Iterator[Surprise]:
     """Yield each object that lacks its gate, or that has changed in any other way."""
-    renewed: dict[tuple[Stack, Object], tuple[Slot, Use]] = {}
-    for slot in slots:
-        for use in slot.uses:
+    renewed: dict[tuple[Stack, Object], tuple[Placement, Use]] = {}
+    for placement in placements:
+        for use in placement.uses:
             for member in use.members:
-                renewed[use.stack, member] = slot, use
+                renewed[use.stack, member] = placement, use
 
     for stack in survey.bare.stacks:
         for bare in stack.objects:
             new = counterpart(bare, stack, result)
             old = counterpart(bare, stack, survey.current)
             if (stack, bare) in renewed:
-                slot, use = renewed[stack, bare]
+                placement, use = renewed[stack, bare]
                 if new is None:
-                    yield Surprise(bare, _neighbors(use.patch_target, slots))
+                    yield Surprise(bare, _neighbors(use.patch_target, placements))
                 elif not _is_as_promised(new, bare, use):
-                    yield Surprise(bare, (slot,))
+                    yield Surprise(bare, (placement,))
             elif old and not (new and new.has_manifest_of(old)):
-                yield Surprise(bare, _neighbors(bare, slots))
+                yield Surprise(bare, _neighbors(bare, placements))
 
     for stack in result.stacks:
         for resource in stack.objects:
             if counterpart(resource, stack, survey.bare) is None:
-                yield Surprise(resource, _neighbors(resource, slots))
+                yield Surprise(resource, _neighbors(resource, placements))
 
 
-def _neighbors(resource: Object, slots: list[Slot]) -> tuple[Slot, ...]:
-    """Return the slots in an object's overlay, and those for other copies of the object."""
+def _neighbors(resource: Object, placements: list[Placement]) -> tuple[Placement, ...]:
+    """Return the placements in an object's overlay, and those for other copies of the object."""
     home, found = home_of(resource), []
-    for slot in slots:
-        if slot.home == home or any(
-            use.patch_target.source == resource.source for use in slot.uses
+    for placement in placements:
+        if placement.home == home or any(
+            use.patch_target.source == resource.source for use in placement.uses
         ):
-            found.append(slot)
+            found.append(placement)
     return tuple(found)
 
 

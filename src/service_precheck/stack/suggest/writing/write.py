@@ -22,8 +22,8 @@ from service_precheck.stack.suggest.reasons import Reason
 from service_precheck.stack.suggest.suggestion import Suggestion, gates_in, share_cpu
 
 from .edits import edited_files
+from .placements import COMPONENT, Placement, Survey, find_placements
 from .scope import Scope, file_of, home_of, used_paths
-from .slots import COMPONENT, Slot, Survey, find_slots
 from .trial import Surprise, surprises
 
 Planner = Callable[[Stack], list[Suggestion]]
@@ -33,13 +33,13 @@ Planner = Callable[[Stack], list[Suggestion]]
 class Draft:
     """The new content of some files, and the gates that have arrived in a trial with it.
 
-    earlier: the slots that already had a patch.
+    earlier: the placements that already had a patch.
     has_failed: True if a gate has failed its trial. `files` is then empty.
     """
 
     files: dict[Path, bytes]
     promise: Promise
-    earlier: list[Slot]
+    earlier: list[Placement]
     has_failed: bool
 
 
@@ -53,30 +53,31 @@ def draft(reader: Reader, planner: Planner, image: str) -> Draft:
 
     components = _own_components(current, reader.boundary)
     places = [(file, key) for file, text in components.items() for key in keys_in(text)]
-    everywhere = find_slots(survey.plans, image, places)
-    slots = list(filter(survey.is_named, everywhere))
-    for slot in slots:
-        slot.refusal = survey.refusal(slot)
+    everywhere = find_placements(survey.plans, image, places)
+    placements = list(filter(survey.is_named, everywhere))
+    for placement in placements:
+        placement.refusal = survey.refusal(placement)
     # A run without some chart, or for only one of two clusters, must not remove their gates.
     kept = {
-        slot.file
-        for slot in everywhere
-        if (slot.file, slot.key) in places and (slot.refusal or slot not in slots)
+        placement.file
+        for placement in everywhere
+        if (placement.file, placement.key) in places
+        and (placement.refusal or placement not in placements)
     }
-    for slot in slots:
-        if slot.file in kept and not slot.refusal:
-            slot.refusal = Reason.COMPONENT_KEPT
-    while found := _try(slots, survey, reader):
-        for slot in _culprits(found, survey, reader):
-            slot.refusal = Reason.FAILED_TRIAL
-    has_failed = any(slot.refusal is Reason.FAILED_TRIAL for slot in slots)
-    for slot in slots:
-        if has_failed and not slot.refusal:
-            slot.refusal = Reason.WITHHELD
+    for placement in placements:
+        if placement.file in kept and not placement.refusal:
+            placement.refusal = Reason.COMPONENT_KEPT
+    while found := _try(placements, survey, reader):
+        for placement in _culprits(found, survey, reader):
+            placement.refusal = Reason.FAILED_TRIAL
+    has_failed = any(placement.refusal is Reason.FAILED_TRIAL for placement in placements)
+    for placement in placements:
+        if has_failed and not placement.refusal:
+            placement.refusal = Reason.WITHHELD
 
-    earlier = [slot for slot in slots if (slot.file, slot.key) in places]
-    files = edited_files(slots, reader.boundary)
-    return Draft(files, _promise(slots, survey), earlier, has_failed)
+    earlier = [placement for placement in placements if (placement.file, placement.key) in places]
+    files = edited_files(placements, reader.boundary)
+    return Draft(files, _promise(placements, survey), earlier, has_failed)
 
 
 def without_generated_gates(reader: Reader) -> Inputs:
@@ -121,14 +122,14 @@ def _own_components(inputs: Inputs, boundary: Boundary) -> dict[Path, str]:
     return texts
 
 
-def _try(slots: list[Slot], survey: Survey, reader: Reader) -> list[Surprise]:
-    result = reader.read(edited_files(slots, reader.boundary))
-    accepted = [slot for slot in slots if not slot.refusal]
+def _try(placements: list[Placement], survey: Survey, reader: Reader) -> list[Surprise]:
+    result = reader.read(edited_files(placements, reader.boundary))
+    accepted = [placement for placement in placements if not placement.refusal]
     return list(surprises(accepted, survey, result))
 
 
-def _culprits(found: list[Surprise], survey: Survey, reader: Reader) -> list[Slot]:
-    """Return at least one slot to give up. Raises UsageError if none explains the result."""
+def _culprits(found: list[Surprise], survey: Survey, reader: Reader) -> list[Placement]:
+    """Return at least one placement to give up. Raises UsageError if none explains the result."""
     culprits = []
     for suspects in {surprise.suspects for surprise in found if surprise.suspects}:
         culprits += _narrowed(list(suspects), survey, reader)
@@ -140,7 +141,7 @@ def _culprits(found: list[Surprise], survey: Survey, reader: Reader) -> list[Slo
     return culprits
 
 
-def _narrowed(suspects: list[Slot], survey: Survey, reader: Reader) -> list[Slot]:
+def _narrowed(suspects: list[Placement], survey: Survey, reader: Reader) -> list[Placement]:
     """Return the suspects that also fail without the others, by bisection, or else all of them."""
     if len(suspects) == 1:
         return suspects
@@ -152,9 +153,13 @@ def _narrowed(suspects: list[Slot], survey: Survey, reader: Reader) -> list[Slot
     return culprits or suspects
 
 
-def _promise(slots: list[Slot], survey: Survey) -> Promise:
+def _promise(placements: list[Placement], survey: Survey) -> Promise:
     """Return the outcome for the workloads that the user has named."""
-    outcomes = {(use.stack, use.patch_target): slot.refusal for slot in slots for use in slot.uses}
+    outcomes = {
+        (use.stack, use.patch_target): placement.refusal
+        for placement in placements
+        for use in placement.uses
+    }
     plans = {}
     refusals: dict[tuple[Stack, Workload], Reason] = {}
     for stack, suggestions in survey.plans.items():

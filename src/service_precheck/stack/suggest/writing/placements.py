@@ -56,7 +56,7 @@ class Use:
 
 
 @dataclass(eq=False)
-class Slot:
+class Placement:
     """The place for one patch. It has no `uses` if its object is gone."""
 
     file: Path
@@ -80,16 +80,16 @@ class Slot:
         return self.uses[0].lines if self.uses else ""
 
 
-def find_slots(plans: Plans, image: str, earlier: list[tuple[Path, str]]) -> list[Slot]:
-    """Return a slot for each patch target with a gate, and for each old patch."""
-    slots = {place: Slot(*place) for place in earlier}
+def find_placements(plans: Plans, image: str, earlier: list[tuple[Path, str]]) -> list[Placement]:
+    """Return a placement for each patch target with a gate, and for each old patch."""
+    placements = {place: Placement(*place) for place in earlier}
     wanted = set(earlier)
     for stack in plans:
         for place, use in _uses(plans, image, stack):
-            slots.setdefault(place, Slot(*place)).uses.append(use)
+            placements.setdefault(place, Placement(*place)).uses.append(use)
             if use.gates:
                 wanted.add(place)
-    return [slots[place] for place in sorted(wanted)]
+    return [placements[place] for place in sorted(wanted)]
 
 
 def _uses(plans: Plans, image: str, stack: Stack) -> Iterator[tuple[tuple[Path, str], Use]]:
@@ -118,72 +118,76 @@ class Survey:
     bare: Inputs
     plans: Plans
 
-    def is_named(self, slot: Slot) -> bool:
-        """Return True if a slot belongs to the paths on the command line."""
-        if self.scope.covers(slot.home):
+    def is_named(self, placement: Placement) -> bool:
+        """Return True if a placement belongs to the paths on the command line."""
+        if self.scope.covers(placement.home):
             return True
-        return any(self.scope.includes(use.patch_target, use.stack, self.bare) for use in slot.uses)
+        return any(
+            self.scope.includes(use.patch_target, use.stack, self.bare) for use in placement.uses
+        )
 
-    def refusal(self, slot: Slot) -> Reason | None:
-        """Return the reason to leave a slot alone, or None."""
-        if not slot.uses:
-            return Reason.UNREAD if self._may_hide_patch_target(slot) else None
-        if not slot.is_in_component:
+    def refusal(self, placement: Placement) -> Reason | None:
+        """Return the reason to leave a placement alone, or None."""
+        if not placement.uses:
+            return Reason.UNREAD if self._may_hide_patch_target(placement) else None
+        if not placement.is_in_component:
             return Reason.NO_KUSTOMIZATION
-        if slot.lines and self._is_unapplied(slot):
+        if placement.lines and self._is_unapplied(placement):
             return Reason.NOT_APPLIED
-        for use in slot.uses:
+        for use in placement.uses:
             charts = [member.chart for member in use.members if member.chart]
             if any(chart.is_other_version for chart in charts):
                 return Reason.OTHER_VERSION
             if not charts and not isinstance(use.patch_target, Workload):
                 return Reason.UNREAD
-        return Reason.SHARED if self._affects_others(slot) else None
+        return Reason.SHARED if self._affects_others(placement) else None
 
     @property
     def _lacks_objects(self) -> bool:
         return bool(self.bare.broken) or not _PASSING_SKIPPED_INPUTS.isdisjoint(self.bare.unseen)
 
-    def _may_hide_patch_target(self, slot: Slot) -> bool:
-        """Return False if a slot's object is surely gone. No HelmRelease's chart can contain it."""
+    def _may_hide_patch_target(self, placement: Placement) -> bool:
+        """Return False if the patch target is surely gone. No HelmRelease's chart contains it."""
         if self.bare.broken:
             return True
         for stack, entries in self.bare.entries.items():
-            if stack.has_unseen_parts and any(slot.home in paths for paths in entries.values()):
+            if stack.has_unseen_parts and any(
+                placement.home in paths for paths in entries.values()
+            ):
                 return self._lacks_objects
         return False
 
-    def _is_unapplied(self, slot: Slot) -> bool:
-        """Return True if Flux or Argo CD deploys this repository, but not a slot's folder."""
-        if self.scope.is_operand(slot.home) or not any(map(_is_cluster, self.bare.stacks)):
+    def _is_unapplied(self, placement: Placement) -> bool:
+        """Return True if Flux or Argo CD deploys this repository, but not a placement's folder."""
+        if self.scope.is_operand(placement.home) or not any(map(_is_cluster, self.bare.stacks)):
             return False
-        return not any(_is_cluster(use.stack) for use in slot.uses)
+        return not any(_is_cluster(use.stack) for use in placement.uses)
 
-    def _affects_others(self, slot: Slot) -> bool:
-        for use in slot.uses:
-            if use.lines != slot.lines or not self.scope.includes(
+    def _affects_others(self, placement: Placement) -> bool:
+        for use in placement.uses:
+            if use.lines != placement.lines or not self.scope.includes(
                 use.patch_target, use.stack, self.bare
             ):
                 return True
-        if self._is_base_of_another(slot):
+        if self._is_base_of_another(placement):
             return True
         # This also finds a stack that does not build, and whose objects we therefore lack.
-        known = {entry for use in slot.uses for entry in self.bare.entries[use.stack]}
+        known = {entry for use in placement.uses for entry in self.bare.entries[use.stack]}
         for entries in self.bare.entries.values():
-            if any(slot.home in entries[entry] for entry in entries.keys() - known):
+            if any(placement.home in entries[entry] for entry in entries.keys() - known):
                 return True
         return False
 
-    def _is_base_of_another(self, slot: Slot) -> bool:
+    def _is_base_of_another(self, placement: Placement) -> bool:
         """Return True if an overlay would inherit a gate that is not meant for it."""
-        use = slot.uses[0]
+        use = placement.uses[0]
         for stack in self.bare.stacks:
             for other in (*stack.template_users, *stack.releases):
                 is_copy = (other.source, other.kind) == (
                     use.patch_target.source,
                     use.patch_target.kind,
                 )
-                inherits = other.overlay != slot.home and slot.home in other.overlay_paths
+                inherits = other.overlay != placement.home and placement.home in other.overlay_paths
                 if is_copy and inherits and not self._needs_same_gate(other, stack, use):
                     return True
         return False
