@@ -17,10 +17,10 @@ from service_precheck.stack.model.api.injection import CONTAINER
 from tests.helpers.process import call
 from tests.stack.builders import Json, applied, graph_of, release, service, with_pod, workload
 from tests.stack.test_suggest import (
-    DATABASE_LIMIT,
-    LIMIT,
+    DATABASE_TIMEOUT,
     LOGIN,
     SERVERS,
+    TIMEOUT,
     WITH_URL,
     gates,
     pod,
@@ -94,7 +94,7 @@ def test_suggest_chooses_the_container(tmp_path: Path) -> None:
     shop["spec"]["containers"].insert(0, {"name": "proxy", "image": "x"})
     values = yaml.safe_load(suggested(tmp_path, [*SERVERS, shop], "--output=annotation"))
     assert values == {
-        "podAnnotations": {WAIT_FOR: f"env(DSN){DATABASE_LIMIT}\n", CONTAINER: "shop"}
+        "podAnnotations": {WAIT_FOR: f"env(DSN){DATABASE_TIMEOUT}\n", CONTAINER: "shop"}
     }
 
 
@@ -120,7 +120,7 @@ def test_suggest_avoids_the_variables_of_libpq(tmp_path: Path) -> None:
     """The gate would inherit the path, but not the file in the application's image."""
     shop = pod("shop", LOGIN | {"PGSSLROOTCERT": "/app/ca.pem"})
     values = yaml.safe_load(suggested(tmp_path, [*SERVERS, shop], "--output=annotation"))
-    assert values == {"podAnnotations": {WAIT_FOR: f"db:5432{DATABASE_LIMIT}\n"}}
+    assert values == {"podAnnotations": {WAIT_FOR: f"db:5432{DATABASE_TIMEOUT}\n"}}
 
 
 def test_suggest_needs_a_variable_of_its_own(tmp_path: Path) -> None:
@@ -138,7 +138,7 @@ def test_suggest_never_patches_an_annotated_pod(tmp_path: Path) -> None:
     shop = pod("shop", WITH_URL | {"A_HOST": "cache"}, annotations={WAIT_FOR: "env(DSN)"})
     output = suggested(tmp_path, [*SERVERS, shop])
     assert gates(output) == {}
-    assert f"#   {WAIT_FOR}: |\n#     redis://cache:6379{LIMIT}\n" in output
+    assert f"#   {WAIT_FOR}: |\n#     redis://cache:6379{TIMEOUT}\n" in output
     assert "env(DSN)" not in output
     (gate,) = json.loads(suggested(tmp_path, [*SERVERS, shop], "--output=json"))["gates"]
     assert gate["delivery"] == "annotation"

@@ -85,8 +85,11 @@ ORDERS = {
     "address": (A_CALLS_B + app("b"), "b; a"),
     "mutual calls": (A_CALLS_B + B_CALLS_A + app("c", A_URL="http://a"), "a b; c"),
     "wait against address": (app("a", "b:80") + B_CALLS_A, "b; a"),
-    "limited wait": (app("a", "b:80#timeout=1m#on-timeout=start") + app("b"), "b; a"),
-    "limited cycle": (app("a", "b:80#timeout=1m#on-timeout=start") + app("b", "a:80"), "a; b"),
+    "wait with a timeout": (app("a", "b:80#timeout=1m#on-timeout=start") + app("b"), "b; a"),
+    "cycle with a timeout": (
+        app("a", "b:80#timeout=1m#on-timeout=start") + app("b", "a:80"),
+        "a; b",
+    ),
     "any": (app("a", "any(b:80, c:80)") + app("b", "a:80") + app("c"), "c; a; b"),
     "telemetry": (app("a", OTEL_EXPORTER_OTLP_ENDPOINT="http://b:4317") + app("b"), "a b"),
     "hook": ([workload("a"), workload("b", kind="Job", hook="pre-install")], "b; a"),

@@ -484,10 +484,10 @@ def test_the_message_of_the_gate(words: tuple[str, ...]) -> None:
         (("b:80#timeout=5s#optional",), False),
     ],
 )
-def test_time_limits(words: tuple[str, ...], *, warns: bool) -> None:
-    """Each time limit that can end the gate in an init container gets a warning."""
+def test_timeouts(words: tuple[str, ...], *, warns: bool) -> None:
+    """Each timeout that can end the gate in an init container gets a warning."""
     found = findings(graph_of(workload("a", *words), workload("b"), B))
-    assert [finding.rule for finding in found] == ["time-limit"] * warns
+    assert [finding.rule for finding in found] == ["timeout"] * warns
 
 
 def test_values_that_only_the_cluster_knows() -> None:

@@ -14,7 +14,7 @@ from service_precheck.stack.suggest.plan import plan
 from service_precheck.stack.suggest.suggestion import any_of
 from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
-LIMIT = "#timeout=5m#on-timeout=start"
+TIMEOUT = "#timeout=5m#on-timeout=start"
 ONE_POD = "#jsonpath=.status.readyReplicas:>0"
 NAMES = ["zk-0.zk", "zk-1.zk", "zk-2.zk"]
 PORTS = [f"{name}:2181" for name in NAMES]
@@ -62,10 +62,14 @@ def assert_warns(client: Json, rule: Rule, safe: str) -> None:
 @pytest.mark.parametrize(
     ("targets", "rule", "safe"),
     [
-        (["kube://job/migrate"], Rule.JOB, f"kube://job/migrate{LIMIT}"),
-        (["all(api:80, kube://job/migrate#name=m)"], Rule.JOB, f"kube://job/migrate#name=m{LIMIT}"),
-        (["kube://job#selector=a=b"], Rule.JOB, f"kube://job#selector=a=b{LIMIT}"),
-        (["kube://other/job/setup"], Rule.JOB, f"kube://other/job/setup{LIMIT}"),
+        (["kube://job/migrate"], Rule.JOB, f"kube://job/migrate{TIMEOUT}"),
+        (
+            ["all(api:80, kube://job/migrate#name=m)"],
+            Rule.JOB,
+            f"kube://job/migrate#name=m{TIMEOUT}",
+        ),
+        (["kube://job#selector=a=b"], Rule.JOB, f"kube://job#selector=a=b{TIMEOUT}"),
+        (["kube://other/job/setup"], Rule.JOB, f"kube://other/job/setup{TIMEOUT}"),
         (["kube://deploy/api"], Rule.ROLLOUT, "kube://service/api"),
         (["kube://other/deploy/cart"], Rule.ROLLOUT, f"kube://other/deploy/cart{ONE_POD}"),
         (["kube://pod#selector=app=api"], Rule.ROLLOUT, "kube://service/api"),
@@ -97,14 +101,14 @@ def test_unsafe_targets(targets: list[str], rule: Rule, safe: str) -> None:
         (
             "kubectl wait --for=condition=complete job/migrate --timeout=60s",
             Rule.JOB,
-            f"kube://job/migrate{LIMIT}",
+            f"kube://job/migrate{TIMEOUT}",
         ),
         (
             "kubectl wait --for=condition=complete job -l app=migrate",
             Rule.JOB,
-            f"kube://job/migrate{LIMIT}",
+            f"kube://job/migrate{TIMEOUT}",
         ),
-        ("wait_for.sh job-wr migrate", Rule.JOB, f"kube://job/migrate{LIMIT}"),
+        ("wait_for.sh job-wr migrate", Rule.JOB, f"kube://job/migrate{TIMEOUT}"),
         ("kubectl rollout status deployment/api", Rule.ROLLOUT, "kube://service/api"),
         ("kubectl wait --for=condition=ready pod -l app=api", Rule.ROLLOUT, "kube://service/api"),
         ("wait_for.sh pod -lapp=zk", Rule.QUORUM, "kube://service/zk#min=2"),
@@ -119,7 +123,7 @@ def test_unsafe_commands(script: str, rule: Rule, safe: str) -> None:
     """Other tools get the same warnings, and the gate's translation names the safer choice."""
     assert_warns(scripted(script), rule, safe)
     _, for_pods = str(suggest([script])).split("in a long-running pod")
-    (essence,) = re.findall(rf"{LIMIT}|kube://service/|quorum\(", safe)
+    (essence,) = re.findall(rf"{TIMEOUT}|kube://service/|quorum\(", safe)
     assert essence in for_pods
 
 
@@ -131,7 +135,7 @@ def test_unsafe_commands(script: str, rule: Rule, safe: str) -> None:
         ["kube://job/migrate#context=other"],
         ["not(kube://job/migrate)"],
         ["any(kube://job/migrate, api:80)"],
-        [f"all(kube://job/migrate, kube://deployment/api, {', '.join(PORTS)}){LIMIT}"],
+        [f"all(kube://job/migrate, kube://deployment/api, {', '.join(PORTS)}){TIMEOUT}"],
         ["kube://deployment/api#condition=Available"],
         ["kube://deployment/api#jsonpath=.status.readyReplicas:>0"],
         ["kube://pod#selector=app=api#min=1"],
@@ -143,7 +147,7 @@ def test_unsafe_commands(script: str, rule: Rule, safe: str) -> None:
     ],
 )
 def test_safe_targets(targets: list[str]) -> None:
-    """These waits have a limit or an alternative, or nothing weaker would do."""
+    """These waits have a timeout or an alternative, or nothing weaker would do."""
     assert found(workload("shop", *targets)) == []
 
 
@@ -181,8 +185,8 @@ def test_members_may_wait_for_each_other() -> None:
 
 def test_a_timeout_alone_is_not_a_limit() -> None:
     """The restarted gate waits again. The safe target keeps the user's duration."""
-    time_limit, job = found(workload("shop", "kube://job/migrate#timeout=1m"))
-    assert (time_limit.rule, job.rule) == (Rule.TIME_LIMIT, Rule.JOB)
+    timeout, job = found(workload("shop", "kube://job/migrate#timeout=1m"))
+    assert (timeout.rule, job.rule) == (Rule.TIMEOUT, Rule.JOB)
     assert job.remedy.endswith("kube://job/migrate#timeout=1m#on-timeout=start")
 
 
@@ -224,7 +228,7 @@ def test_a_job_that_runs_once_and_stays() -> None:
 
 
 def test_a_misspelt_job() -> None:
-    """A time limit would only hide the mistake, so lint does not suggest one."""
+    """A timeout would only hide the mistake, so lint does not suggest one."""
     findings = found(job("s3-bucket"), workload("shop", "kube://job/s3-buckte"))
     assert "job" not in [finding.rule for finding in findings]
 

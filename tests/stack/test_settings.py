@@ -16,11 +16,11 @@ from tests.helpers.process import SOURCE, need_cached
 from tests.stack.inputs.trees import write
 from tests.stack.test_suggest import (
     ANONYMOUS,
-    DATABASE_LIMIT,
+    DATABASE_TIMEOUT,
     FROM_SECRET,
-    LIMIT,
     LOGIN,
     SERVERS,
+    TIMEOUT,
     Object,
     gates,
     new,
@@ -28,11 +28,11 @@ from tests.stack.test_suggest import (
     run,
     suggested,
 )
-from tests.stack.test_suggest_limits import key
+from tests.stack.test_suggest_timeouts import key
 
 Capture = pytest.CaptureFixture[str]
 SHOP = pod("shop", LOGIN | {"CACHE_HOST": "cache", "API_URL": "http://api"})
-DB, CACHE = ANONYMOUS + DATABASE_LIMIT, "redis://cache:6379" + LIMIT
+DB, CACHE = ANONYMOUS + DATABASE_TIMEOUT, "redis://cache:6379" + TIMEOUT
 MIGRATED = "postgresql://app@db/shop#password-env=DB_PASSWORD#migration=42"
 SCHEMA = json.loads((SOURCE.parent / "docs/schemas/settings-v1.json").read_text())
 

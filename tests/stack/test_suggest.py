@@ -22,8 +22,8 @@ FROM_SECRET = {"secretKeyRef": {"name": "keys", "key": "password"}}
 LOGIN: Object = {"DB_HOST": "db", "DB_USER": "app", "DB_NAME": "shop", "DB_PASSWORD": FROM_SECRET}
 WITH_URL: Object = {"DB_PASSWORD": FROM_SECRET, "DSN": "postgres://app:$(DB_PASSWORD)@db/shop"}
 ANONYMOUS = "postgresql://db:5432"
-LIMIT = "#timeout=2m#on-timeout=start"
-DATABASE_LIMIT = "#timeout=4m#on-timeout=start"
+TIMEOUT = "#timeout=2m#on-timeout=start"
+DATABASE_TIMEOUT = "#timeout=4m#on-timeout=start"
 API_VERSIONS = {
     "ExternalSecret": "external-secrets.io/v1",
     "NetworkPolicy": "networking.k8s.io/v1",
@@ -92,8 +92,8 @@ def gates(component: str) -> dict[str, Object]:
 
 
 def checks(gate: Object) -> list[str]:
-    """Return the targets of a gate without their time limits, which have tests of their own."""
-    return [target.removesuffix(LIMIT).removesuffix(DATABASE_LIMIT) for target in gate["args"]]
+    """Return the targets of a gate without their timeouts, which have tests of their own."""
+    return [target.removesuffix(TIMEOUT).removesuffix(DATABASE_TIMEOUT) for target in gate["args"]]
 
 
 @pytest.mark.parametrize(

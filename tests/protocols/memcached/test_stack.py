@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.stack.test_suggest import FROM_SECRET, LIMIT, gates, pod, server, suggested
+from tests.stack.test_suggest import FROM_SECRET, TIMEOUT, gates, pod, server, suggested
 
 
 @pytest.mark.parametrize(
@@ -21,11 +21,11 @@ def test_suggest(arguments: str, env: dict[str, object], target: str, tmp_path: 
     service, cache = server("cache", "memcached:1.6", 11211, **env)
     cache["spec"]["containers"][0]["args"] = arguments.split()
     objects = [service, cache, pod("shop", {"CACHE_HOST": "cache"})]
-    assert gates(suggested(tmp_path, objects))["shop"]["args"] == [target + LIMIT]
+    assert gates(suggested(tmp_path, objects))["shop"]["args"] == [target + TIMEOUT]
 
 
 def test_suggest_shares_no_login(tmp_path: Path) -> None:
     """The probe cannot log in, so a client with a login gets a check of the port."""
     env = {"P": FROM_SECRET, "CACHE_URL": "memcached://app:$(P)@cache.example.org"}
     component = suggested(tmp_path, [pod("shop", dict(env))])
-    assert gates(component)["shop"]["args"] == ["cache.example.org:11211" + LIMIT]
+    assert gates(component)["shop"]["args"] == ["cache.example.org:11211" + TIMEOUT]

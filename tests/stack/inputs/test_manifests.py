@@ -122,7 +122,7 @@ def test_variables_that_repeat_each_other() -> None:
 
 @pytest.mark.slow
 def test_long_settings() -> None:
-    """With patterns that take quadratic time, this would exceed the test's time limit."""
+    """With patterns that take quadratic time, this would exceed the test's timeout."""
     url = "redis://redis:6379"
     data = {"REDIS_URL": url, "REDIS_X": "tls-" * 50_000 + "=no", "REDIS" + "_" * 100_000: "a"}
     container = shell("serve") | {"envFrom": [{"configMapRef": {"name": "x"}}]}

@@ -19,7 +19,7 @@ from service_precheck.stack.model.producers.producer import producer
 from service_precheck.stack.model.producers.servers import operated_server
 from service_precheck.stack.model.routing.route import Route, route
 from tests.stack.builders import Json, graph_of, service, workload
-from tests.stack.test_suggest import DATABASE_LIMIT, gates, new, pod, suggested
+from tests.stack.test_suggest import DATABASE_TIMEOUT, gates, new, pod, suggested
 
 OPERATORS = list(yaml.safe_load_all(Path(__file__).with_name("operators.yaml").read_text()))
 
@@ -400,7 +400,7 @@ def test_gate_and_policy(tmp_path: Path, allowed: str, gated: list[str]) -> None
     shop = pod("shop", {"DATABASE_URL": key("pg-app", "uri")})
     found = gates(suggested(tmp_path, [shop, new("NetworkPolicy", "pg", spec=spec), *OPERATORS]))
     assert list(found) == gated
-    assert all(gate["args"] == ["env(DATABASE_URL)" + DATABASE_LIMIT] for gate in found.values())
+    assert all(gate["args"] == ["env(DATABASE_URL)" + DATABASE_TIMEOUT] for gate in found.values())
 
 
 def test_wrong_key() -> None:

@@ -47,7 +47,7 @@ class Rule(StrEnum):
     SELECTOR = "selector"
     SHELL = "shell"
     TARGET = "target"
-    TIME_LIMIT = "time-limit"
+    TIMEOUT = "timeout"
 
 
 DESCRIPTIONS = {
@@ -69,7 +69,7 @@ DESCRIPTIONS = {
     Rule.SELECTOR: "A Service's selector matches no pod.",
     Rule.SHELL: "The gate's image has no shell.",
     Rule.TARGET: "The gate rejects its input.",
-    Rule.TIME_LIMIT: "A gate in an init container can give up.",
+    Rule.TIMEOUT: "A gate in an init container can give up.",
 }
 
 

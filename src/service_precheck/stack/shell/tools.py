@@ -19,7 +19,7 @@ class Role(Enum):
     DATABASE = auto()
     PASSWORD = auto()
     QUERY = auto()
-    # The time limit of the whole wait.
+    # The timeout of the whole wait.
     TIMEOUT = auto()
     # The tool connects to another address, such as that of a proxy.
     DETOUR = auto()

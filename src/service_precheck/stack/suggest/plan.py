@@ -89,7 +89,7 @@ def plan(
         if not suggestion.decision.is_wanted:
             is_database = suggestion.category is Category.DATABASE
             usual = DATABASE_TIMEOUT_SECONDS if is_database else TIMEOUT_SECONDS
-            suggestion.time_limit = timeout or usual
+            suggestion.timeout = timeout or usual
         suggestion.earliest_position = earliest_position(suggestion, stack)
     note_migrations(suggestions, stack)
     return suggestions

@@ -52,7 +52,7 @@ class Suggestion:
     checks: one for each `HOST:PORT` that the setting lists for this Service. Any one is enough.
     overruled: the reason to leave it out, if the user wants it anyway.
     is_hidden: True if only the running pod knows the address. The keys of `checks` are targets.
-    time_limit: the seconds after which the workload starts anyway, or None to wait for ever.
+    timeout: the seconds after which the workload starts anyway, or None to wait for ever.
     earliest_position: the number of init containers that must run before the check.
     migration: the Job that migrates the same database, if any.
     resources: those of the whole gate.
@@ -69,7 +69,7 @@ class Suggestion:
     reason: Reason | None = None
     overruled: Reason | None = None
     is_hidden: bool = False
-    time_limit: float | None = None
+    timeout: float | None = None
     earliest_position: int = 0
     migration: Workload | None = None
     resources: GateResources = field(default_factory=GateResources)
@@ -85,14 +85,14 @@ class Suggestion:
     def target(self) -> str:
         """The argument of the gate."""
         target = any_of(check.target for check in self.checks.values())
-        if self.time_limit is None:
+        if self.timeout is None:
             return target
-        return f"{target}#timeout={write_duration(self.time_limit)}#on-timeout=start"
+        return f"{target}#timeout={write_duration(self.timeout)}#on-timeout=start"
 
     @property
-    def is_limited(self) -> bool:
+    def has_timeout(self) -> bool:
         """True if the target can only delay the start."""
-        return self.time_limit is not None
+        return self.timeout is not None
 
     @property
     def variables(self) -> list[EnvVar]:

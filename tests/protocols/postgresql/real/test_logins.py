@@ -22,7 +22,7 @@ from tests.helpers.tls import TLS, Authority
 from tests.protocols.false_servers import relay_to_postgresql
 from tests.protocols.postgresql.server import HBA, PostgreSQL, works
 from tests.stack.test_suggest import gates, pod, suggested
-from tests.stack.test_suggest_limits import hidden, run_gate
+from tests.stack.test_suggest_timeouts import hidden, run_gate
 
 pytestmark = pytest.mark.xdist_group("postgresql")
 

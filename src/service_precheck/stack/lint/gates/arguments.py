@@ -27,7 +27,7 @@ def check_arguments(container: ResolvedContainer) -> Iterator[Finding]:
         yield from _missing_links(found, container)
     yield from _native_ports(found, container.workload)
     if container.where is Where.INIT:
-        yield from _time_limit(found, container.workload)
+        yield from _timeout(found, container.workload)
 
 
 def _rejections(found: GateCall, workload: Workload) -> Iterator[Finding]:
@@ -76,22 +76,22 @@ def _native_ports(found: GateCall, workload: Workload) -> Iterator[Finding]:
 
 
 def _gives_up(node: Node) -> bool:
-    """Return True if the time limit of a target or a group makes the gate fail."""
+    """Return True if the timeout of a target or a group makes the gate fail."""
     if node.option("optional") or may_start_without(node):
         return False
     return node.option("timeout") is not None
 
 
-def _time_limit(found: GateCall, workload: Workload) -> Iterator[Finding]:
+def _timeout(found: GateCall, workload: Workload) -> Iterator[Finding]:
     if found.options.get("timeout"):
-        limit = "--timeout"
+        option = "--timeout"
     elif any(map(_gives_up, found.targets)):
-        limit = "#timeout="
+        option = "#timeout="
     else:
         return
     problem = (
-        f"the gate in an init container has {limit}. If it gives up, Kubernetes starts it "
+        f"the gate in an init container has {option}. If it gives up, Kubernetes starts it "
         "again only after longer and longer pauses"
     )
-    remedy = f"remove {limit}, and limit the rollout with progressDeadlineSeconds"
-    yield Finding(Level.WARNING, Rule.TIME_LIMIT, workload, problem, remedy)
+    remedy = f"remove {option}, and limit the rollout with progressDeadlineSeconds"
+    yield Finding(Level.WARNING, Rule.TIMEOUT, workload, problem, remedy)

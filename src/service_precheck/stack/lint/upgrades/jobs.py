@@ -21,7 +21,7 @@ from service_precheck.targets.target import Target
 from .requirements import RequiredTarget, with_option
 
 # This is half of a Deployment's default progress deadline.
-_LIMIT_SECONDS = 300.0
+_TIMEOUT_SECONDS = 300.0
 # A part of a name such as `migrate-42`, `migrate-v1-2` or `migrate-f3a9c1e`.
 _VERSION = re.compile(r"[-.](v?\d+|(?=[a-f]*\d)[\da-f]{6,})([-.]|$)")
 _RELEASED_IMAGE = re.compile(r"(?P<owner>.+)/[^/:@]+:(?!latest)(?P<version>[^@]+)")
@@ -35,14 +35,16 @@ def check_job(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
         return
     job = required.server(stack)
     if job is None and required.seems_misspelt(stack):
-        # The rule `missing` reports this. A limit would only hide the mistake.
+        # The rule `missing` reports this. A timeout would only hide the mistake.
         return
     risk = _risk(spec.name, job, required.client)
     if not risk:
         return
     problem = f"it waits for {required.target.address()}, but {risk}"
     best = _wait_for_result(job, required.client, stack)
-    remedy = f"{best}; or, to prevent only an outage, {required.advice(_limited(required.target))}"
+    remedy = (
+        f"{best}; or, to prevent only an outage, {required.advice(_with_timeout(required.target))}"
+    )
     yield required.warning(Rule.JOB, problem, remedy)
 
 
@@ -88,9 +90,9 @@ def _has_delete_policy(job: Workload, hook: str, policy: str) -> bool:
     return hook in job.annotations and policy in job.annotations.get(f"{hook}-delete-policy", "")
 
 
-def _limited(target: Target) -> Target:
+def _with_timeout(target: Target) -> Target:
     if not target.option("timeout"):
-        target = with_option(target, "timeout", _LIMIT_SECONDS)
+        target = with_option(target, "timeout", _TIMEOUT_SECONDS)
     return with_option(target, "on-timeout", "start")
 
 

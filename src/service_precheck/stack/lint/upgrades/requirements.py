@@ -76,9 +76,9 @@ class RequiredTarget:
 
 
 def unlimited_waits(workload: Workload, stack: Stack) -> Iterator[RequiredTarget]:
-    """Yield the targets that a long-running workload waits for without a limit.
+    """Yield the targets that a long-running workload waits for indefinitely.
 
-    A timeout alone is not a limit: Kubernetes restarts the container, which then waits again.
+    A timeout alone does not end a wait: Kubernetes restarts the container, which then waits again.
     """
     if workload.lifetime is not Lifetime.ENDLESS:
         return

@@ -71,7 +71,7 @@ def gate_variables(gate: list[Suggestion]) -> list[EnvVar]:
     by_name: dict[str, EnvVar] = {}
     for suggestion in gate:
         for variable in suggestion.variables:
-            if suggestion.is_limited:
+            if suggestion.has_timeout:
                 by_name.setdefault(variable.name, _optional(variable))
             else:
                 by_name[variable.name] = variable
@@ -114,11 +114,11 @@ def _argument(suggestion: Suggestion) -> str:
 
 
 def explanation(suggestion: Suggestion) -> str:
-    """Return the comments with the evidence for a target, and with its limits."""
+    """Return the comments with the evidence for a target, and with its caveats."""
     checks = list(suggestion.checks.values())
     text = comment(_origin(suggestion))
-    if checks[0].limit:
-        text += comment(checks[0].limit)
+    if checks[0].caveat:
+        text += comment(checks[0].caveat)
     if suggestion.migration:
         text += comment(_migration_advice(suggestion.migration))
     return text

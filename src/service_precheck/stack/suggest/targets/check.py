@@ -21,13 +21,13 @@ class Strength(IntEnum):
 class TargetCheck:
     """The text of a target, and what it needs.
 
-    limit: why it is not stronger, or "".
+    caveat: why it is not stronger, or "".
     port: for a protocol without credentials, the weaker check of only its port.
     """
 
     target: str
     strength: Strength
-    limit: str = ""
+    caveat: str = ""
     variables: Sequence[EnvVar] = ()
     mounts: Sequence[VolumeMount] = ()
     env_from: Sequence[EnvFrom] = ()

@@ -50,7 +50,7 @@ def choose(edge: Edge, connection: Connection) -> TargetCheck | None:
     if check is None or not _has_probe(connection.server):
         return check
     if obstacle := _obstacle(edge, connection):
-        return replace(check, limit=f"only the port: {obstacle}")
+        return replace(check, caveat=f"only the port: {obstacle}")
     target = f"{connection.server.scheme}://{check.target}"
     return replace(check, target=target, strength=Strength.PROTOCOL, port=check)
 

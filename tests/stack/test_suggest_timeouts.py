@@ -15,11 +15,11 @@ from service_precheck.cli import lint
 from service_precheck.core.errors import UsageError
 from tests.stack.test_suggest import (
     ANONYMOUS,
-    DATABASE_LIMIT,
+    DATABASE_TIMEOUT,
     DB,
-    LIMIT,
     LOGIN,
     SERVERS,
+    TIMEOUT,
     WITH_URL,
     Object,
     checks,
@@ -64,15 +64,15 @@ def run_gate(targets: list[str], values: dict[str, str]) -> str:
 @pytest.mark.parametrize(
     ("env", "target"),
     [
-        (WITH_URL, "env(DSN)" + DATABASE_LIMIT),
-        (LOGIN, ANONYMOUS + DATABASE_LIMIT),
-        ({"DB_URL": key("uri", "pg-app")}, "env(DB_URL)" + DATABASE_LIMIT),
-        ({"DB_HOST": "pg-rw"}, "postgresql://pg-rw:5432" + DATABASE_LIMIT),
-        ({"PG_HOST": "a.example.org"}, "postgresql://a.example.org:5432" + DATABASE_LIMIT),
-        ({"DB_HOST": "a.org"}, ANY_DATABASE.replace("env(DB_HOST)", "a.org") + DATABASE_LIMIT),
-        ({"BANNER_REDIS_URL": "redis://cache/1"}, "env(BANNER_REDIS_URL)" + LIMIT),
-        ({"KAFKA_BROKERS": "a.org:9092,b.org:9092"}, "any(a.org:9092, b.org:9092)" + LIMIT),
-        ({"REDIS_HOST": "shared.platform.svc"}, "shared.platform.svc:6379" + LIMIT),
+        (WITH_URL, "env(DSN)" + DATABASE_TIMEOUT),
+        (LOGIN, ANONYMOUS + DATABASE_TIMEOUT),
+        ({"DB_URL": key("uri", "pg-app")}, "env(DB_URL)" + DATABASE_TIMEOUT),
+        ({"DB_HOST": "pg-rw"}, "postgresql://pg-rw:5432" + DATABASE_TIMEOUT),
+        ({"PG_HOST": "a.example.org"}, "postgresql://a.example.org:5432" + DATABASE_TIMEOUT),
+        ({"DB_HOST": "a.org"}, ANY_DATABASE.replace("env(DB_HOST)", "a.org") + DATABASE_TIMEOUT),
+        ({"BANNER_REDIS_URL": "redis://cache/1"}, "env(BANNER_REDIS_URL)" + TIMEOUT),
+        ({"KAFKA_BROKERS": "a.org:9092,b.org:9092"}, "any(a.org:9092, b.org:9092)" + TIMEOUT),
+        ({"REDIS_HOST": "shared.platform.svc"}, "shared.platform.svc:6379" + TIMEOUT),
     ],
 )
 def test_each_guess_has_a_timeout(tmp_path: Path, env: Object, target: str) -> None:
@@ -81,7 +81,7 @@ def test_each_guess_has_a_timeout(tmp_path: Path, env: Object, target: str) -> N
     assert gates(output)["shop"]["args"] == [target]
 
 
-def test_time_limit_option(tmp_path: Path) -> None:
+def test_timeout_option(tmp_path: Path) -> None:
     """The option changes all timeouts. It cannot remove them."""
     objects = [*SERVERS, pod("shop", LOGIN | {"A_HOST": "cache"})]
     output = suggested(tmp_path, objects, "--time-limit=30s")
@@ -108,9 +108,9 @@ def test_pooler(tmp_path: Path) -> None:
     ],
 )
 def test_server_without_visible_pods(tmp_path: Path, objects: list[Object]) -> None:
-    """An unread chart or a list of endpoints justifies a limited wait."""
+    """An unread chart or a list of endpoints justifies a wait with a timeout."""
     output = suggested(tmp_path, [*objects, pod("shop", {"REDIS_HOST": "store-master"})])
-    assert gates(output)["shop"]["args"] == ["store-master:6379" + LIMIT]
+    assert gates(output)["shop"]["args"] == ["store-master:6379" + TIMEOUT]
 
 
 HIDDEN_ADDRESSES: list[tuple[Object, str, str]] = [
@@ -146,7 +146,7 @@ def test_hidden_address(tmp_path: Path, env: Object, target: str, scheme: str) -
     """The gate requires no key, passes `lint`, and a second run recognizes it."""
     shop = pod("shop", env)
     (found,) = json.loads(suggested(tmp_path, [shop], "--output=json"))["gates"][0]["targets"]
-    assert found["target"] in (target + LIMIT, target + DATABASE_LIMIT)
+    assert found["target"] in (target + TIMEOUT, target + DATABASE_TIMEOUT)
     assert found["scheme"] == scheme
     gate = gates(suggested(tmp_path, [shop]))["shop"]
     assert all(variable["valueFrom"]["secretKeyRef"]["optional"] for variable in gate["env"])
@@ -174,7 +174,7 @@ def test_any_hidden_value_opens_the_gate(value: str | None) -> None:
     targets = []
     values: dict[str, str] = {}
     for env, target, _ in HIDDEN_ADDRESSES:
-        targets.append(target + LIMIT.replace("2m", "1ms"))
+        targets.append(target + TIMEOUT.replace("2m", "1ms"))
         if value is not None:
             values |= dict.fromkeys(env, value)
     assert "started without" in run_gate(targets, values)
@@ -208,7 +208,7 @@ def test_hidden_host_becomes_ready(tmp_path: Path) -> None:
     ],
 )
 def test_still_left_out(tmp_path: Path, env: Object, reason: str) -> None:
-    """A time limit does not justify a target that would never open, or risk a password."""
+    """A timeout does not justify a target that would never open, or risk a password."""
     output = suggested(tmp_path, [*SERVERS, pod("shop", env)])
     assert gates(output) == {}
     assert reason in output
