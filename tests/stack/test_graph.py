@@ -65,7 +65,7 @@ def test_an_edge_has_all_its_evidence() -> None:
 
 @pytest.mark.parametrize("more", ["", "#optional"])
 def test_a_gate_with_a_url_from_a_secret(more: str) -> None:
-    """We drop the URL's login, but still see the wait if an option requires one."""
+    """We drop the URL's credentials, but still see the wait if an option requires them."""
     web = workload("web", f"env(DB_URL)#role=primary{more}")
     web["spec"]["template"]["spec"]["initContainers"][0]["envFrom"] = [{"secretRef": {"name": "s"}}]
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}}

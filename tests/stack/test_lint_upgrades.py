@@ -262,7 +262,7 @@ def test_the_schema_replaces_a_migration() -> None:
 
 
 def test_members_keep_their_passwords_secret() -> None:
-    """The safe group repeats the targets, but masks their logins."""
+    """The safe group repeats the targets, but masks their credentials."""
     targets = [target.replace("//", "//app:hunter2@") for target in ABROAD]
     remedies = {finding.rule: finding.remedy for finding in found(workload("shop", *targets))}
     assert "hunter2" not in remedies[Rule.QUORUM]

@@ -173,8 +173,10 @@ def test_address_in_a_secret(tmp_path: Path, value: str, target: str) -> None:
         ("clickhouse-server", 8123, "<users><default><password>hunter2</password>"),
     ],
 )
-def test_login_in_the_servers_file(tmp_path: Path, image: str, port: int, settings: str) -> None:
-    """A server that would refuse a gate without a login gets only a check of its port."""
+def test_credentials_in_the_servers_file(
+    tmp_path: Path, image: str, port: int, settings: str
+) -> None:
+    """A server that would refuse a gate without credentials gets only a check of its port."""
     service, far = server("far", image, port)
     far["spec"]["volumes"] = [{"name": "file", "configMap": {"name": "file"}}]
     far["spec"]["containers"][0]["volumeMounts"] = [{"name": "file", "mountPath": "/etc/far"}]

@@ -294,7 +294,7 @@ def test_migration_job(tmp_path: Path, annotations: Object, count: int) -> None:
 
 
 def test_end_of_a_password_is_no_host(tmp_path: Path) -> None:
-    """In a connection string, an `@` need not end the login."""
+    """In a connection string, an `@` need not end the credentials."""
     shop = pod("shop", {"REDIS_ADDR": "${HOST},password=p@ssw0rd"})
     assert "ssw0rd" not in suggested(tmp_path, [shop])
 

@@ -75,7 +75,7 @@ def outcome(chart: RemoteChart, *, may_download: bool = True) -> str | DownloadF
 
 @pytest.fixture(autouse=True)
 def _new_user(_empty_folder: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Provide Helm, with an empty cache and without logins."""
+    """Provide Helm, with an empty cache and without credentials."""
     cache = tmp_path / "cache" / "service-precheck"
     cache.mkdir(parents=True)
     (cache / "bin").symlink_to(Path(need_cached("helm")).parent)
@@ -206,8 +206,8 @@ def test_a_damaged_file_in_the_cache(web: Nginx, tmp_path: Path) -> None:
     assert outcome(chart) == outcome(chart, may_download=False) == "1.0.0"
 
 
-def test_a_login_stays_with_its_repository(enter: Enter) -> None:
-    """The login from `helm repo add` does not go to another server that the index links to."""
+def test_credentials_stay_with_their_repository(enter: Enter) -> None:
+    """Credentials from `helm repo add` do not go to another server that the index links to."""
     private = enter(Nginx(LOCKED, files=USERS))
     stranger = enter(Nginx(LOCKED, files=USERS))
     publish(private, *CHARTS)
@@ -220,16 +220,16 @@ def test_a_login_stays_with_its_repository(enter: Enter) -> None:
         assert outcome(RemoteChart(server.url, "shop", "1.1.0")) is DownloadFailure.LOGIN
 
 
-def test_an_insecure_registry_gets_no_login(
+def test_an_insecure_registry_gets_no_credentials(
     registry: Registry, authority: Authority, enter: Enter, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The input cannot expose the user's login by calling a registry insecure."""
+    """The input cannot expose the user's credentials by calling a registry insecure."""
     locations = f"{LOCKED} location / {{ proxy_pass http://{registry.address}; }}"
     front = enter(Nginx(locations, files=USERS, certificate=authority.issue("127.0.0.1")))
     secure, plain = f"127.0.0.1:{front.https_port}", f"127.0.0.1:{front.port}"
-    login = {"auth": base64.b64encode(f"me:{PASSWORD}".encode()).decode()}
-    logins = json.dumps({"auths": {secure: login, plain: login}})
-    write({"../config/helm/registry/config.json": logins, "../docker/config.json": logins})
+    entry = {"auth": base64.b64encode(f"me:{PASSWORD}".encode()).decode()}
+    config = json.dumps({"auths": {secure: entry, plain: entry}})
+    write({"../config/helm/registry/config.json": config, "../docker/config.json": config})
     monkeypatch.setenv("SSL_CERT_FILE", str(authority.file))
 
     assert outcome(RemoteChart(f"oci://{secure}/charts", "shop", "1.0.0")) == "1.0.0"

@@ -1,4 +1,4 @@
-"""Run the kubectl on the PATH. It brings the user's logins, proxies and contexts with it."""
+"""Run the kubectl on the PATH. It brings the user's credentials, proxies and contexts with it."""
 
 from __future__ import annotations
 

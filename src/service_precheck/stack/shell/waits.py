@@ -16,7 +16,7 @@ from .tools import DEPENDENCY_KINDS, FILE_TESTS, UNKNOWN_TOOL, WAIT_FOR_KIND, Ro
 _VARIABLE = r"\$[{(][\w?]+[})]"
 # urlsplit rejects variables as ports, and misreads a password that contains a slash.
 _ADDRESS = re.compile(
-    r"(?:(?P<scheme>[a-z][\w+]*)://)?(?P<login>[^/:@]*(?::(?!\d+/.*\?).*)?@)?"
+    r"(?:(?P<scheme>[a-z][\w+]*)://)?(?P<credentials>[^/:@]*(?::(?!\d+/.*\?).*)?@)?"
     rf"(?P<host>(?:[\w.-]|{_VARIABLE})+|\[[\da-f:]+\])(?::(?P<port>\d{{1,5}}|{_VARIABLE}))?"
     rf"(?P<path>/(?>(?:{_VARIABLE}|[^?#;])*))?(?P<query>[?#;].*)?"
 )
@@ -32,7 +32,7 @@ class Address:
     host: str
     port: str = ""
     path: str = ""
-    # True if the URL also had a login or a query, which may be secrets.
+    # True if the URL also had credentials or a query, which may be secrets.
     is_shortened: bool = False
 
 
@@ -280,8 +280,8 @@ def parse_address(text: str) -> Address | None:
     parts = _ADDRESS.fullmatch(text)
     if not parts or parts["host"].isdecimal():
         return None
-    scheme, login, host, port, path, query = parts.groups("")
-    return Address(scheme, host, port, path, is_shortened=bool(login or query))
+    scheme, credentials, host, port, path, query = parts.groups("")
+    return Address(scheme, host, port, path, is_shortened=bool(credentials or query))
 
 
 def _meaning(name: str, rows: Mapping[str, Role | str]) -> Role | str | None:
@@ -338,7 +338,7 @@ def _given_servers(arguments: ToolArguments) -> tuple[list[str], str]:
 def _split_lists(texts: list[str]) -> Iterator[str]:
     for text in texts:
         if re.search(r"[@?#]|\w/", text):
-            # A comma in a login or after the hosts does not separate addresses.
+            # A comma in credentials or after the hosts does not separate addresses.
             yield text
         else:
             yield from text.split(",")

@@ -22,7 +22,7 @@ _CREATING_COMMAND = re.compile(
     r"(?i)\bcreate ?(?:user|role|database|db)\b|\balter (?:user|role)\b|\badd_user\b"
     r"|\b(?:db|database|ecto)[:.](?:create|prepare|setup)\b"
 )
-_ONLY_USES_LOGIN = re.compile("migrat|flyway|liquibase|alembic|upgrade|wait")
+_ONLY_USES_CREDENTIALS = re.compile("migrat|flyway|liquibase|alembic|upgrade|wait")
 
 
 def gate_position(gate: list[Suggestion]) -> int:
@@ -68,6 +68,6 @@ def _may_create_user(container: ResolvedContainer) -> bool:
     scripts = (*spec.words, *map(revealed, container.mounted.values()))
     if _CREATOR.search(names) or any(map(_CREATING_COMMAND.search, scripts)):
         return True
-    if _ONLY_USES_LOGIN.search(" ".join((names, *spec.words))):
+    if _ONLY_USES_CREDENTIALS.search(" ".join((names, *spec.words))):
         return False
     return any(source.kind is SourceKind.SECRET for source in spec.variable_sources)

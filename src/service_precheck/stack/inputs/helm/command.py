@@ -37,7 +37,7 @@ _KINDS = {
     "networking.k8s.io/v1": "Ingress IngressClass NetworkPolicy",
     "policy/v1": "PodDisruptionBudget",
 }
-# With empty folders, Helm finds no plugin, repository or login of the user.
+# With empty folders, Helm finds no plugin, repository or credentials of the user.
 VARIABLES: dict[str, Word] = dict.fromkeys(
     ("HELM_CACHE_HOME", "HELM_CONFIG_HOME", "HELM_DATA_HOME", "HELM_PLUGINS"), PurePath("home")
 )

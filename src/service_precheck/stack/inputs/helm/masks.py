@@ -39,11 +39,11 @@ def masked(value: object, key: str = "") -> object:
 
 def _masked_url(url: str, address: str) -> str:
     scheme, _, servers = address.partition("://")
-    login = f"{HELM_MARK}:{HELM_MARK}@" if "@" in url else ""
+    credentials = f"{HELM_MARK}:{HELM_MARK}@" if "@" in url else ""
     path = "" if url.endswith(servers) else f"/{HELM_MARK}"
     # A parameter may demand TLS, so the planner must see that there are some.
     query = f"?{HELM_MARK}" if re.search("[?;]", url) else ""
-    return f"{scheme}://{login}{servers}{path}{query}"
+    return f"{scheme}://{credentials}{servers}{path}{query}"
 
 
 def with_unknown_values(manifest: Json) -> Json:

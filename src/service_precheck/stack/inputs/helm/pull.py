@@ -1,7 +1,7 @@
 """Let Helm download an index or a chart. All functions raise NotDownloaded and OSError.
 
 Helm runs no template here, so it gets all of the user's variables, for proxies and credential
-helpers. It uses the user's own logins, and never a Secret from the input.
+helpers. It uses the user's own credentials, and never a Secret from the input.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ LIMITS = programs.Limits(300, memory_bytes=2048 * programs.MIB, output_bytes=16 
 # Our name for a repository that the user has not added to Helm.
 _OWN_ALIAS = "precheck"
 # Without any entry, Helm would ask the system's keychain.
-_NO_LOGINS = b'{"auths": {"nowhere.invalid": {}}}'
+_NO_CREDENTIALS = b'{"auths": {"nowhere.invalid": {}}}'
 
 
 class DownloadFailure(Enum):
@@ -85,7 +85,7 @@ class Repository:
 
 
 def find_repository(url: str) -> Repository:
-    """Return the user's repository with exactly this URL, which may have a login, or a new one."""
+    """Return the user's repository with exactly this URL, and perhaps credentials, or a new one."""
     with scratch([]) as folder:
         listing = _run(["repo", "list", "--output=json"], folder, {}).output
     try:
@@ -126,10 +126,10 @@ def pull_from_registry(chart: RemoteChart) -> bytes:
     else:
         # In a tag, `_` takes the place of a version's `+`.
         words = [url, f"--version={chart.version.replace('_', '+')}"]
-    with scratch([(PurePath("config.json"), _NO_LOGINS)]) as folder:
+    with scratch([(PurePath("config.json"), _NO_CREDENTIALS)]) as folder:
         settings = {}
         if chart.is_insecure:
-            # The input can call any registry insecure, so such a registry gets no login.
+            # The input can call any registry insecure, so such a registry gets no credentials.
             words.append("--plain-http")
             settings = {"HELM_REGISTRY_CONFIG": folder / "config.json", "DOCKER_CONFIG": folder}
         return _pull(words, folder, settings)

@@ -77,6 +77,6 @@ def _may_be_secret(use: re.Match[str], value: str) -> bool:
         return True
     if value:
         return _is_secret(name, value)
-    # With a path after it, a URL is most likely that of a web service, without a login.
+    # With a path after it, a URL is most likely that of a web service, without credentials.
     is_whole_url = bool(_URL_NAME.search(name)) and not argument.startswith(("/", ":"), use.end())
     return is_whole_url or is_secret(name, "unknown")

@@ -305,7 +305,7 @@ class _Reader:
         values = self._values | secrets
         start = REFERENCE.match(target)
         if start and "://" in secrets.get(start[1], ""):
-            # This URL has lost its login, which options such as `#role=` require.
+            # This URL has lost its credentials, which options such as `#role=` require.
             target = re.sub(r"#(?!optional|timeout=|on-timeout=)[^#]*", "", target)
         hidden = [name for name in unknown if name not in secrets]
         for name in dict.fromkeys(REFERENCE.findall(target)):

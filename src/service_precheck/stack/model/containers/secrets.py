@@ -22,7 +22,7 @@ from .settings import HOST_NAME, SERVER_SCHEME, Candidate, candidates, port_in
 
 _SCHEME = rf"(?:http|{SERVER_SCHEME.pattern})[a-z\d+]*+"
 _SERVERS = rf"{HOST_NAME}(?::\d{{1,5}})?(?>(?:, ?{HOST_NAME}(?::\d{{1,5}})?)*)"
-# The login ends at the last `@`, unless that may be part of a path or a parameter.
+# The credentials end at the last `@`, unless that may be part of a path or a parameter.
 _URL = re.compile(
     rf"((?:jdbc:)?{_SCHEME}://)"
     rf"(?:[^\s?;/]*@|[^\s?;/:]*+:(?!\d++[/,])[^\s?;]*@)?({_SERVERS})(?:[/?;][^\s@]*+)?"
@@ -96,7 +96,7 @@ class SecretValue:
     def services(self, name: str, namespace: str, stack: Stack) -> Iterator[Candidate]:
         """Yield the Services in a value of any form. `name` is that of the variable or file."""
         value = self.address(name, namespace, stack) or self._text
-        may_be_login = "@" in value or SECRET_NAME.search(value)
+        may_have_credentials = "@" in value or SECRET_NAME.search(value)
         for found in candidates(value, name):
             service = service_at(found.host, namespace, stack)
             if service is None:
@@ -105,7 +105,7 @@ class SecretValue:
             if port not in service.ports:
                 if not found.scheme and not found.key.is_address:
                     continue
-                if may_be_login:
+                if may_have_credentials:
                     # `postgres:1234` may be a user and a password.
                     port = None
             scheme = found.scheme if re.fullmatch(_SCHEME, found.scheme) else ""

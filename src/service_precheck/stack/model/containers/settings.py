@@ -258,7 +258,7 @@ def _is_key(token: re.Match[str], *, is_among_hosts: bool) -> bool:
 
 
 def _servers(value: str) -> Iterator[tuple[str, str, int | None]]:
-    """Yield the scheme, host and port of each server in a URL or a word, without the login."""
+    """Yield the scheme, host and port of each server in a URL or a word, without credentials."""
     scheme, servers = _split_servers(value)
     for server in servers:
         match = _SERVER.fullmatch(server)
@@ -284,11 +284,11 @@ def _split_servers(value: str) -> tuple[str, list[str]]:
     scheme = start.rpartition(":")[2]
     # A parameter may contain `@` too.
     without_parameters = re.split(r"[?;]\w++=", rest, maxsplit=1)[0]
-    after_login = without_parameters.rpartition("@")[2]
+    after_credentials = without_parameters.rpartition("@")[2]
     if scheme == "dns":
         # gRPC writes `dns:///HOST`.
-        after_login = after_login.lstrip("/")
-    hosts = _PATH.split(after_login, maxsplit=1)[0]
+        after_credentials = after_credentials.lstrip("/")
+    hosts = _PATH.split(after_credentials, maxsplit=1)[0]
     return scheme, hosts.split(",")
 
 

@@ -56,7 +56,7 @@ class Pod(Workload):
 
     @property
     def pull_secrets(self) -> tuple[Reference, ...]:
-        """The Secrets with logins to registries, including those of its service account."""
+        """The Secrets with credentials for registries, including those of its service account."""
         secrets = self.pod.image_pull_secrets
         return tuple(Reference("", "secret", self.namespace, secret.name) for secret in secrets)
 

@@ -15,7 +15,7 @@ class OperatedServer:
     """A server that an operator runs.
 
     demands_tls: True if it may refuse clients without TLS. Its certificate is often self-signed.
-    is_open: True if it certainly accepts clients without a login.
+    is_open: True if it certainly accepts clients without credentials.
     """
 
     scheme: str

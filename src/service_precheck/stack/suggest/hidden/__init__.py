@@ -6,6 +6,6 @@ variable. If its value turns out to be unusable, `#on-timeout=start` skips the t
 | module | what it knows |
 |---|---|
 | `suggestions` | which variables get a target, and which only a reason; start here |
-| `hosts` | how to check a host without a login |
+| `hosts` | how to check a host without credentials |
 | `addresses` | which variables hide the address of a backing service, and of which one |
 """

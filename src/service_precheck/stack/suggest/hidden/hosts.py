@@ -1,4 +1,4 @@
-"""Check a hidden host without a login. Its server may be outside the input."""
+"""Check a hidden host without credentials. Its server may be outside the input."""
 
 from __future__ import annotations
 
