@@ -60,8 +60,8 @@ def test_gates_for_a_namespace(namespace: Namespace) -> None:
     assert targets == ["postgresql://db:5432", "env(REDIS_URL)"]
     assert gate["resources"]["requests"]["memory"] == "100Mi"
 
-    assert "lacks the gates" not in user.precheck("suggest", "--cluster").stderr
+    assert "omits the gates" not in user.precheck("suggest", "--cluster").stderr
     namespace.apply(
         with_pod(deployment, initContainers=[gate], containers=[main], nodeSelector={"no": "node"})
     )
-    assert "lacks the gates" in user.precheck("suggest", "--cluster").stderr
+    assert "omits the gates" in user.precheck("suggest", "--cluster").stderr

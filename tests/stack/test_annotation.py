@@ -101,8 +101,8 @@ def test_suggest_chooses_the_container(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("field", "other", "reason"),
     [
-        ("containers", pod("jobs", {"URL": "redis://cache/1"}), "no single container"),
-        ("initContainers", pod("wait", {}, "service-precheck"), "with its own gate"),
+        ("containers", pod("jobs", {"URL": "redis://cache/1"}), "mounts of one"),
+        ("initContainers", pod("wait", {}, "service-precheck"), "already has a gate"),
     ],
 )
 def test_suggest_prints_no_useless_annotation(
@@ -130,7 +130,7 @@ def test_suggest_needs_a_variable_of_its_own(tmp_path: Path) -> None:
     )
     shop = applied("apps", pod("shop", {"POSTGRES_HOST": "${DB_HOST}"}))
     assert "WAIT_FOR_" in suggested(tmp_path, [apps, *shop], "--output=helm")
-    assert "no single container" in suggested(tmp_path, [apps, *shop], "--output=annotation")
+    assert "mounts of one" in suggested(tmp_path, [apps, *shop], "--output=annotation")
 
 
 def test_suggest_never_patches_an_annotated_pod(tmp_path: Path) -> None:

@@ -95,7 +95,9 @@ def test_lint_reports_what_an_upgrade_removes(
     write_releases(gate)
     assert findings() == []
     upgrade(old)
-    assert findings() == [f"{level}: the gate precheck uses the {lost}, which web 1.0.0 lacks"]
+    assert findings() == [
+        f"{level}: the gate precheck uses the {lost}, which the chart web 1.0.0 does not have"
+    ]
 
 
 def test_lint_reports_a_key_that_only_the_gate_needs() -> None:

@@ -310,7 +310,7 @@ FOR_JOB = with_pod(workload("a"), initContainers=[shell("kubectl wait job/b", "w
         ),
         (
             [three("zk-0.zk:80"), headless("zk", early=True)],
-            "; wait only for their names, without a port",
+            "; wait only for their DNS names, without a port",
         ),
         (
             [job("b", hook="post-install"), FOR_JOB],

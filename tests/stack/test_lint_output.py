@@ -44,7 +44,7 @@ def test_text_names_a_stack_only_if_others_differ(report: LintReport) -> None:
     error, warning, summary = show.text(report)
     assert ": error: deployment/a in live: " in error
     assert ": warning: deployment/a: " in warning
-    assert summary.endswith("in 2 stacks: 2 errors, 1 warning, 2 unseen parts")
+    assert summary.endswith("in 2 stacks: 2 errors, 1 warning, 2 skipped inputs")
 
 
 def test_json(report: LintReport) -> None:

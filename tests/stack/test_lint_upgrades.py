@@ -212,8 +212,8 @@ def hook(annotation: str, phase: str, policy: str) -> Json:
         (job("setup", {"kustomize.toolkit.fluxcd.io/force": "Enabled"}), "replace"),
         (job("setup-v2"), "next release"),
         (job("setup-f3a9c1e"), "next release"),
-        (job("setup", image="flyway/flyway:11"), "earlier release"),
-        (job("setup", image="x:2"), "earlier release"),
+        (job("setup", image="flyway/flyway:11"), "previous release"),
+        (job("setup", image="x:2"), "previous release"),
     ],
 )
 def test_the_risk_of_a_job(awaited: Json, fact: str) -> None:

@@ -254,10 +254,10 @@ def test_overlapping_cycles(tmp_path: Path) -> None:
         ("", {}, "No workload"),
         ({"secretKeyRef": {"name": "sealed", "key": "url"}}, {}, "shop -> A_URL"),
         ("traces:4317", {}, "telemetry"),
-        ("empty:6379", {}, "no running pods"),
+        ("empty:6379", {}, "keeps pods running"),
         ("redis://cache:6380", {}, "does not have this TCP port"),
-        ("redis://absent", {}, "does not show this server"),
-        ("redis://cache-7.cache", {}, "no pod has this name"),
+        ("redis://absent", {}, "whether this server exists"),
+        ("redis://cache-7.cache", {}, "a pod that may not exist"),
         ("db:5432", {"helm.sh/hook": "pre-install"}, "hook"),
         ("db:5432", {"argocd.argoproj.io/sync-wave": "-1"}, "deadlock"),
         ("db:5432", {"service-precheck/wait-for": "db:5432#optional"}, "already"),
@@ -276,10 +276,10 @@ def test_left_out(tmp_path: Path, address: object, annotations: Object, reason: 
     ("spec", "reason"),
     [
         ({"ports": [{"port": 6379, "protocol": "UDP"}]}, "does not have this TCP port"),
-        ({"ports": [{"port": 6379, "targetPort": "redis"}]}, "no port that the server declares"),
-        ({"ports": [{"port": 6379, "targetPort": 6380}]}, "no port that the server declares"),
-        ({"selector": {}}, "no running pods"),
-        ({"externalName": "cache.default.svc.cluster.local"}, "does not show this server"),
+        ({"ports": [{"port": 6379, "targetPort": "redis"}]}, "matches no containerPort"),
+        ({"ports": [{"port": 6379, "targetPort": 6380}]}, "matches no containerPort"),
+        ({"selector": {}}, "keeps pods running"),
+        ({"externalName": "cache.default.svc.cluster.local"}, "whether this server exists"),
     ],
 )
 def test_doubtful_route(tmp_path: Path, spec: Object, reason: str) -> None:
@@ -363,7 +363,7 @@ def test_several_stacks(tmp_path: Path) -> None:
         (folder / "kustomization.yaml").write_text("resources: [stack.yaml]")
     output = run(tmp_path)
     assert list(gates(output)) == ["shop"]
-    assert "differs between the stacks" in output
+    assert "need different gates" in output
 
 
 @pytest.mark.system

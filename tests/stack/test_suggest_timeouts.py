@@ -197,14 +197,14 @@ def test_hidden_host_becomes_ready(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("env", "reason"),
     [
-        (hidden("SENTRY_DSN", "TMDB_URL", "DB_BACKUP_WEBHOOK_URL"), "does not suggest"),
-        (hidden("DATABASE_URL") | {"DATABASE_SSL": "true"}, "configures its TLS"),
+        (hidden("SENTRY_DSN", "TMDB_URL", "DB_BACKUP_WEBHOOK_URL"), "suggest a database"),
+        (hidden("DATABASE_URL") | {"DATABASE_SSL": "true"}, "TLS settings"),
         (hidden("DB_HOST") | {"DB_TYPE": "sqlite"}, "turns this dependency off"),
         ({"REDIS_HOST": "cache", "REDIS_ENABLED": "false"}, "turns this dependency off"),
-        ({"REDIS_URL": "redis://$(UNSET):$(UNSET_PORT)"}, "cannot get the host"),
-        ({"REDIS_HOST": "${NO_FLUX}"}, "cannot get the host"),
-        ({"DB_HOST": "old-postgresql:5432"}, "does not show this server"),
-        ({"DB_HOST": "db.misspelt.svc:5432"}, "does not show this server"),
+        ({"REDIS_URL": "redis://$(UNSET):$(UNSET_PORT)"}, "host cannot be passed"),
+        ({"REDIS_HOST": "${NO_FLUX}"}, "host cannot be passed"),
+        ({"DB_HOST": "old-postgresql:5432"}, "whether this server exists"),
+        ({"DB_HOST": "db.misspelt.svc:5432"}, "whether this server exists"),
     ],
 )
 def test_still_left_out(tmp_path: Path, env: Object, reason: str) -> None:

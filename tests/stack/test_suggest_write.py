@@ -145,7 +145,7 @@ def test_printed_component(own: list[Object] | None, capsys: Capture) -> None:
     """The Component adds a post-renderer after the existing ones, and names Helm's hooks."""
     write(app(release(postRenderers=own)))
     component = printed("--charts=../charts", ".")
-    assert "hooks are not gated\n  default/pod/hook" in capsys.readouterr().err
+    assert "gates to Helm hooks\n  default/pod/hook" in capsys.readouterr().err
     write(app(release(postRenderers=own), components=["precheck"]) | {str(COMPONENT): component})
     assert built("app", "HelmRelease")["spec"]["postRenderers"][:-1] == (own or [])
     assert gates() == {"shop": [DB]}
@@ -437,7 +437,7 @@ def test_summary_comes_last(capsys: Capture) -> None:
     with redirect_stderr(sys.stdout):
         assert dispatch.run(["suggest", "."], {}) == 0
     screen = capsys.readouterr().out
-    assert screen.rindex(DB) < screen.index("--charts") < screen.index("got a gate")
+    assert screen.rindex(DB) < screen.index("--charts") < screen.index("suggested 1 gate")
 
 
 @pytest.mark.slow
@@ -446,7 +446,7 @@ def test_summary_of_a_large_repository(capsys: Capture) -> None:
     write(PLAIN | {"app/releases.yaml": [release(f"r{number}") for number in range(150)]})
     report = json.loads(printed("--output=json", "."))
     lines = capsys.readouterr().err.splitlines()
-    assert "1 workload got a gate; 150 parts not read" in lines[-1]
+    assert "suggested 1 gate; skipped 150 inputs" in lines[-1]
     assert "--charts" in str(lines)
     assert len(lines) < 10
     assert sum(map(len, report["not_read"].values())) == 150

@@ -1,4 +1,4 @@
-"""`precheck graph`: show who needs whom, and in which order a stack can start."""
+"""`precheck graph`: show the dependencies of the workloads, and their start order."""
 
 from __future__ import annotations
 
@@ -32,8 +32,8 @@ OPTIONS = (
     *CLUSTER_OPTIONS,
 )
 DESCRIPTION = """\
-Show who needs whom, and in which order the stack can start. Each PATH is a
-file, a folder or a repository. - means standard input:
+Show the dependencies of each workload, and the order in which the workloads can
+start. Each PATH is a file, a folder or a repository. - means standard input:
 
   helm template . | precheck graph -o dot - | dot -Tsvg > stack.svg
   precheck graph --cluster -n shop
@@ -76,5 +76,6 @@ def _note_missing_templates(stack: Stack) -> None:
 def _in_likely_namespace(stack: Stack) -> Stack:
     moved, namespace = with_likely_namespace(stack)
     if namespace:
-        print_error(f"{SYNTAX.program}: assumed -n {escaped(namespace)} from the addresses\n")
+        note = f"assumed -n {namespace}, because the addresses name this namespace"
+        print_error(f"{SYNTAX.program}: {escaped(note)}\n")
     return moved

@@ -5,7 +5,7 @@ kind: MutatingAdmissionPolicy
 metadata:
   name: service-precheck
 spec:
-  # An annotated pod never starts without its gate. For other pods, a false condition outranks any error.
+  # If the policy fails, Kubernetes rejects the annotated pod. Other pods do not match, so errors cannot affect them.
   failurePolicy: Fail
   # A webhook may add sidecars, variables and mounts after this policy has run.
   reinvocationPolicy: IfNeeded
@@ -28,7 +28,7 @@ spec:
             c.command[0].matches("(^|/)(service-)?precheck$") :
             c.?image.orValue("").matches("(^|/)(service-)?precheck([:@][^/]*)?$") ||
             c.?image.orValue("") == "{{IMAGE}}"))
-    # Only an error can reject a pod. Its message starts with the expression, and so with this comment.
+    # This policy can reject a pod only by failing. The error quotes the expression, including the comment in it.
     - name: has-the-container
       expression: |
         // The annotation service-precheck/container must name a container of the pod.
@@ -67,7 +67,7 @@ spec:
         (has(variables.app.volumeMounts) ? ["/volumeMounts"] : []) +
         (has(variables.app.securityContext) ? ["/securityContext"] : []) +
         (has(variables.app.resources) ? ["/resources"] : [])
-    # The gate needs none of these. Only a privileged container may propagate its mounts.
+    # The gate needs no privileges. Without them, Kubernetes forbids Bidirectional mount propagation.
     - name: privileges
       expression: |
         (variables.app.?securityContext.privileged.orValue(false) ? ["/securityContext/privileged"] : []) +
@@ -75,7 +75,7 @@ spec:
         variables.app.?volumeMounts.orValue([]).transformList(i, mount,
           mount.?mountPropagation.orValue("") == "Bidirectional",
           "/volumeMounts/" + string(i) + "/mountPropagation")
-    # With less, the kernel may kill the gate at each start.
+    # With less than 20Mi of memory, the gate may be OOM-killed at each start.
     - name: hasLittleMemory
       expression: |
         quantity(string(variables.app.?resources.limits.memory.orValue("20Mi"))).isLessThan(quantity("20Mi"))

@@ -39,15 +39,15 @@ from .printing import print_error
 
 INPUT_OPTIONS = (
     Option("namespace", TEXT, "the namespace of objects that do not name one"),
-    Option("values", PATH, "a file of values, if PATH is a single chart", many=True),
-    Option("release", TEXT, "the name of the release, if PATH is a single chart"),
-    Option("charts", PATH, "take Helm charts from this folder, by name"),
+    Option("values", PATH, "a Helm values file, if PATH is a single chart", many=True),
+    Option("release", TEXT, "the name of the Helm release, if PATH is a single chart"),
+    Option("charts", PATH, "look for Helm charts in this folder, as NAME or NAME-VERSION"),
     Option("download", FLAG, "download Helm charts and kustomize's remote resources", False),
 )
 CLUSTER_OPTIONS = (
     Option("cluster", FLAG, "read a namespace of a cluster instead of files", False),
     Option("all-namespaces", FLAG, "read all namespaces of a cluster", False),
-    Option("context", TEXT, "read the cluster of this context of kubectl"),
+    Option("context", TEXT, "read the cluster of this kubectl context"),
     Option("kubeconfig", PATH, "read the cluster of this kubeconfig file"),
 )
 MAX_PLACES = 3
@@ -55,28 +55,26 @@ MAX_PLACES = 3
 _ONLY_IN_CLUSTER = {SkipReason.GENERATOR, SkipReason.PLUGIN, SkipReason.TOOL, SkipReason.UNRENDERED}
 _NOTES = {
     SkipReason.TEMPLATE: "skipped {n} template{s}; run helm template . | {program} -",
-    SkipReason.REMOTE: "skipped {n} remote resource{s}; --download allows downloads",
+    SkipReason.REMOTE: "skipped {n} remote resource{s}; add --download",
     SkipReason.PLUGIN: "skipped {n} kustomize plugin{s}",
     SkipReason.ENCRYPTED: "skipped the values of {n} encrypted Secret{s}",
 }
 _NOTES_BEFORE_PLACES = {
-    SkipReason.CHART: "{n} Helm chart{s} not read; add --download or --charts DIR:",
-    SkipReason.UNAVAILABLE: "{n} Helm chart{s} not read or downloaded; add --charts DIR:",
+    SkipReason.CHART: "skipped {n} Helm chart{s}; add --download or --charts DIR:",
+    SkipReason.UNAVAILABLE: "cannot download {n} Helm chart{s}; add --charts DIR:",
     SkipReason.OTHER_VERSION: "used another version of {n} chart{s} from --charts:",
-    SkipReason.UNRENDERED: "{n} release{s} not read without the cluster's values or chart:",
+    SkipReason.UNRENDERED: "cannot render {n} release{s} without the exact chart and values:",
     SkipReason.UNUSED_CHART: "warning: cannot render {n} chart{s} that nothing applies:",
     SkipReason.SOURCE: "skipped {n} Flux path{s} outside this repository or cluster:",
-    SkipReason.APPLICATION: "skipped paths of {n} Application{s} that this repository lacks:",
-    SkipReason.GENERATOR: "{n} generator{s} of ApplicationSets not read:",
+    SkipReason.APPLICATION: "cannot find files of {n} Application{s} in this repository:",
+    SkipReason.GENERATOR: "skipped {n} ApplicationSet generator{s}:",
     SkipReason.TOOL: "skipped the plugin or the Jsonnet of {n} Application{s}:",
-    SkipReason.ABSENT: "skipped {n} absent file{s} for Secrets, named in:",
-    SkipReason.OUTSIDE: "skipped {n} path{s} outside the repository or in .git, from:",
+    SkipReason.ABSENT: "skipped {n} missing file{s} for Secrets, listed in:",
+    SkipReason.OUTSIDE: "skipped {n} path{s} outside the repository or in .git, used by:",
     SkipReason.UNLISTED: "skipped {n} manifest{s} that no kustomization lists:",
     SkipReason.UNBUILT: "cannot fully render {n} folder{s} without the skipped parts:",
     SkipReason.COMPOSE: "skipped {n} Compose file{s}:",
-    SkipReason.HELMFILE: (
-        "{n} helmfile{s} not read; pipe helmfile template into {program} - instead:"
-    ),
+    SkipReason.HELMFILE: "skipped {n} helmfile{s}; run `helmfile template | {program} -`:",
 }
 
 
@@ -205,7 +203,7 @@ def _notes(program: str, inputs: Inputs) -> Iterator[str]:
             if more := distinct[MAX_PLACES:]:
                 yield f"  and {len(more)} more"
     if not _ONLY_IN_CLUSTER.isdisjoint(inputs.unseen):
-        yield f"{program}: graph and suggest can read what is deployed, with --cluster"
+        yield f"{program}: to read a live cluster instead, run graph or suggest --cluster"
     yield from inputs.warnings
     for unused in inputs.unused:
         yield f"{unused.source}: warning: {unused.problem}; nothing applies this file"

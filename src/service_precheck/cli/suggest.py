@@ -52,22 +52,27 @@ _KINDS_IN_CLUSTER = (
     "resourcequotas",
 )
 OPTIONS = (
-    Option("output", choice(*FORMATS), "what to print", "component"),
-    Option("write", FLAG, "generate the gates in each kustomize overlay", False),
-    Option("check", FLAG, "change nothing, but exit with 1 if --write would", False),
-    Option("image", TEXT, f"the image of the gates, in place of the one in {FILE_NAME}"),
-    Option("services", FLAG, "also wait for the other services that a workload calls", False),
+    Option("output", choice(*FORMATS), "the format of the output", "component"),
+    Option("write", FLAG, "write a Component with the gates into each kustomize overlay", False),
+    Option("check", FLAG, "change nothing, but exit with 1 if --write would change a file", False),
+    Option("image", TEXT, f"the image of the gates; overrides the image in {FILE_NAME}"),
     Option(
-        "time-limit", DURATION, "the timeout of each guess (default: 4m for databases, or else 2m)"
+        "services", FLAG, "also wait for services other than databases, queues and caches", False
+    ),
+    Option(
+        "time-limit",
+        DURATION,
+        "the timeout of each suggested target (default: 4m for databases, or else 2m)",
     ),
     *INPUT_OPTIONS,
     *CLUSTER_OPTIONS,
 )
 DESCRIPTION = """\
-Print a kustomize Component that makes each workload wait for its databases,
-queues, caches and coordination services. Comments give the evidence, and list
-the dependencies without a gate. Files change only with --write. To require,
-ignore or add a dependency, use .precheck.yaml at the root of the repository.
+Print a kustomize Component that adds a gate to each workload: an init container
+that waits for its databases, queues, caches and coordination services. Comments
+show where each address was found, and list the dependencies that were left out.
+Files change only with --write. To require, ignore or add a dependency, use
+.precheck.yaml at the root of the repository.
 
 Each PATH is a file or a folder. - means standard input:
 
@@ -88,7 +93,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         stack = from_cluster(SYNTAX.program, parsed, _KINDS_IN_CLUSTER)
         pods = (workload.pod for workload in stack.written_workloads)
         if any(is_gate(container) for pod in pods for container in pod.init_containers):
-            warning = "the output lacks the gates that are deployed; keep their files"
+            warning = "the output omits the gates that are already deployed; keep their files"
             print_error(f"{SYNTAX.program}: {warning}\n")
         return _print(parsed, Inputs([stack], [], {}), read_settings(Boundary(["."])))
     reader = reader_for(SYNTAX.program, parsed)

@@ -198,17 +198,20 @@ SOURCE = "internal.config.kubernetes.io/precheck-source"
 @pytest.mark.parametrize(
     ("fields", "problem"),
     [
-        (STRAY_PATCH, "an object that it lacks"),
-        (STRAY_PATCH | {"secretGenerator": [{"name": "x", "envs": [".env"]}]}, "that it lacks"),
+        (STRAY_PATCH, "not among its resources"),
+        (
+            STRAY_PATCH | {"secretGenerator": [{"name": "x", "envs": [".env"]}]},
+            "not among its resources",
+        ),
         (WRONG_PATCH | {"bases": [REMOTE]}, "does not build"),
         ({"bases": ["a.yaml"]}, "an object twice"),
         ({"resource": ["a.yaml"]}, "unknown field"),
         ({"kind": "Kustomisation"}, "does not build"),
         ({"patches": [{"path": "typo.yaml"}]}, "typo.yaml does not exist"),
         ({"configMapGenerator": [{"name": "x", "files": ["typo"]}]}, "typo does not exist"),
-        ({"patches": [{"patch": BOMB}]}, "repeat too much text"),
-        ({"patchesStrategicMerge": [BOMB]}, "repeat too much text"),
-        ({"transformers": [BOMB]}, "repeat too much text"),
+        ({"patches": [{"patch": BOMB}]}, "expand to too much text"),
+        ({"patchesStrategicMerge": [BOMB]}, "expand to too much text"),
+        ({"transformers": [BOMB]}, "expand to too much text"),
         ({"commonAnnotations": {SOURCE: "/etc/passwd:x"}}, "reserved annotation"),
     ],
 )

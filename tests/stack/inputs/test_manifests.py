@@ -28,9 +28,9 @@ def chain(first: str, link: str, count: int) -> str:
     ("text", "message"),
     [
         ("&a {apiVersion: v1, kind: List, items: [*a]}", "no complete anchor"),
-        (chain("{kind: List}", "{kind: List, items: [*, *, *]}", 30), "repeat too much text"),
-        (chain("{a: b}", "{<<: [*, *, *]}", 30), "repeat too much text"),
-        (chain("x" * 10_000, f"[{'*, ' * 1000}]", 1), "repeat too much text"),
+        (chain("{kind: List}", "{kind: List, items: [*, *, *]}", 30), "expand to too much text"),
+        (chain("{a: b}", "{<<: [*, *, *]}", 30), "expand to too much text"),
+        (chain("x" * 10_000, f"[{'*, ' * 1000}]", 1), "expand to too much text"),
         (chain("x", "[*]", 1000), "more than 200 levels"),
         ("[" * 100_000, "more than 200 levels"),
     ],

@@ -193,7 +193,7 @@ def test_a_wrong_resource(entry: str, problem: str) -> None:
         ("./", "resources: a.yaml", "the field resources is not a list"),
         ("kustomization.yml", "resources: []", "its folder has several kustomization files"),
         ("a.yaml", "- op: add", "this document is not a mapping"),
-        ("a.yaml", "{kind: A, x: {a: 1, a: 2}}", "this mapping has a key twice"),
+        ("a.yaml", "{kind: A, x: {a: 1, a: 2}}", "this mapping has a duplicate key"),
     ],
 )
 def test_schema_errors_that_a_copy_would_hide(file: str, content: str, problem: str) -> None:
@@ -221,7 +221,7 @@ def test_variables_that_repeat_too_much() -> None:
     """A small file cannot fill the memory."""
     release = flux("a", "./a", postBuild={"substitute": {"A": "a" * 10_000}})
     (broken,) = read({"f.yaml": release, "a/a.yaml": service("a", x="${A}" * 1000)}).broken
-    assert "repeat too much text" in broken.problem
+    assert "expand to too much text" in broken.problem
 
 
 def test_an_empty_pipe(monkeypatch: pytest.MonkeyPatch) -> None:

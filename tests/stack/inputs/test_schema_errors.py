@@ -76,7 +76,7 @@ def test_gates(wrong: Json, has_gate: bool, capsys: pytest.CaptureFixture[str]) 
     dispatch.run(["suggest", "."], {})
     output, errors = capsys.readouterr()
     assert ("db:80" in output) == has_gate
-    assert ("Left out: a field of the wrong type" in output) != has_gate
+    assert ("Left out: a field of the workload" in output) != has_gate
     assert "the field" in errors
 
 

@@ -405,7 +405,9 @@ def test_gate_and_policy(tmp_path: Path, allowed: str, gated: list[str]) -> None
 
 def test_wrong_key() -> None:
     """Lint reports a key only if the table has all keys of the Secret."""
-    assert "no key url: use one of dbname" in problems(pod("shop", {"A": key("pg-app", "url")}))
+    assert "without the key url: use one of dbname" in problems(
+        pod("shop", {"A": key("pg-app", "url")})
+    )
     assert not problems(pod("shop", {"A": key("mq-default-user", "mqtt-port")}))
 
 

@@ -47,7 +47,7 @@ def test_targets(command: str, targets: str) -> None:
         ("curl -X PUT http://api", "the option -X"),
         ("curl --new-option value http://api", "the option --new-option"),
         ("curl http://api | grep ok", "the test of the output"),
-        ("curl http://api/?a=1", "the login or the query in the URL"),
+        ("curl http://api/?a=1", "the credentials or the query in the URL"),
         ("psql -h db -c 'select * from t'", "the query"),
         ("wait-for-it db:80 -- serve", "other commands"),
         ("nc -z a 80 || nc -z b 80", "the script's conditions and alternatives"),

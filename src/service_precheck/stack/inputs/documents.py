@@ -175,7 +175,7 @@ class _Builder:
                 raise InvalidYaml("this is not valid YAML: a key is not text", _line(start))
             mapping[str(key)] = value
         if len(set(keys)) < len(keys):
-            self.rejections.append(InvalidYaml("this mapping has a key twice", _line(start)))
+            self.rejections.append(InvalidYaml("this mapping has a duplicate key", _line(start)))
         self.lines[id(mapping)] = _line(start)
         return mapping
 
@@ -183,7 +183,7 @@ class _Builder:
         self._size += size
         self._deepest = max(self._deepest, depth)
         if self._size > self._max_size:
-            raise InvalidYaml("the aliases repeat too much text", _line(event))
+            raise InvalidYaml("the YAML aliases expand to too much text", _line(event))
         if depth > MAX_DEPTH:
             raise InvalidYaml(f"the YAML has more than {MAX_DEPTH} levels", _line(event))
 

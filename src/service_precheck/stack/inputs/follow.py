@@ -110,7 +110,7 @@ class Follower:
     def _give_up(self, source: str) -> None:
         """Report a source, and drop its tasks. Each of them could render thousands more."""
         problem = f"the input has over {MAX_GITOPS_OBJECTS} releases, or {MAX_DEPTH} levels of them"
-        remedy = "check whether this one applies itself"
+        remedy = "check whether this object includes itself"
         self._content.skipped_inputs.add(BrokenFile.at(source, problem, remedy))
         self._endless.add(source)
         for identity, task in list(self._pending.items()):

@@ -143,7 +143,9 @@ class ManifestFiles:
         if isinstance(error, BeyondBoundary):
             return SkippedInput(SkipReason.OUTSIDE, name)
         if isinstance(error, OSError):
-            return BrokenFile(name, 1, f"cannot read the file: {error.strerror}", "check its mode")
+            return BrokenFile(
+                name, 1, f"cannot read the file: {error.strerror}", "check its permissions"
+            )
         nearby = source.split("\n")[max(error.line - 2, 0) : error.line]
         if path != STDIN and any(map(_MARKUP.search, nearby)):
             return SkippedInput(SkipReason.TEMPLATE, name)

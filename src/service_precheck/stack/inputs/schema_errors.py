@@ -31,10 +31,10 @@ _WORDING = {
     Expected.LIST: ("is not a list", "start each item with a dash"),
     Expected.MAPPING: ("is not a mapping", "write keys with values, as in name: NAME"),
     Expected.NUMBER: ("is not a number", "write a whole number"),
-    Expected.TEXT: ("is not text", "write one value, in quotes if it contains a colon"),
-    Expected.TIME: ("is not a time", "remove it"),
-    Expected.QUOTES: ("is not text", "put its value in quotes"),
-    Expected.NO_QUOTES: ("must not be text", "remove the quotes"),
+    Expected.TEXT: ("is not a string", "write one value, in quotes if it contains a colon"),
+    Expected.TIME: ("is not a timestamp", "remove it"),
+    Expected.QUOTES: ("is not a string", "put its value in quotes"),
+    Expected.NO_QUOTES: ("must not be a string", "remove the quotes"),
 }
 
 

@@ -92,7 +92,7 @@ def _changes_for_peers(subject: Workload | Release, stack: Stack) -> Iterator[st
     if not edges:
         return
     if any(map(_connects_before_start, edges)):
-        yield "wait only for their names, without a port"
+        yield "wait only for their DNS names, without a port"
     pods = {edge.address.partition(".")[0] for edge in edges}
     if subject.is_ordered and pods.intersection(subject.pod_names[1:]):
         yield "set podManagementPolicy: Parallel"

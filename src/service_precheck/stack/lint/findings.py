@@ -51,25 +51,25 @@ class Rule(StrEnum):
 
 
 DESCRIPTIONS = {
-    Rule.ADDRESSES: "A gate needs more addresses than a Service has.",
-    Rule.ANNOTATION: "The admission policy adds no gate for an annotation.",
+    Rule.ADDRESSES: "A gate waits for more IP addresses than a Service can have.",
+    Rule.ANNOTATION: "The annotation for the admission policy is invalid or has no effect.",
     Rule.COMMAND_LINE: "Kubernetes or Flux puts a password into a gate's command line.",
     Rule.CYCLE: "Workloads or releases wait for each other.",
-    Rule.JOB: "A long-running workload waits for a Job, which may be gone or outdated.",
+    Rule.JOB: "A long-running workload waits for a Job, which may be deleted or outdated.",
     Rule.MANIFEST: "A manifest is unreadable or invalid.",
     Rule.MISSING: "A dependency is not in the manifests.",
-    Rule.NAME_ONLY: "A wait only looks up a name that always resolves.",
-    Rule.OFF: "A dependency starts no pods.",
+    Rule.NAME_ONLY: "A wait checks only a DNS name that resolves even if no pod is running.",
+    Rule.OFF: "A dependency is scaled to 0, suspended or paused.",
     Rule.POD: "A wait names a pod that will not exist.",
-    Rule.PORT: "A Service does not have or forward a port.",
-    Rule.PROGRAM: "The gate's image lacks a program or an extra.",
+    Rule.PORT: "A Service does not have the port, or its targetPort matches no container.",
+    Rule.PROGRAM: "The gate's image lacks a program or an optional Python package that it needs.",
     Rule.QUORUM: "A long-running workload waits for every member of a quorum.",
-    Rule.ROLE: "A gate may not read the object that it waits for.",
+    Rule.ROLE: "A gate lacks the RBAC permission to read the object that it waits for.",
     Rule.ROLLOUT: "A long-running workload waits for a complete rollout.",
     Rule.SELECTOR: "A Service's selector matches no pod.",
-    Rule.SHELL: "The gate's image has no shell.",
-    Rule.TARGET: "The gate rejects its input.",
-    Rule.TIMEOUT: "A gate in an init container can give up.",
+    Rule.SHELL: "A container runs a shell in the gate's image, which has none.",
+    Rule.TARGET: "A gate has an invalid target or option.",
+    Rule.TIMEOUT: "A timeout can make a gate fail in an init container, which causes a back-off.",
 }
 
 

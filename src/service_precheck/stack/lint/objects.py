@@ -39,7 +39,7 @@ def check_object(workload: Workload, edge: Edge, stack: Stack) -> Iterator[Findi
         return
     if wait.is_gate:
         if _includes_own_pod(target, workload):
-            problem = f"it waits for {target}, but its own pod is one of these"
+            problem = f"it waits for {target}, which includes its own pod"
             remedy = "choose the other pods with #selector="
             yield Finding(Level.ERROR, Rule.TARGET, workload, problem, remedy)
             return

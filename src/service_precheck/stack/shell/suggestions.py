@@ -29,7 +29,9 @@ from .upgrades import safer_waits
 from .waits import Address, File, Resource, ToolArguments, Wait, waits_in_variables, waits_of
 
 MAX_TARGETS = 20
-_PAGE = f"see 'Replace a wait script' in the documentation ({documentation('guides/wait-scripts')})"
+_SEE_GUIDE = (
+    f"see 'Replace a wait script' in the documentation ({documentation('guides/wait-scripts')})"
+)
 _UDP = "a UDP port, which the gate cannot check"
 _VARIABLE = re.compile(r"\$\{([A-Za-z_]\w*)\}")
 # A name needs no suffix for the pod's own namespace.
@@ -122,7 +124,7 @@ class _Advice:
     def mistake(self, problem: str) -> Mistake:
         """Return the mistake that shows the targets."""
         if not self.targets:
-            return Mistake("", problem, SPECIAL["udp"] if _UDP in self.left_out else _PAGE)
+            return Mistake("", problem, SPECIAL["udp"] if _UDP in self.left_out else _SEE_GUIDE)
         remedy = suggestion(*dict.fromkeys(self.targets))
         if self.left_out:
             remedy += f" (this leaves out {', '.join(dict.fromkeys(self.left_out))})"
@@ -196,7 +198,7 @@ class _Advice:
 
     def _server_target(self, address: Address, wait: Wait) -> str:
         if address.is_shortened:
-            self.left_out.append("the login or the query in the URL")
+            self.left_out.append("the credentials or the query in the URL")
         path = self._path(address, wait)
         server = address.host
         if address.port:

@@ -4,6 +4,9 @@ from enum import Enum
 
 from service_precheck.stack.inputs.settings import FILE_NAME
 
+_ADD_BY_HAND = "copy the init container from --output helm into the pod"
+_WRITE_TARGET = f"to wait for it, add a target to wait-for in {FILE_NAME}"
+
 
 class Reason(Enum):
     """A reason. Its value is a sentence, which any release may reword."""
@@ -11,81 +14,126 @@ class Reason(Enum):
     # The target is needless.
     IGNORED = f"{FILE_NAME} ignores it"
     ALREADY_CHECKED = "the workload already waits for it"
-    TELEMETRY = "telemetry must not block a start"
-    NOT_BACKING_SERVICE = "not a database, cache or queue; see --services"
-    UNKNOWN_KIND = "the address is hidden, and its name does not suggest a database, cache or queue"
-    MAY_BE_UNUSED = "the workload may not use this address"
+    TELEMETRY = "the server collects telemetry, which should not delay the application"
+    NOT_BACKING_SERVICE = (
+        "the server is not a database, cache or queue; to wait for it, add --services"
+    )
+    UNKNOWN_KIND = (
+        "the variable's value is not in the manifests, and its name does not suggest a database,"
+        " cache or queue"
+    )
+    MAY_BE_UNUSED = "the address appears in the settings, but the workload might not connect to it"
     TURNED_OFF = "another setting turns this dependency off"
-    SHARED_SETTINGS = "the workload is a backing service itself, and may not use this address"
+    SHARED_SETTINGS = (
+        "the workload is itself a database, cache or queue, and might not connect to this address"
+    )
 
     # The target might never become ready. The user can overrule these, and gets a warning.
     OWN_PODS = "the address may lead to the workload's own pods"
-    PEER = "the server is a peer, which may need this workload"
+    PEER = "the server runs the same image as this workload, so the two might wait for each other"
     DEADLOCK = "waiting for it could cause a deadlock"
-    EARLY_HOOK = "this hook may run while the server does not exist"
-    SERVER_IS_HOOK = "the server is a hook, which may be deleted"
-    APPLIED_LATER = "Flux applies the server later"
-    MESH = "the proxy of a service mesh may start only after the gate"
+    EARLY_HOOK = (
+        "the workload is a Helm or Argo CD hook that can run while the server does not exist"
+    )
+    SERVER_IS_HOOK = "the server is a Helm or Argo CD hook, which may be deleted after it has run"
+    APPLIED_LATER = "Flux applies the server only after this workload is ready"
+    MESH = (
+        "the gate needs the service mesh's proxy, which may start only after the init containers;"
+        " make the proxy a native sidecar"
+    )
     NETWORK_POLICY = "a NetworkPolicy may block the connection"
-    HOST_ALIAS = "this name in hostAliases may lead to a sidecar"
-    UNSEEN_SERVER = "the input does not show this server, or when it starts"
-    NO_PODS = "the input has no running pods for this Service"
-    NO_SUCH_POD = "no pod has this name"
+    HOST_ALIAS = "the host is in hostAliases, so it may be a sidecar that starts after the gate"
+    UNSEEN_SERVER = "the manifests do not show whether this server exists when the workload starts"
+    NO_PODS = "the manifests have no workload that keeps pods running for this Service"
+    NO_SUCH_POD = "the address names a pod that may not exist"
     NO_TCP_PORT = "the Service does not have this TCP port"
-    UNDECLARED_PORT = "the Service leads to no port that the server declares"
-    INVALID_FIELD = "a field of the wrong type may hide a wait or a setting"
+    UNDECLARED_PORT = "the Service's targetPort matches no containerPort of the server"
+    INVALID_FIELD = (
+        "a field of the workload or of a related object has the wrong type, so the wait may be"
+        " unsafe; precheck lint shows the field"
+    )
 
     # We cannot write the target.
-    UNKNOWN_ADDRESS = "the gate cannot get the host, or the port is unknown"
+    UNKNOWN_ADDRESS = (
+        "the port is unknown, or the host cannot be passed to the gate; " + _WRITE_TARGET
+    )
     EXCLUDED_BY_NAME = (
-        "the variable's name suggests a credential, or an address to which the workload does not"
-        " connect; if it does, use wait-for"
+        "the variable's name suggests credentials, or an address to which the workload does not"
+        " connect; " + _WRITE_TARGET
     )
     UNKNOWN_FORM = (
-        "the hidden value may be a host, HOST:PORT or a URL; write its target in wait-for"
+        "the variable's value is not in the manifests, and may be a host, HOST:PORT or a URL; "
+        + _WRITE_TARGET
     )
-    SEPARATE_TLS = "the URL is hidden, and another variable configures its TLS"
+    SEPARATE_TLS = (
+        "the URL is not in the manifests, and the application has separate TLS settings that the"
+        " gate would lack"
+    )
     SEPARATE_PASSWORD = "the URL is secret, and its password is in another variable"  # noqa: S105
     UNSTABLE_SOURCE = "the gate would need a Secret or ConfigMap whose name changes, or is unknown"
     TOO_LITTLE_MEMORY = "a LimitRange allows less memory than a gate needs"
     RANDOM_NAME = "the chart gives the workload a random name"
-    HELM_HOOK = "Helm's hooks are not gated"
+    HELM_HOOK = "suggest does not add gates to Helm hooks"
     IMMUTABLE = (
-        "Jobs and Pods are immutable, so the next sync would fail; let Argo CD or Flux replace them"
-        " with a hook or force annotation, or paste the gate from --output helm"
+        "Jobs and Pods are immutable, so a patch would make the next sync fail; add a hook or force"
+        " annotation so that Argo CD or Flux recreates them, or " + _ADD_BY_HAND
     )
 
     # This run does not deliver the gate.
     NEEDS_ANNOTATION = (
-        "no patch can reach these pods, or they already use the annotation; add the annotation that"
-        " --output annotation prints"
+        "kustomize cannot patch the chart, or the pods already have the annotation"
+        " service-precheck/wait-for; add the targets that --output annotation prints"
     )
     HAS_INIT_CONTAINER = (
-        "the policy leaves a pod with its own gate alone; add the targets from --output helm to it"
+        "the pod already has a gate, so the admission policy would ignore an annotation; add the"
+        " targets that --output helm prints to that gate"
     )
     NO_CONTAINER_FITS = (
-        "no single container has all the variables and files that an annotation would need; use"
-        " --output helm"
+        "an annotation gives the gate the variables and mounts of one container, but no container"
+        " has all that the targets need; " + _ADD_BY_HAND
     )
-    DIFFERS = "the gate differs between the stacks or overlays; use --write, or name only one"
+    DIFFERS = (
+        "different clusters or overlays need different gates, so one Component cannot fit them"
+        " all; use --write, or pass only one cluster or overlay"
+    )
     NO_KUSTOMIZATION = (
         "the folder has no kustomization; create one with `kustomize create --autodetect`,"
-        " or paste the gate from --output helm"
+        " or " + _ADD_BY_HAND
     )
-    NOT_APPLIED = "no cluster applies this folder; to change it anyway, name only this folder"
-    SHARED = "the gate would also change another cluster or overlay; give each its own overlay"
-    IN_BASE = "an overlay includes these files; name that overlay"
-    OTHER_VERSION = "the chart was rendered from another version; use --download"
-    UNREAD = "the gate may depend on a chart or file that was not read; try --download"
-    COMPONENT_KEPT = "their Component has another gate that this run cannot generate again"
-    ENCRYPTED = "SOPS has encrypted the kustomization; add an overlay"
-    FOREIGN = "a file or folder named precheck is in the way; rename or remove it"
-    LINKED = "the file is a link, or belongs to another repository; add an overlay"
-    NOT_EDITABLE = "the kustomization would need reformatting; add `components: [precheck]` to it"
-    WITHHELD = "another gate failed its trial; fix that, or name only the other folders"
+    NOT_APPLIED = "no cluster applies this folder; to change it anyway, pass it as the only path"
+    SHARED = (
+        "another cluster or overlay shares these files, and would also get the gate; give each"
+        " cluster its own overlay"
+    )
+    IN_BASE = "these files are the base of an overlay; pass the overlay's folder instead"
+    OTHER_VERSION = "the available chart is not the version that the release uses; add --download"
+    UNREAD = "the gate may depend on a chart or file that this run has skipped; try --download"
+    COMPONENT_KEPT = (
+        "the Component also contains a gate that this run cannot regenerate, so the whole file"
+        " stays unchanged"
+    )
+    ENCRYPTED = (
+        "the kustomization is encrypted with SOPS; create an unencrypted overlay on top of it"
+    )
+    FOREIGN = (
+        "the overlay has a file or folder named precheck that suggest did not generate; rename or"
+        " remove it"
+    )
+    LINKED = (
+        "the file to change is a symbolic link, or belongs to another repository; create an"
+        " overlay in this repository"
+    )
+    NOT_EDITABLE = (
+        "suggest cannot edit the kustomization without reformatting it; add"
+        " `components: [precheck]` to it yourself, and run suggest again"
+    )
+    WITHHELD = (
+        "no file was written, because another gate did not render correctly; fix that gate, or"
+        " pass only the other folders"
+    )
     FAILED_TRIAL = (
-        "in a trial, the gate did not arrive or changed something else; look for a later patch of"
-        " initContainers or postRenderers, or paste the gate from --output helm"
+        "in a test build with the patch, the gate was missing or something else changed; look for"
+        " a later patch of initContainers or postRenderers, or " + _ADD_BY_HAND
     )
 
     @property

@@ -86,7 +86,7 @@ def test_another_generator(capsys: pytest.CaptureFixture[str]) -> None:
     inputs = read({"a.yaml": application_set({"pullRequest": {}}, "{{number}}", "apps/web")})
     assert addresses(inputs) == ["db.default", "web.default"]
     assert lint.run(["."], {}) == 0
-    assert "not read:\n  a.yaml:1 (pullRequest)" in capsys.readouterr().err
+    assert "generator:\n  a.yaml:1 (pullRequest)" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(("outer", "unread"), [("matrix", "clusters"), ("merge", "merge")])

@@ -56,7 +56,10 @@ def test_a_chart_that_is_not_read(capsys: pytest.CaptureFixture[str]) -> None:
     release = helm_release("shop", chart=chart_spec("app", "HelmRepository", version="1.x"))
     write({"all.yaml": [source, release]})
     assert lint.run(["."], {}) == 0
-    assert "not read; add --download or --charts DIR:\n  app 1.x\n" in capsys.readouterr().err
+    assert (
+        "skipped 1 Helm chart; add --download or --charts DIR:\n  app 1.x\n"
+        in capsys.readouterr().err
+    )
     with pytest.raises(UsageError, match="cannot read the folder"):
         lint.run([".", "--charts", "all.yaml"], {})
 

@@ -181,7 +181,7 @@ def test_a_rendered_release_hides_nothing(capsys: pytest.CaptureFixture[str]) ->
     lint.run(["."], {})
     output = capsys.readouterr().out
     assert "did you mean shop-app" in output
-    assert "unseen" not in output
+    assert "skipped input" not in output
 
 
 def test_each_input_renders_once(tmp_path: Path) -> None:

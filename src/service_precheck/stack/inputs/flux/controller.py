@@ -102,7 +102,7 @@ class Flux:
         substituted = map(variables.substitute, content.documents)
         documents = [with_release_metadata(document, release) for document in substituted]
         if variables.inserted > MAX_INSERTED:
-            problem = f"the variables of {release} repeat too much text"
+            problem = f"the variables of {release} expand to too much text"
             broken = BrokenFile.at(release.source, problem, "shorten their values")
             return Content([], content.paths, content.skipped_inputs | {broken})
         return Content(documents, content.paths, content.skipped_inputs)

@@ -100,7 +100,7 @@ class Helm:
     def _missing_helm(self, request: ChartRequest) -> BrokenFile:
         """Return the same error for all charts."""
         if self._absence is None:
-            problem, remedy = "cannot render charts without helm", "put it on the PATH"
+            problem, remedy = "cannot render charts without helm", "put helm on the PATH"
             self._absence = BrokenFile.at(request.source, problem, remedy)
         return self._absence
 

@@ -40,7 +40,7 @@ _FOR_DOWNLOADS = re.compile(r"(GIT|SSH|SSL_CERT)_\w+|\w+_(PROXY|proxy)|USERPROFI
 class BuildFailure(Enum):
     """Why a build fails. We never show kustomize's errors, because they quote whole Secrets."""
 
-    ABSENT = "it refers to an object that it lacks"
+    ABSENT = "it refers to an object that is not among its resources"
     DUPLICATE = "it contains an object twice"
     UNKNOWN_FIELD = "a kustomization has an unknown field"
     OUTDATED_GATE = (

@@ -39,7 +39,7 @@ def name_only(edge: Edge, service: Service, stack: Stack) -> Finding | None:
         return None
     port = next(iter(service.ports), "PORT")
     host = edge.address
-    problem = f"it waits for the name {host}, which resolves even if no pod of {service} runs"
+    problem = f"it waits for the DNS name {host}, which resolves even if no pod of {service} runs"
     return Finding(Level.WARNING, Rule.NAME_ONLY, edge.client, problem, f"wait for {host}:{port}")
 
 

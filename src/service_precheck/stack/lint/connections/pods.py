@@ -54,7 +54,7 @@ def other_service_name(edge: Edge, fault: OtherServiceName) -> Finding | None:
     name = fault.owner.spec.service_name
     if not name:
         return None
-    fact = f"the pods of {fault.owner} have their names under the Service {name}"
+    fact = f"the pods of {fault.owner} get their DNS names from the Service {name}"
     problem = f"it {action_of(edge)}, but {fact}"
     remedy = f"write {fault.pod}.{name}"
     return Finding(Level.of(is_sure=edge.blocks), Rule.POD, edge.client, problem, remedy, fault.pod)

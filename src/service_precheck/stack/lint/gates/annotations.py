@@ -16,7 +16,7 @@ def check_annotations(workload: Workload) -> Iterator[Finding]:
     template = workload.template
     unknown = [key for key in template.metadata.annotations if _is_misspelled(key)]
     if unknown:
-        problem = f"the policy does not know the annotation {unknown[0]}"
+        problem = f"the admission policy does not know the annotation {unknown[0]}"
         remedy = f"write {WAIT_FOR} or {injection.CONTAINER}"
     elif WAIT_FOR in workload.annotations and WAIT_FOR not in template.metadata.annotations:
         problem = f"the annotation {WAIT_FOR} is on the {workload.kind}, where it has no effect"
@@ -24,10 +24,10 @@ def check_annotations(workload: Workload) -> Iterator[Finding]:
     elif not injection.has_targets(template):
         return
     elif own := injection.own_gate(template):
-        problem = f"the policy ignores {WAIT_FOR}, because the pod already has the gate {own.name}"
+        problem = f"{WAIT_FOR} has no effect, because the pod already has the gate {own.name}"
         remedy = "move all targets into the annotation, or into that init container"
     elif injection.chosen_container(template) is None and workload.pod.containers:
-        problem = f"the policy rejects its pods, because {injection.CONTAINER} names no container"
+        problem = f"Kubernetes rejects its pods, because {injection.CONTAINER} names no container"
         remedy = f"write one of {', '.join(item.name for item in workload.pod.containers)}"
     else:
         return

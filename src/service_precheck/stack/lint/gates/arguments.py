@@ -37,7 +37,7 @@ def _rejections(found: GateCall, workload: Workload) -> Iterator[Finding]:
             problem += f" ({mistake.given!r})"
         yield Finding(Level.ERROR, Rule.TARGET, workload, problem, mistake.right)
     for mistake in found.skipped:
-        problem = f"the gate will start without a target: {mistake.wrong}"
+        problem = f"the gate will skip a target: {mistake.wrong}"
         yield Finding(Level.WARNING, Rule.TARGET, workload, problem, mistake.right)
 
 
@@ -90,8 +90,8 @@ def _timeout(found: GateCall, workload: Workload) -> Iterator[Finding]:
     else:
         return
     problem = (
-        f"the gate in an init container has {option}. If it gives up, Kubernetes starts it "
-        "again only after longer and longer pauses"
+        f"the gate in an init container has {option}. After repeated timeouts, the pod goes "
+        "into Init:CrashLoopBackOff, which delays its start"
     )
     remedy = f"remove {option}, and limit the rollout with progressDeadlineSeconds"
     yield Finding(Level.WARNING, Rule.TIMEOUT, workload, problem, remedy)

@@ -46,7 +46,7 @@ def check_chart_gates(workload: Workload, stack: Stack) -> Iterator[Finding]:
             level = Level.of(is_sure=loss.is_sure and chart.is_exact)
             problem = (
                 f"the gate {gate.name} uses the {loss.name}, "
-                f"which {chart.name} {chart.version} lacks"
+                f"which the chart {chart.name} {chart.version} does not have"
             )
             yield Finding(level, Rule.MISSING, workload, problem, _REMEDY, loss.cause)
 

@@ -30,7 +30,7 @@ def check_passwords(container: ResolvedContainer) -> Iterator[Finding]:
         for name in _inserted(word, container):
             remedy = f"write env({name})"
             if has_post_build:
-                remedy += ", because Flux's postBuild also turns $$( into $("
+                remedy += "; escaping does not help, because Flux's postBuild turns $$( into $("
             yield _warning(f"Kubernetes puts $({name})", remedy, container)
         if has_post_build:
             yield from _inserted_by_flux(word, container)
@@ -46,7 +46,7 @@ def _inserted_by_flux(word: str, container: ResolvedContainer) -> Iterator[Findi
 def _warning(action: str, remedy: str, container: ResolvedContainer) -> Finding:
     problem = (
         f"{action} into the command line of the container {container.name}, "
-        "where the list of processes would show a password"
+        "where the process list would reveal a password"
     )
     return Finding(Level.WARNING, Rule.COMMAND_LINE, container.workload, problem, remedy)
 

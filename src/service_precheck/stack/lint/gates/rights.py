@@ -30,7 +30,7 @@ def check_rights(
     # A volume may provide another token.
     has_volume = bool(workload.container(container).volume_mounts)
     if not workload.pod.automount_service_account_token and not has_volume:
-        problem = f"it waits for {target}, but its pod gets no token of a service account"
+        problem = f"it waits for {target}, but its pod has no service account token"
         remedy = "set automountServiceAccountToken: true"
         yield Finding(Level.WARNING, Rule.ROLE, workload, problem, remedy)
 
@@ -41,7 +41,7 @@ def check_rights(
     if not what:
         what = f"this kind of the API group {needed.group}"
     problem = f"it waits for {target}, but no role lets it list and watch {what}"
-    remedy = f"create one with {rbac_command(workload, target, stack)}"
+    remedy = f"create the role with {rbac_command(workload, target, stack)}"
     yield Finding(Level.WARNING, Rule.ROLE, workload, problem, remedy)
 
 

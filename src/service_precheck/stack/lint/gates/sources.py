@@ -59,7 +59,9 @@ def _missing_key(needed: _NeededSource, config: Config) -> Iterator[Finding]:
     problem = f"it {needed.action}, but {config} has no key {key}"
     remedy = "add this key"
     if config.expected_from:
-        problem = f"it {needed.action}, but {config.expected_from} gives {config} no key {key}"
+        problem = (
+            f"it {needed.action}, but {config.expected_from} creates {config} without the key {key}"
+        )
         remedy = f"use one of {', '.join(sorted(config.keys))}"
     if near := similar(key, config.keys):
         remedy = f"did you mean {either(near)}?"

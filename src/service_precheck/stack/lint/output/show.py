@@ -43,7 +43,7 @@ def _totals(report: LintReport) -> Iterator[str]:
     yield counted(report.count(Level.ERROR) + len(report.inputs.broken), "error")
     yield counted(report.count(Level.WARNING) + len(report.inputs.unused), "warning")
     if report.unseen:
-        yield counted(sum(report.unseen.values()), "unseen part")
+        yield counted(sum(report.unseen.values()), "skipped input")
     skipped = skipped_targets(report.inputs.stacks)
     if skipped:
         yield counted(sum(map(len, skipped.values())), "skipped target")

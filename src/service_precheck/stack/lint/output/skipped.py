@@ -74,7 +74,7 @@ def _namespace_of(target: Target, client: Workload, stack: Stack) -> str:
 def _why_outside(namespace: str) -> str:
     if not namespace:
         return "not found in the files; for a name like SERVICE.NAMESPACE, add -n NAMESPACE"
-    advice = f"if you apply them there, add -n {namespace}"
+    advice = f"if you deploy the files to that namespace, add -n {namespace}"
     return f"the files have no objects in the namespace {namespace}; {advice}"
 
 

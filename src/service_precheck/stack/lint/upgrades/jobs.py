@@ -42,9 +42,8 @@ def check_job(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
         return
     problem = f"it waits for {required.target.address()}, but {risk}"
     best = _wait_for_result(job, required.client, stack)
-    remedy = (
-        f"{best}; or, to prevent only an outage, {required.advice(_with_timeout(required.target))}"
-    )
+    fallback = required.advice(_with_timeout(required.target))
+    remedy = f"{best}; or, to start without the Job after a timeout, {fallback}"
     yield required.warning(Rule.JOB, problem, remedy)
 
 
@@ -56,7 +55,7 @@ def _risk(name: str, job: Workload | None, client: Workload) -> str:
     if _VERSION.search(name):
         return "the next release may remove this Job, and then no pod of this release can start"
     if job is None or is_migration(job) or _are_released_together(job, client):
-        return "an earlier release's Job can end the wait early, and a failed one blocks new pods"
+        return "the previous release's Job can end the wait too early, and a failed Job blocks pods"
     if is_replaced(job):
         return "an upgrade can replace this Job, and no new pod can start until it succeeds again"
     return ""

@@ -21,9 +21,9 @@ from .container import explanation, guessed_release
 from .text import comment, nested, omissions, title_of
 
 _USAGE = """\
-# Add each annotation to the pod template. Charts differ in the name and the
-# place of podAnnotations, so check `helm show values`. The cluster needs the
-# policy that `precheck policy` prints.
+# Add each annotation to the workload's pod template. Most charts call this value
+# podAnnotations, but check `helm show values`. The annotation has no effect
+# until you install the admission policy that `precheck policy` prints.
 """
 
 
@@ -77,7 +77,7 @@ def _values(workload: Workload, gate: list[Suggestion], stack: Stack) -> str:
         if where is Where.INIT and container.name in clients:
             body += comment(f"The init container {container.name} runs before this gate.")
     if workload.injected_gate:
-        body += comment("Add these lines to those that the annotation already has.")
+        body += comment("Add these targets to the pod's existing annotation.")
     body += f"{WAIT_FOR}: |\n" + indent("".join(f"{item.target}\n" for item in gate), "  ")
     if chosen is not chosen_container(workload.template):
         body += f"{CONTAINER}: {json.dumps(chosen.name)}\n"

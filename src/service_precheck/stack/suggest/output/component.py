@@ -33,7 +33,7 @@ metadata:
 """
 _USAGE = """\
 # Save this as precheck/kustomization.yaml, and add `components: [precheck]` to
-# each kustomization that contains these objects. Or let --write do that.
+# each kustomization that contains these objects. --write does both.
 """
 
 

@@ -133,6 +133,5 @@ def _origin(suggestion: Suggestion) -> str:
 
 def _migration_advice(job: Workload) -> str:
     advice = f"add a target with #migration=VERSION to wait-for in {FILE_NAME}"
-    return (
-        f"{job} migrates it. To wait for that, {advice}; see {documentation('guides/migrations')}"
-    )
+    guide = documentation("guides/migrations")
+    return f"{job} migrates this database. To wait for the migration, {advice}; see {guide}"

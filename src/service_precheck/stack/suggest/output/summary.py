@@ -47,7 +47,7 @@ def summary(promise: Promise, inputs: Inputs) -> Iterator[str]:
         yield from note(f"warning: {FILE_NAME} asks for these waits, but {reason.value}", waits)
     immutable = [workload for stack, workload in promise.gates if rejects_patch(workload, stack)]
     if immutable:
-        warning = "Jobs and Pods are immutable; if these exist, recreate them to add their gates"
+        warning = "Jobs and Pods are immutable; if these are already deployed, recreate them"
         yield from note(warning, map(full_name, immutable))
     charts = [workload.chart for _, workload in promise.gates if workload.chart]
     for name in dict.fromkeys(chart.release_name for chart in charts if chart.is_release_guessed):
@@ -58,9 +58,9 @@ def summary(promise: Promise, inputs: Inputs) -> Iterator[str]:
 
 
 def _totals(promise: Promise, inputs: Inputs) -> str:
-    sentence = f"{counted(len(promise.gates), 'workload')} got a gate"
+    sentence = f"suggested {counted(len(promise.gates), 'gate')}"
     if unseen := sum(map(len, inputs.unseen.values())):
-        sentence += f"; {counted(unseen, 'part')} not read (see above)"
+        sentence += f"; skipped {counted(unseen, 'input')} (see above)"
     if inputs.broken:
         sentence += f"; {counted(len(inputs.broken), 'error')}"
     return sentence

@@ -50,7 +50,7 @@ def choose(edge: Edge, connection: Connection) -> TargetCheck | None:
     if check is None or not _has_probe(connection.server):
         return check
     if obstacle := _obstacle(edge, connection):
-        return replace(check, caveat=f"only the port: {obstacle}")
+        return replace(check, caveat=f"This checks only the port, because {obstacle}.")
     target = f"{connection.server.scheme}://{check.target}"
     return replace(check, target=target, strength=Strength.PROTOCOL, port=check)
 
@@ -121,10 +121,10 @@ def _obstacle(edge: Edge, connection: Connection) -> str:
         return "the application uses TLS"
     url = connection.container.reveal(connection.name) or ""
     if not rules.is_optional and ("@" in url or connection.has_separate_credentials):
-        return "the application logs in"
+        return "the application logs in with credentials that the gate does not get"
     found = route(edge.client, edge.address, connection.server.port, stack)
     if not isinstance(found, Route) or not found.backends:
-        return "the input does not show whether the server requires TLS or credentials"
+        return "the manifests do not show whether the server requires TLS or credentials"
     if operated := operated_server(found.service, stack):
         may_refuse = operated.demands_tls or not (rules.is_optional or operated.is_open)
         return "the server may require TLS or credentials" if may_refuse else ""
@@ -132,7 +132,7 @@ def _obstacle(edge: Edge, connection: Connection) -> str:
     server = ResolvedContainer(backend.container, Where.MAIN, backend.workload, stack)
     names = f"{server.spec.image} {edge.scheme} {connection.name}"
     if not names_scheme(names, connection.server.scheme):
-        return "only its number shows the protocol"
+        return "nothing but the port number indicates the protocol"
     return _in_settings_of(server, needs_open_server=not rules.is_optional)
 
 
@@ -144,7 +144,7 @@ def _in_settings_of(server: ResolvedContainer, *, needs_open_server: bool) -> st
     if _TLS.search(text):
         return "the server may require TLS"
     if _CLUSTER.search(text):
-        return "a client may have to form the cluster"
+        return "the server may be a cluster that this workload has to initialize"
     volumes = server.workload.pod.volumes
     has_secret = any(item.secret_ref for item in server.spec.env_from) or any(
         volume.secret for volume in volumes

@@ -23,4 +23,6 @@ def notes(draft: Draft) -> Iterator[str]:
         if not placement.refusal and not placement.lines
     ]
     if removed:
-        yield from note(f"{counted(len(removed), 'gate')} had no targets left", removed)
+        yield from note(
+            f"found {counted(len(removed), 'obsolete gate')}, which --write removes", removed
+        )
