@@ -65,7 +65,7 @@ def test_an_edge_has_all_its_evidence() -> None:
 
 @pytest.mark.parametrize("more", ["", "#optional"])
 def test_a_gate_with_a_url_from_a_secret(more: str) -> None:
-    """We drop the URL's login, but still see the wait if an option requires one."""
+    """We drop the URL's credentials, but still see the wait if an option requires them."""
     web = workload("web", f"env(DB_URL)#role=primary{more}")
     web["spec"]["template"]["spec"]["initContainers"][0]["envFrom"] = [{"secretRef": {"name": "s"}}]
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}}
@@ -85,8 +85,11 @@ ORDERS = {
     "address": (A_CALLS_B + app("b"), "b; a"),
     "mutual calls": (A_CALLS_B + B_CALLS_A + app("c", A_URL="http://a"), "a b; c"),
     "wait against address": (app("a", "b:80") + B_CALLS_A, "b; a"),
-    "limited wait": (app("a", "b:80#timeout=1m#on-timeout=start") + app("b"), "b; a"),
-    "limited cycle": (app("a", "b:80#timeout=1m#on-timeout=start") + app("b", "a:80"), "a; b"),
+    "wait with a timeout": (app("a", "b:80#timeout=1m#on-timeout=start") + app("b"), "b; a"),
+    "cycle with a timeout": (
+        app("a", "b:80#timeout=1m#on-timeout=start") + app("b", "a:80"),
+        "a; b",
+    ),
     "any": (app("a", "any(b:80, c:80)") + app("b", "a:80") + app("c"), "c; a; b"),
     "telemetry": (app("a", OTEL_EXPORTER_OTLP_ENDPOINT="http://b:4317") + app("b"), "a b"),
     "hook": ([workload("a"), workload("b", kind="Job", hook="pre-install")], "b; a"),

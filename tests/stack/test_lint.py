@@ -310,7 +310,7 @@ FOR_JOB = with_pod(workload("a"), initContainers=[shell("kubectl wait job/b", "w
         ),
         (
             [three("zk-0.zk:80"), headless("zk", early=True)],
-            "; wait only for their names, without a port",
+            "; wait only for their DNS names, without a port",
         ),
         (
             [job("b", hook="post-install"), FOR_JOB],
@@ -484,10 +484,10 @@ def test_the_message_of_the_gate(words: tuple[str, ...]) -> None:
         (("b:80#timeout=5s#optional",), False),
     ],
 )
-def test_time_limits(words: tuple[str, ...], *, warns: bool) -> None:
-    """Each time limit that can end the gate in an init container gets a warning."""
+def test_timeouts(words: tuple[str, ...], *, warns: bool) -> None:
+    """Each timeout that can end the gate in an init container gets a warning."""
     found = findings(graph_of(workload("a", *words), workload("b"), B))
-    assert [finding.rule for finding in found] == ["time-limit"] * warns
+    assert [finding.rule for finding in found] == ["timeout"] * warns
 
 
 def test_values_that_only_the_cluster_knows() -> None:

@@ -22,8 +22,8 @@ FROM_SECRET = {"secretKeyRef": {"name": "keys", "key": "password"}}
 LOGIN: Object = {"DB_HOST": "db", "DB_USER": "app", "DB_NAME": "shop", "DB_PASSWORD": FROM_SECRET}
 WITH_URL: Object = {"DB_PASSWORD": FROM_SECRET, "DSN": "postgres://app:$(DB_PASSWORD)@db/shop"}
 ANONYMOUS = "postgresql://db:5432"
-LIMIT = "#timeout=2m#on-timeout=start"
-DATABASE_LIMIT = "#timeout=4m#on-timeout=start"
+TIMEOUT = "#timeout=2m#on-timeout=start"
+DATABASE_TIMEOUT = "#timeout=4m#on-timeout=start"
 API_VERSIONS = {
     "ExternalSecret": "external-secrets.io/v1",
     "NetworkPolicy": "networking.k8s.io/v1",
@@ -92,8 +92,8 @@ def gates(component: str) -> dict[str, Object]:
 
 
 def checks(gate: Object) -> list[str]:
-    """Return the targets of a gate without their time limits, which have tests of their own."""
-    return [target.removesuffix(LIMIT).removesuffix(DATABASE_LIMIT) for target in gate["args"]]
+    """Return the targets of a gate without their timeouts, which have tests of their own."""
+    return [target.removesuffix(TIMEOUT).removesuffix(DATABASE_TIMEOUT) for target in gate["args"]]
 
 
 @pytest.mark.parametrize(
@@ -173,8 +173,10 @@ def test_address_in_a_secret(tmp_path: Path, value: str, target: str) -> None:
         ("clickhouse-server", 8123, "<users><default><password>hunter2</password>"),
     ],
 )
-def test_login_in_the_servers_file(tmp_path: Path, image: str, port: int, settings: str) -> None:
-    """A server that would refuse a gate without a login gets only a check of its port."""
+def test_credentials_in_the_servers_file(
+    tmp_path: Path, image: str, port: int, settings: str
+) -> None:
+    """A server that would refuse a gate without credentials gets only a check of its port."""
     service, far = server("far", image, port)
     far["spec"]["volumes"] = [{"name": "file", "configMap": {"name": "file"}}]
     far["spec"]["containers"][0]["volumeMounts"] = [{"name": "file", "mountPath": "/etc/far"}]
@@ -227,7 +229,7 @@ def test_file_in_a_url(tmp_path: Path, mode: Object) -> None:
 
 @pytest.mark.slow
 def test_overlapping_cycles(tmp_path: Path) -> None:
-    """Neighbors that call each other wait only for their store, and the cost is linear."""
+    """Neighbors that call each other wait only for their database, and the cost is linear."""
 
     def calls(count: int) -> int:
         objects = server("cache", "redis", 6379)
@@ -252,10 +254,10 @@ def test_overlapping_cycles(tmp_path: Path) -> None:
         ("", {}, "No workload"),
         ({"secretKeyRef": {"name": "sealed", "key": "url"}}, {}, "shop -> A_URL"),
         ("traces:4317", {}, "telemetry"),
-        ("empty:6379", {}, "no running pods"),
+        ("empty:6379", {}, "keeps pods running"),
         ("redis://cache:6380", {}, "does not have this TCP port"),
-        ("redis://absent", {}, "does not show this server"),
-        ("redis://cache-7.cache", {}, "no pod has this name"),
+        ("redis://absent", {}, "whether this server exists"),
+        ("redis://cache-7.cache", {}, "a pod that may not exist"),
         ("db:5432", {"helm.sh/hook": "pre-install"}, "hook"),
         ("db:5432", {"argocd.argoproj.io/sync-wave": "-1"}, "deadlock"),
         ("db:5432", {"service-precheck/wait-for": "db:5432#optional"}, "already"),
@@ -274,10 +276,10 @@ def test_left_out(tmp_path: Path, address: object, annotations: Object, reason: 
     ("spec", "reason"),
     [
         ({"ports": [{"port": 6379, "protocol": "UDP"}]}, "does not have this TCP port"),
-        ({"ports": [{"port": 6379, "targetPort": "redis"}]}, "no port that the server declares"),
-        ({"ports": [{"port": 6379, "targetPort": 6380}]}, "no port that the server declares"),
-        ({"selector": {}}, "no running pods"),
-        ({"externalName": "cache.default.svc.cluster.local"}, "does not show this server"),
+        ({"ports": [{"port": 6379, "targetPort": "redis"}]}, "matches no containerPort"),
+        ({"ports": [{"port": 6379, "targetPort": 6380}]}, "matches no containerPort"),
+        ({"selector": {}}, "keeps pods running"),
+        ({"externalName": "cache.default.svc.cluster.local"}, "whether this server exists"),
     ],
 )
 def test_doubtful_route(tmp_path: Path, spec: Object, reason: str) -> None:
@@ -316,8 +318,8 @@ def test_database_of_an_operator(tmp_path: Path, metadata: Object) -> None:
 
 
 @pytest.mark.parametrize("image", ["rabbitmq", "zookeeper"])
-def test_stores_with_shared_settings(tmp_path: Path, image: str) -> None:
-    """Of stores that all name each other, only the queue waits, for its coordination service."""
+def test_backing_services_with_shared_settings(tmp_path: Path, image: str) -> None:
+    """Of servers that all name each other, only the queue waits, for its coordination service."""
     env = {"A_HOST": "one", "B_HOST": "two", "C_HOST": "queue"}
     objects = [*server("one", "zookeeper", 2181, **env), *server("two", "zookeeper", 2181, **env)]
     objects += server("queue", image, 5672, **env)
@@ -361,7 +363,7 @@ def test_several_stacks(tmp_path: Path) -> None:
         (folder / "kustomization.yaml").write_text("resources: [stack.yaml]")
     output = run(tmp_path)
     assert list(gates(output)) == ["shop"]
-    assert "differs between the stacks" in output
+    assert "need different gates" in output
 
 
 @pytest.mark.system
@@ -439,7 +441,7 @@ def test_values_outrank_names(tmp_path: Path, env: Object, targets: list[str]) -
     ],
 )
 def test_excluded_by_name(tmp_path: Path, name: str, value: object, is_listed: bool) -> None:
-    """No address of a store is dropped silently because of the name of its variable."""
+    """No address of a backing service is dropped silently because of the name of its variable."""
     report = json.loads(
         suggested(tmp_path, [*SERVERS, pod("shop", {name: value})], "--output=json")
     )

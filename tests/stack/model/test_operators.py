@@ -19,7 +19,7 @@ from service_precheck.stack.model.producers.producer import producer
 from service_precheck.stack.model.producers.servers import operated_server
 from service_precheck.stack.model.routing.route import Route, route
 from tests.stack.builders import Json, graph_of, service, workload
-from tests.stack.test_suggest import DATABASE_LIMIT, gates, new, pod, suggested
+from tests.stack.test_suggest import DATABASE_TIMEOUT, gates, new, pod, suggested
 
 OPERATORS = list(yaml.safe_load_all(Path(__file__).with_name("operators.yaml").read_text()))
 
@@ -279,10 +279,10 @@ def test_secret_value(name: str, spec: str, source: str, expected: str) -> None:
 )
 def test_labels(name: str, spec: str) -> None:
     """The pods get the user's labels from the spec. Some operators copy those of their object."""
-    store = example(name, spec)
+    database = example(name, spec)
     if not spec:
-        store["metadata"] = {"name": name, "labels": {"team": "a"}}
-    stack = graph_of(store, service("own", selector={"team": "a"})).stack
+        database["metadata"] = {"name": name, "labels": {"team": "a"}}
+    stack = graph_of(database, service("own", selector={"team": "a"})).stack
     assert operated_server(stack.services["default", "own"], stack)
 
 
@@ -384,10 +384,10 @@ def test_tls(name: str, spec: str, expected: bool) -> None:
 @pytest.mark.parametrize("name", [item["metadata"]["name"] for item in OPERATORS])
 def test_why_requests_the_kind(name: str) -> None:
     """The default name of each product leads `why` to the operator's kind."""
-    store = stack_of(name, "managed: null").objects[0]
-    assert store.products
-    for product in store.products:
-        assert PRODUCER_KINDS[store.reference.full_kind] in kinds_for(product)
+    database = stack_of(name, "managed: null").objects[0]
+    assert database.products
+    for product in database.products:
+        assert PRODUCER_KINDS[database.reference.full_kind] in kinds_for(product)
 
 
 @pytest.mark.parametrize(("allowed", "gated"), [("shop", ["shop"]), ("other", [])])
@@ -400,12 +400,14 @@ def test_gate_and_policy(tmp_path: Path, allowed: str, gated: list[str]) -> None
     shop = pod("shop", {"DATABASE_URL": key("pg-app", "uri")})
     found = gates(suggested(tmp_path, [shop, new("NetworkPolicy", "pg", spec=spec), *OPERATORS]))
     assert list(found) == gated
-    assert all(gate["args"] == ["env(DATABASE_URL)" + DATABASE_LIMIT] for gate in found.values())
+    assert all(gate["args"] == ["env(DATABASE_URL)" + DATABASE_TIMEOUT] for gate in found.values())
 
 
 def test_wrong_key() -> None:
     """Lint reports a key only if the table has all keys of the Secret."""
-    assert "no key url: use one of dbname" in problems(pod("shop", {"A": key("pg-app", "url")}))
+    assert "without the key url: use one of dbname" in problems(
+        pod("shop", {"A": key("pg-app", "url")})
+    )
     assert not problems(pod("shop", {"A": key("mq-default-user", "mqtt-port")}))
 
 

@@ -38,7 +38,9 @@ from .waits import (
 )
 
 MAX_TARGETS = 20
-_PAGE = f"see 'Replace a wait script' in the documentation ({documentation('guides/wait-scripts')})"
+_SEE_GUIDE = (
+    f"see 'Replace a wait script' in the documentation ({documentation('guides/wait-scripts')})"
+)
 _UDP = "a UDP port, which the gate cannot check"
 _VARIABLE = re.compile(r"\$\{([A-Za-z_]\w*)\}")
 # A name needs no suffix for the pod's own namespace.
@@ -137,7 +139,7 @@ class _Advice:
     def error(self, problem: str) -> InvalidInput:
         """Return the error that shows the targets."""
         if not self.targets:
-            return InvalidInput(problem, SPECIAL["udp"] if _UDP in self.left_out else _PAGE)
+            return InvalidInput(problem, SPECIAL["udp"] if _UDP in self.left_out else _SEE_GUIDE)
         remedy = suggestion(*dict.fromkeys(self.targets))
         if OWN_COMMAND in self.left_out:
             remedy += " -- COMMAND"

@@ -89,7 +89,7 @@ def plan(
         if not suggestion.decision.is_wanted:
             is_database = suggestion.category is Category.DATABASE
             usual = DATABASE_TIMEOUT_SECONDS if is_database else TIMEOUT_SECONDS
-            suggestion.time_limit = timeout or usual
+            suggestion.timeout = timeout or usual
         suggestion.earliest_position = earliest_position(suggestion, stack)
     note_migrations(suggestions, stack)
     return suggestions
@@ -207,7 +207,7 @@ def _full_host(edge: Edge, stack: Stack) -> str:
 def _why_needless(server: Server, *, with_services: bool) -> Reason | None:
     if server.category is Category.TELEMETRY:
         return Reason.TELEMETRY
-    if server.category.is_store or with_services:
+    if server.category.is_backing_service or with_services:
         return None
     return Reason.NOT_BACKING_SERVICE if server.port else Reason.UNKNOWN_ADDRESS
 

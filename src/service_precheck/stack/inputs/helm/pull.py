@@ -1,7 +1,7 @@
 """Let Helm download an index or a chart. All functions raise NotDownloaded and OSError.
 
 Helm runs no template here, so it gets all of the user's variables, for proxies and credential
-helpers. It uses the user's own logins, and never a Secret from the input.
+helpers. It uses the user's own credentials, and never a Secret from the input.
 """
 
 from __future__ import annotations
@@ -26,22 +26,22 @@ LIMITS = programs.Limits(300, memory_bytes=2048 * programs.MIB, output_bytes=16 
 # Our name for a repository that the user has not added to Helm.
 _OWN_ALIAS = "precheck"
 # Without any entry, Helm would ask the system's keychain.
-_NO_LOGINS = b'{"auths": {"nowhere.invalid": {}}}'
+_NO_CREDENTIALS = b'{"auths": {"nowhere.invalid": {}}}'
 
 
 class DownloadFailure(Enum):
     """Why we lack a chart. We never show Helm's errors, because they quote URLs and replies."""
 
     NOT_ALLOWED = "it needs --download"
-    NO_SOURCE = "--download needs its Helm or OCI repository"
+    NO_SOURCE = "the manifests name no Helm or OCI repository for it"
     ADDRESS = "its address is not a valid HTTP or OCI URL"
     NO_HELM = "helm is not on the PATH"
     LOGIN = "access is denied; use helm registry login or helm repo add"
     TLS = "the server has no trusted certificate"
     UNREACHABLE = "the server is unreachable"
-    RATE_LIMIT = "the server limits its downloads; try again later"
+    RATE_LIMIT = "the server's rate limit is exceeded; try again later"
     TAG = "Helm needs a version, a range or a digest, not another tag"
-    ABSENT = "the server lacks this chart or version"
+    ABSENT = "the server does not have this chart or version"
     NOT_A_CHART = "the reply is not a complete chart"
     LIMIT = "the download is too slow or too large"
     DISK = "the cache or the temporary folder is not writable"
@@ -85,7 +85,7 @@ class Repository:
 
 
 def find_repository(url: str) -> Repository:
-    """Return the user's repository with exactly this URL, which may have a login, or a new one."""
+    """Return the user's repository with exactly this URL, and perhaps credentials, or a new one."""
     with scratch([]) as folder:
         listing = _run(["repo", "list", "--output=json"], folder, {}).output
     try:
@@ -126,10 +126,10 @@ def pull_from_registry(chart: RemoteChart) -> bytes:
     else:
         # In a tag, `_` takes the place of a version's `+`.
         words = [url, f"--version={chart.version.replace('_', '+')}"]
-    with scratch([(PurePath("config.json"), _NO_LOGINS)]) as folder:
+    with scratch([(PurePath("config.json"), _NO_CREDENTIALS)]) as folder:
         settings = {}
         if chart.is_insecure:
-            # The input can call any registry insecure, so such a registry gets no login.
+            # The input can call any registry insecure, so such a registry gets no credentials.
             words.append("--plain-http")
             settings = {"HELM_REGISTRY_CONFIG": folder / "config.json", "DOCKER_CONFIG": folder}
         return _pull(words, folder, settings)
