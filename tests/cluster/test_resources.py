@@ -45,7 +45,7 @@ def test_the_gate_runs_within_a_full_quota(namespace: Namespace, tmp_path: Path)
     namespace.apply(*rules)
     pod = sizes.shop(sizes.cpu("300m", "300m", memory="64Mi"))
     pod["spec"]["containers"][0] |= {"image": BUSYBOX, "command": ["sleep", "600"]}
-    gate = gates(suggested(tmp_path, [*rules, pod], f"--image={OURS}", "--time-limit=1s"))["shop"]
+    gate = gates(suggested(tmp_path, [*rules, pod], f"--image={OURS}", "--timeout=1s"))["shop"]
     unlimited = with_gate(pod, gate | {"resources": sizes.gate()})
     until(lambda: "must specify limits.cpu" in trial(namespace, unlimited), "the quota")
     until(lambda: "status unknown" not in trial(namespace, pod), "the quota's status")

@@ -84,11 +84,11 @@ def test_each_guess_has_a_timeout(tmp_path: Path, env: Object, target: str) -> N
 def test_timeout_option(tmp_path: Path) -> None:
     """The option changes all timeouts. It cannot remove them."""
     objects = [*SERVERS, pod("shop", LOGIN | {"A_HOST": "cache"})]
-    output = suggested(tmp_path, objects, "--time-limit=30s")
+    output = suggested(tmp_path, objects, "--timeout=30s")
     end = "#timeout=30s#on-timeout=start"
     assert gates(output)["shop"]["args"] == [ANONYMOUS + end, "redis://cache:6379" + end]
     with pytest.raises(UsageError):
-        suggested(tmp_path, objects, "--time-limit=none")
+        suggested(tmp_path, objects, "--timeout=none")
 
 
 def test_pooler(tmp_path: Path) -> None:

@@ -60,7 +60,7 @@ OPTIONS = (
         "services", FLAG, "also wait for services other than databases, queues and caches", False
     ),
     Option(
-        "time-limit",
+        "timeout",
         DURATION,
         "the timeout of each suggested target (default: 4m for databases, or else 2m)",
     ),
@@ -104,7 +104,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
 
 
 def _planner(parsed: Arguments, settings: Settings) -> Planner:
-    with_services, timeout = parsed.options["services"], parsed.options["time-limit"]
+    with_services, timeout = parsed.options["services"], parsed.options["timeout"]
     return partial(plan, settings=settings, with_services=with_services, timeout=timeout)
 
 
