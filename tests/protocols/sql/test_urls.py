@@ -95,6 +95,7 @@ def test_password_in_a_variable(url: str) -> None:
         ("orcale://u:canary@db", "did you mean oracle://"),
         ("mssql+pymsql://u:canary@db", "did you mean mssql+pymssql://"),
         ("postgersql://u:canary@db", "did you mean postgresql://"),
+        ("htpp://u:canary@api", "did you mean http://"),
         ("exasol+websocket://u:canary@db", "pip install 'service-precheck[sql]'"),
         ("mssql://db#query=CREATE TABLE t (id INT)", "single SELECT"),
         ("mssql://db#query=SELECT 1; VACUUM", "single SELECT"),

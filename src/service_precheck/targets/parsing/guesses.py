@@ -189,7 +189,7 @@ def _meant_scheme(name: str, names: tuple[str, ...]) -> str:
     if ours := foreign_schemes.our_scheme(name):
         return ours
     for known in names:
-        has_same_letters = sorted(known) == sorted(name)
+        has_same_letters = set(known) == set(name) and len(known) == len(name)
         if has_same_letters:
             return known
     if similar := closest(name, (*names, *schemes.ALIASES), 0.78):
