@@ -24,12 +24,12 @@ from .results import Row, number
 
 # Each table maps the keys of its rows to their labels.
 DELAYS = {
-    "lateness/port/2": "delay after a port opens",
-    "lateness/name/2": "delay after a DNS name appears",
+    "lateness/port/2": "mean delay after a port opens",
+    "lateness/name/2": "mean delay after a DNS name appears",
 }
 COSTS = {
-    "cpu/port": "CPU time to check a port",
-    "size/default": "compressed size",
+    "cpu/port": "CPU time to start and check one port",
+    "size/default": "compressed image or program",
 }
 STACKS = {
     "mysql/time": "MySQL: all pods Ready",
@@ -169,11 +169,11 @@ def compared(
 def summary(samples: Samples) -> str:
     """Return the short comparison with wait4x and a shell loop for the front pages."""
     lines = []
-    for state, label in (("unusable", "wrongly ready"), ("usable", "wrongly not ready")):
+    for state, verdict in (("unusable", "ready"), ("usable", "not ready")):
         rows = samples.below(f"verdicts/{state}/")
         totals = (sum(row.figure(name) for row in rows) for name in (GATE, WAIT4X, "usual command"))
         cells = best_in_bold(map(number, totals))
-        lines.append((f"{label}, of {len(rows)} {state} servers", *cells))
+        lines.append((f"{state} servers reported as {verdict} (of {len(rows)})", *cells))
     for labels, figure in ((DELAYS, "mean"), (COSTS, "median")):
         for label, row in samples.labelled(labels):
             shell = next(name for name in (WAIT_FOR_IT, NSLOOKUP, "busybox") if name in row.samples)

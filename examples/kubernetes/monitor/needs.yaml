@@ -1,5 +1,5 @@
 ---
-# The gate, the sidecar and the monitor all read their targets from this variable, one per line.
+# The gate and the monitors read their targets from this variable, one per line.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -46,7 +46,7 @@ spec:
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command: [precheck, monitor]
-          # The application itself. Do not add #on-lost=leave: an outage can block all replicas.
+          # The application itself.
           args: ["http://127.0.0.1:8000/#name=shop#interval=2s"]
           envFrom:
             - configMapRef: {name: shop-needs}

@@ -110,10 +110,9 @@ ADVICE = {
         "The name does not exist in the cluster, but resolves outside it, perhaps to somebody "
         "else's server.",
         "If you mean a Service, check that it exists, and write its name with `.svc`: "
-        "`mysql.dev.svc`. If you mean the server outside, add a final dot: `example.com.`. "
-        "Until then, the gate sends no credentials to the public address. The gate does trust the "
-        "node's search domains: if they complete `db` to `db.corp.example`, that server gets the "
-        "credentials.",
+        "`mysql.dev.svc`. If you mean the server outside, end its name with a dot, as in "
+        "`mysql.dev.:3306`. The gate sends no credentials to an ambiguous name. A name like "
+        "`api.example.com` is not ambiguous, and needs no dot.",
     ),
     Cause.REFUSED: Advice(
         "The host is up, but nothing listens on the port. A `not(...)` group counts this as gone, "

@@ -152,7 +152,7 @@ class _Reader:
     def _workload(self, key: yaml.Node, node: yaml.Node) -> WorkloadSettings:
         workloads = self._pattern(key)
         if workloads.text.count("/") != 2:
-            advice = 'write NAMESPACE/KIND/NAME, such as shop/deployment/api or "*/*/api"'
+            advice = 'write NAMESPACE/KIND/NAME, such as default/deployment/api or "*/*/api"'
             raise self._error(f"{workloads.text} does not name a workload", advice, key)
         fields = self._fields(node, "require", "ignore", "wait-for")
         return WorkloadSettings(

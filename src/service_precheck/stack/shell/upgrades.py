@@ -11,7 +11,7 @@ from collections import Counter
 from service_precheck.catalogue.rows import MIN_QUORUM_SIZE
 from service_precheck.kubernetes.kinds import built_in
 
-_FOR_JOBS = "wait for the Job's result, or use #timeout=5m#on-timeout=start"
+_FOR_JOBS = "wait for what the Job creates, or use #timeout=5m#on-timeout=start"
 _FOR_ROLLOUTS = "wait for one ready pod, with kube://service/NAME, which ignores the rollout"
 _FOR_MEMBERS = "put the members of a quorum into quorum(...)"
 # The kind in `kube://[NAMESPACE/]KIND/NAME`, or in `kube://[NAMESPACE/]KIND#selector=`.

@@ -130,8 +130,8 @@ BEHIND_PROXY = (
 SLASH_IN_PASSWORD = InvalidInput("the password contains a / that is not encoded", "write %2F")
 UNENCODED_CREDENTIALS = InvalidInput(
     "the user or password seems to contain an @, /, ? or # that is not encoded",
-    "write %40 for @ (also after the host), %2F for /, %3F for ? and %23 for #, "
-    "or use #password-file=PATH",
+    "write %40 for each @ except the one before the host, and in the credentials %2F for /, "
+    "%3F for ? and %23 for #; or use #password-file=PATH",
     part="@",
 )
 # HTTP Basic logins and ZooKeeper logins end the user's name at the first colon.

@@ -191,7 +191,7 @@ def _negated(target: Target, text: str) -> Target:
         advice = "write one target for each object, and put them in not(any(A, B))"
         raise invalid(message, advice, part=text)
     if (target.number("successes") or 1) > 1:
-        message = "#successes has no effect in not(), which needs only one successful attempt"
+        message = "#successes has no effect in not(), which is ready once its target is gone"
         raise invalid(message, "remove #successes", part=text)
     if not flag or target.flag(flag):
         return target

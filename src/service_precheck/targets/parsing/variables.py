@@ -229,7 +229,7 @@ def secret_values(
         if _is_exempt(name, value, member, after):
             continue
         if _STAND_IN in shown(_expand(before + _STAND_IN + after, environment)[0]):
-            advice = "use it only where the gate masks it, such as in a password or in #header="
+            advice = "use it only where the gate masks it, as in #header=NAME: VALUE or a password"
             if member.endswith("-file="):
                 advice = f"write the path of a file here, or for a password #password-env={name}"
             raise invalid(

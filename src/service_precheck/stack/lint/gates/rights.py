@@ -41,7 +41,7 @@ def check_rights(
     if not what:
         what = f"this kind of the API group {needed.group}"
     problem = f"it waits for {target}, but no role lets it list and watch {what}"
-    remedy = f"create the role with {rbac_command(workload, target, stack)}"
+    remedy = f"add the manifests that this command prints: {rbac_command(workload, target, stack)}"
     yield Finding(Level.WARNING, Rule.ROLE, workload, problem, remedy)
 
 

@@ -98,11 +98,11 @@ def _with_timeout(target: Target) -> Target:
 def _wait_for_result(job: Workload | None, client: Workload, stack: Stack) -> str:
     """Return the advice to wait for a state that outlasts the Job."""
     if job and not is_migration(job):
-        return "wait for the Job's result instead"
+        return "wait for what the Job creates instead"
     database = _database(client, stack)
     if job and database:
         return f"wait for the schema instead, with {database}#migration=ID"
-    return "wait for the Job's result instead, as in postgresql://USER@HOST/DATABASE#migration=ID"
+    return "wait for what the Job creates, as in postgresql://USER@HOST/DATABASE#migration=ID"
 
 
 def _database(client: Workload, stack: Stack) -> str:
