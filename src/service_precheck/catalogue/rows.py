@@ -75,6 +75,17 @@ class LoginRules(NamedTuple):
     database_needs_login: bool = False
 
 
+class HandshakeLimit(NamedTuple):
+    """A server's limit on aborted handshakes, after which it blocks the client's address.
+
+    `greeting` is a regular expression for the first bytes that the server sends. `description`
+    states the limit, for hints.
+    """
+
+    greeting: bytes
+    description: str
+
+
 class KnownService(NamedTuple):
     """A kind of service, or a general scheme such as `tcp`.
 
@@ -92,6 +103,7 @@ class KnownService(NamedTuple):
     has_pages: True if its own port also serves pages over HTTP.
     has_quorum: True if its cluster serves as long as a majority of the members does.
     login: without these rules, `suggest` checks only a whole URL or the port.
+    handshake_limit: if another scheme's probe receives this server's greeting, it slows down.
     """
 
     name: str
@@ -112,6 +124,7 @@ class KnownService(NamedTuple):
     has_pages: bool = False
     has_quorum: bool = False
     login: LoginRules | None = None
+    handshake_limit: HandshakeLimit | None = None
 
     @property
     def schemes(self) -> dict[str, tuple[str, ...]]:

@@ -3,7 +3,16 @@
 The help lists the schemes in this order. If two rows fit a server, the first one counts.
 """
 
-from .rows import Category, KnownService, LoginRules, NativePorts, Substitute, TlsScheme, UrlReader
+from .rows import (
+    Category,
+    HandshakeLimit,
+    KnownService,
+    LoginRules,
+    NativePorts,
+    Substitute,
+    TlsScheme,
+    UrlReader,
+)
 
 # An anonymous login, and the result code 0 (RFC 4511 section 4.2).
 _LDAP_LOGIN = r"#send=0\x0c\x02\x01\x01\x60\x07\x02\x01\x03\x04\0\x80\0#expect=\x0a\x01\0"
@@ -30,6 +39,11 @@ SERVICES = (
         aliases=("mysql2", "mysqli", "mariadb", "trilogy"),
         ports=(3306,),
         login=LoginRules(is_optional=True, negotiates_tls=True, database_needs_login=True),
+        handshake_limit=HandshakeLimit(
+            # A short packet with the number 0, the protocol version 10 and a server version.
+            rb"(?s).\0\0\0\n\d",
+            "MySQL and MariaDB block an address after 100 connections without a login",
+        ),
     ),
     KnownService(
         "postgresql",

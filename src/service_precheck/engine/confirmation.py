@@ -71,7 +71,7 @@ class Confirmation:
             return False
         max_age = FRESH_SECONDS
         interval = leaf.plan.interval or self._interval
-        if interval and not leaf.pacing.last_attempt.greetings:
+        if interval and not leaf.pacing.last_attempt.aborted_handshakes:
             max_age = min(max_age, interval)
         return now - leaf.checked > max_age
 

@@ -110,7 +110,7 @@ class Prober:
         verdict = leaf.verdict
         if verdict is None or verdict.final or leaf.running:
             return
-        if leaf.pacing.refusals or leaf.pacing.last_attempt.greetings:
+        if leaf.pacing.refusals or leaf.pacing.last_attempt.aborted_handshakes:
             return
         shortest_pause = max(leaf.plan.target.scheme.min_interval, verdict.retry_after or 0)
         when = max(when, leaf.checked + shortest_pause)
@@ -262,8 +262,8 @@ class Prober:
 
         `pause` replaces the delay of the schedule, unless the server refused the login or asked for
         more time. It also applies to a watch, and to an attempt that does not end: they then repeat
-        their last verdict. `longest` limits the delay, whatever its reason. But after MySQL's
-        greeting, the delay is at least a second.
+        their last verdict. `longest` limits the delay, whatever its reason. But after an aborted
+        handshake, the delay is at least a second.
         """
         pacing = leaf.pacing
         if pacing.activity is Activity.PROBING and pause is None:
@@ -311,10 +311,9 @@ class Prober:
             wait, soonest = self._scheduled_delay(leaf, verdict, interval)
         if verdict.retry_after is not None and verdict.retry_after > soonest:
             wait = soonest = max(wait, verdict.retry_after)
-        greetings = leaf.pacing.last_attempt.greetings
-        if greetings:
-            wait = soonest = max(wait, schedule.greeted_wait(greetings, interval))
-            longest = max(longest, schedule.MIN_GREETED_SECONDS)
+        if handshakes := leaf.pacing.last_attempt.aborted_handshakes:
+            wait = soonest = max(wait, schedule.aborted_wait(handshakes, interval))
+            longest = max(longest, schedule.MIN_ABORTED_SECONDS)
         return min(wait, longest), min(soonest, longest)
 
     def _scheduled_delay(

@@ -32,10 +32,10 @@ MAX_POLL_SECONDS = 0.2
 # The delays after refused logins grow, because servers lock accounts.
 MIN_REFUSED_SECONDS = 1.0
 MAX_REFUSED_SECONDS = 30.0
-# MySQL blocks an address after 100 connections without a login. With these delays, that takes over
-# an hour.
-MIN_GREETED_SECONDS = 1.0
-MAX_GREETED_SECONDS = 60.0
+# Some servers block an address after 100 aborted handshakes. With these delays, that takes over an
+# hour.
+MIN_ABORTED_SECONDS = 1.0
+MAX_ABORTED_SECONDS = 60.0
 
 
 def ceiling(waited: float) -> float:
@@ -81,12 +81,12 @@ def refused_wait(refusals: int, interval: float | None = None) -> float:
     return max(MIN_REFUSED_SECONDS, wait)
 
 
-def greeted_wait(greetings: int, interval: float | None = None) -> float:
-    """Return the delay after this many unanswered MySQL greetings in a row: 1, 2, 3 ... 60 s.
+def aborted_wait(handshakes: int, interval: float | None = None) -> float:
+    """Return the delay after this many aborted handshakes in a row: 1, 2, 3 ... 60 s.
 
     `interval` limits the delay, but not to less than a second.
     """
-    wait = min(MIN_GREETED_SECONDS * greetings, MAX_GREETED_SECONDS)
+    wait = min(MIN_ABORTED_SECONDS * handshakes, MAX_ABORTED_SECONDS)
     if interval:
         wait = min(wait, interval)
-    return max(MIN_GREETED_SECONDS, wait)
+    return max(MIN_ABORTED_SECONDS, wait)

@@ -16,13 +16,13 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import SHORTAGES, NotReady
 from service_precheck.core.secrets import Secrets, printable
 from service_precheck.core.verdict import Verdict
-from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt, Kept, Shared
 from service_precheck.net.port_poll import PortPoller, PortPolls
 from service_precheck.system import clock
 from service_precheck.system.files import file_version
 from service_precheck.targets import schemes
-from service_precheck.targets.target import NOBODY, Target
+from service_precheck.targets.handshakes import aborted_handshake_hint
+from service_precheck.targets.target import NOBODY
 
 from .plan import LeafPlan
 
@@ -52,8 +52,8 @@ class AttemptSummary(NamedTuple):
     # The version of the target's credential files.
     credentials: object = None
     seconds: float = 0.0
-    # How many attempts in a row have received MySQL's greeting, which the scheme cannot answer.
-    greetings: int = 0
+    # How many attempts in a row have aborted a handshake that the server counts against a limit.
+    aborted_handshakes: int = 0
     # How many ports have refused the attempt, if it reached no server.
     closed_ports: int = 0
     # The address to which the attempt has resolved the target's first host.
@@ -88,7 +88,7 @@ class ProbeSession:
         self._lifetime = 0.0
         self._memory: dict[str, object] = {}
         self._poller = PortPoller()
-        self._greetings = 0
+        self._aborted_handshakes = 0
         # The last notes that attempts have written to the log.
         self._notes: tuple[str, ...] = ()
         self._closed = False
@@ -181,9 +181,9 @@ class ProbeSession:
         """Return the verdict of a probe. Expected errors become verdicts, too."""
         try:
             with self.secrets:
-                return self._count_greeting(attempt, probe(attempt))
+                return self._count_aborted_handshake(attempt, probe(attempt))
         except NotReady as error:
-            verdict = self._count_greeting(attempt, error.verdict)
+            verdict = self._count_aborted_handshake(attempt, error.verdict)
             if attempt.accepted and verdict.cause in NOBODY:
                 # One server of the target refused, but another one accepted. So it is not gone.
                 return verdict.replace(inconclusive=True)
@@ -212,25 +212,26 @@ class ProbeSession:
         self.summary = AttemptSummary(
             credentials=self.summary.credentials,
             seconds=clock.monotonic() - attempt.started,
-            greetings=self._greetings,
+            aborted_handshakes=self._aborted_handshakes,
             closed_ports=len(self._poller.closed),
             ip=attempt.resolved.get(self._plan.target.host, ""),
         )
         if self._closed:
             self.close()
 
-    def _count_greeting(self, attempt: Attempt, verdict: Verdict) -> Verdict:
-        """Count an attempt that left MySQL's greeting unanswered. Add advice to its verdict."""
+    def _count_aborted_handshake(self, attempt: Attempt, verdict: Verdict) -> Verdict:
+        """Count the attempt if it has aborted a handshake, and add advice to its verdict."""
         plan = self._plan
-        if not attempt.mysql_servers or not _risks_mysql_block(plan.target):
-            self._greetings = 0
+        hint = aborted_handshake_hint(plan.target, attempt.greetings)
+        if not hint:
+            self._aborted_handshakes = 0
             return verdict
-        self._greetings += 1
+        self._aborted_handshakes += 1
         is_done = verdict.ready and plan.must_be_ready and plan.needed_successes == 1
-        if is_done and self._greetings < 3:
+        if is_done and self._aborted_handshakes < 3:
             # The gate needs one check of a port, and perhaps a second one before it opens.
             return verdict
-        return verdict.replace(hint=_mysql_hint(plan.target))
+        return verdict.replace(hint=hint)
 
     def _note(self, text: str) -> None:
         if text not in self._notes:
@@ -244,18 +245,3 @@ def credentials_version(plan: LeafPlan) -> object:
     This may take as long as the file system likes, so the loop must not call it.
     """
     return tuple(map(file_version, plan.credential_files))
-
-
-def _risks_mysql_block(target: Target) -> bool:
-    # MySQL does not count connections to its Unix socket, and a scheme from another package may
-    # log in.
-    scheme = target.scheme.name
-    return scheme in schemes.BUILT_IN and scheme not in ("mysql", "unix")
-
-
-def _mysql_hint(target: Target) -> str:
-    where = "HOST:PORT"
-    if target.port and "," not in target.host:
-        where = host_port(target.host, target.port)
-    why = "MySQL and MariaDB block an address after 100 connections without a login"
-    return f"write mysql://{where}, because {why}"

@@ -262,7 +262,7 @@ class Watcher:
     def _longest_pause(self, leaf: Leaf, verdict: Verdict) -> float:
         """Return the limit for the pause after a verdict, so that the results stay fresh."""
         has_succeeded = leaf.plan.must_be_ready and verdict.ready
-        is_futile = leaf.pacing.last_attempt.greetings > 0 and not has_succeeded
+        is_futile = leaf.pacing.last_attempt.aborted_handshakes > 0 and not has_succeeded
         if self._failures[leaf] >= FAILURES_UNTIL_DOWN and (is_futile or _is_unfinished(verdict)):
             # A server may block this address after too many unfinished logins, also for the
             # application.

@@ -69,9 +69,9 @@ class Attempt:
     started: float = field(init=False)
     # If True, messages also contain the name of each host.
     several_hosts: bool = False
-    # The servers that have accepted a connection, and those that have sent MySQL's greeting.
+    # The servers that have accepted a connection, and the first bytes from each of them.
     accepted: list[str] = field(default_factory=list)
-    mysql_servers: list[str] = field(default_factory=list)
+    greetings: list[bytes] = field(default_factory=list)
     # The first IP address of each name to which the probe has tried to connect.
     resolved: dict[str, str] = field(default_factory=dict)
 
@@ -118,7 +118,7 @@ class Attempt:
             self.shared,
             several_hosts=self.several_hosts,
             accepted=self.accepted,
-            mysql_servers=self.mysql_servers,
+            greetings=self.greetings,
             resolved=self.resolved,
             is_abandoned=self.is_abandoned,
             sends_login=self.sends_login,

@@ -42,6 +42,8 @@ PROXY_HINT = (
 _REPLY = "a complete reply"
 # The largest TLS record (RFC 8446 section 5.1).
 CHUNK_BYTES = 16_384
+# The attempt keeps this many of the first bytes of each connection, which may identify the server.
+GREETING_BYTES = 16
 
 
 class Stream:
@@ -324,10 +326,8 @@ class Stream:
             except OSError as error:
                 raise self._failure(error) from error
             else:
-                # MySQL's greeting is a short packet with the number 0, the protocol version 10 and
-                # a server version.
-                if not self.received and data[1:5] == b"\0\0\0\n" and data[5:6].isdigit():
-                    self.attempt.mysql_servers.append(self.peer)
+                if not self.received:
+                    self.attempt.greetings.append(data[:GREETING_BYTES])
                 self.received = self.received or bool(data)
                 return data
         what = "accepted the connection, then sent nothing for"
