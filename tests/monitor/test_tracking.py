@@ -18,8 +18,8 @@ from typing import Any
 import pytest
 
 from service_precheck import CallLimits, Event, Monitor, UsageError
+from service_precheck.catalogue.faults import is_callers_fault
 from service_precheck.monitor.calls import Result
-from service_precheck.monitor.faults import is_callers_fault
 from service_precheck.monitor.health import Dependency
 from service_precheck.monitor.pages import LARGE_PATHS, page
 from service_precheck.monitor.tracking import classify

@@ -22,10 +22,10 @@ from opentelemetry.sdk.trace import ReadableSpan, Span, SpanProcessor
 from opentelemetry.sdk.util.instrumentation import InstrumentationScope
 from opentelemetry.trace import SpanKind
 
+from service_precheck.catalogue.faults import is_callers_fault
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.calls import Result
-from service_precheck.monitor.faults import is_callers_fault
 from service_precheck.monitor.tracking import Ignored, Recorder, classify, require_ignored
 from service_precheck.net.addresses import read_port
 from service_precheck.system import clock

@@ -19,6 +19,7 @@ from contextlib import suppress
 from types import CoroutineType
 from typing import Any, TypeVar, cast
 
+from service_precheck.catalogue.faults import is_rejected_write
 from service_precheck.core.text import escaped
 from service_precheck.system import clock
 
@@ -34,7 +35,6 @@ from .calls import (
     newest,
 )
 from .checks import is_async
-from .faults import is_rejected_write
 from .pulse import BLOCKED_SECONDS, Pulse
 
 Function = TypeVar("Function", bound=Callable[..., Any])

@@ -12,9 +12,9 @@ from django.core.signals import got_request_exception, request_started
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.backends.signals import connection_created
 
+from service_precheck.catalogue.faults import is_callers_fault
 from service_precheck.monitor.calls import Result
 from service_precheck.monitor.changes import warn
-from service_precheck.monitor.faults import is_callers_fault
 from service_precheck.monitor.tracking import Ignored, Recorder, classify
 from service_precheck.system import prefork
 
