@@ -859,7 +859,7 @@ def test_any_group_with_any_changes(text: str, changes: dict[str, list[float]]) 
 
 
 def test_many_targets_share_a_rate(sim: Simulation) -> None:
-    """The gate makes about 250 attempts per second on a hundred targets together.
+    """The gate makes about 100 attempts per second on a hundred targets together.
 
     When only one of them is not ready, the gate probes it as often as if it were the only target.
     """
@@ -870,7 +870,7 @@ def test_many_targets_share_a_rate(sim: Simulation) -> None:
     outcome = sim.run(*[f"x://{name}" for name in names])
     assert outcome.status == ExitStatus.OPEN
     early = sum(moment < 1.0 for name in names for moment in sim.probed[name])
-    assert early == 100 + 200
+    assert early == 100 + 100
     assert 3.0 <= outcome.waited <= 3.0 * 1.02 + 0.03
 
 

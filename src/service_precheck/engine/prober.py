@@ -32,9 +32,11 @@ FOREVER = math.inf
 # interval, in seconds, whether the target's credential files have changed.
 CREDENTIAL_CHECK_SECONDS = 1.0
 # If N targets are not ready, the delay between two attempts on one of them is at least N times this
-# many seconds, up to the longest delay. So a hundred targets cause 250 attempts per second.
-DELAY_PER_TARGET_SECONDS = 0.004
-# With more closed ports than this, nobody polls, because each target needs a thread for it.
+# many seconds, up to the longest delay. So a hundred targets cause about 100 attempts per second.
+DELAY_PER_TARGET_SECONDS = 0.01
+# The same for the time between two polls of a closed port, which cost less than attempts.
+POLL_DELAY_PER_TARGET_SECONDS = 0.004
+# With more closed ports than this, the gate does not poll, because each target needs a thread.
 MAX_POLLED_PORTS = 25
 # An attempt ends at its deadline, unless a file system or a scheme from another package hangs. If
 # it still runs this many seconds later, report that. With little CPU time, attempts also end a
@@ -293,7 +295,7 @@ class Prober:
         longest = leaf.plan.interval or self._interval or FOREVER
         pause = max(wait, min(longest, schedule.POLLING_SECONDS))
         interval = schedule.poll_interval(leaf.checked - self._begun)
-        interval = min(pause, max(interval, DELAY_PER_TARGET_SECONDS * self._tree.unsettled))
+        interval = min(pause, max(interval, POLL_DELAY_PER_TARGET_SECONDS * self._tree.unsettled))
         self.probe_at(leaf, leaf.checked + interval)
         leaf.pacing.polls = PortPolls(interval, until=leaf.checked + pause)
 
