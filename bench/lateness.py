@@ -107,6 +107,8 @@ def lateness(field: Field, *, quick: bool) -> Iterator[Row]:
             )
             if chosen:
                 goals = [early] if low == 2 else []
+                if kind == NAME and low == 60:
+                    goals.append(Goal(0.7, WAIT4X, figure="mean"))
                 goals.append(Goal(max_ms, subject=GATE, figure="max"))
                 yield Row(
                     f"lateness/{kind}/{low}",
@@ -146,7 +148,7 @@ def _moment(
 def queries(field: Field, *, quick: bool) -> Iterator[Row]:
     """Count the DNS queries and connections of programs whose target never becomes ready."""
     seconds = 30 if quick else 300
-    goals = [Goal(0.85, NSLOOKUP), Goal(0.22, GETADDRINFO)]
+    goals = [] if quick else [Goal(1.0, WAIT4X)]
     names = {"a.b.c": "db-0.db.shop", "a.b": "db.shop"}
     asked: dict[str, dict[str, list[float]]] = {text: {} for text in names}
     connected: dict[str, list[float]] = {}
@@ -190,7 +192,7 @@ def queries(field: Field, *, quick: bool) -> Iterator[Row]:
             f"DNS queries in {period} for a missing name of the form {text}",
             "queries",
             counts,
-            *(goals if text == "a.b.c" and not quick else ()),
+            *goals,
             paired=False,
         )
     yield Row(

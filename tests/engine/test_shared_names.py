@@ -6,6 +6,7 @@ The clock, the threads and the DNS server are simulated.
 from __future__ import annotations
 
 import random
+from itertools import pairwise
 from typing import cast
 
 import pytest
@@ -84,11 +85,35 @@ def test_targets_with_the_same_name_share_negative_answers(
     assert len(three.zone.queries) <= len(alone.zone.queries) + 6
     delay = max(
         2 * schedule.MIN_DELAY_SECONDS,
-        min(schedule.DELAY_RATIO * appears, schedule.ceiling(appears)),
+        min(schedule.DELAY_RATIO * appears, schedule.ceiling(appears, name_is_missing=True)),
     )
     assert max(alone.finds) <= appears + delay + ROUND_TRIP
     # At the end, each target sends a query of its own.
     assert max(three.finds) <= appears + delay + 3 * (SPACING + ROUND_TRIP)
+
+
+def test_only_a_missing_name_gets_shorter_delays() -> None:
+    """For five minutes, the gate retries a missing name sooner than other targets.
+
+    It does not if DNS fails, or if the attempt has also connected to a server.
+    """
+
+    class Hosts(Simulation):
+        def _probe(self, target: Target, attempt: Attempt) -> Verdict:
+            if target.host == "listed":
+                attempt.accepted.append("192.0.2.1:9092")
+            return super()._probe(target, attempt)
+
+    def delays(name: str, cause: Cause, start: float) -> set[float]:
+        with Hosts() as sim:
+            sim.returns(name, Verdict(cause, "no address"))
+            sim.run(f"x://{name}", timeout=start + 10)
+        return {round(b - a, 2) for a, b in pairwise(sim.probed[name]) if a > start}
+
+    assert delays("missing", Cause.NAME_NOT_FOUND, 60) == {0.55}
+    assert min(delays("missing", Cause.NAME_NOT_FOUND, 300)) >= 1
+    assert delays("failing", Cause.RESOLVER_FAILURE, 60) == {0.95}
+    assert delays("listed", Cause.NAME_NOT_FOUND, 60) == {0.95}
 
 
 def test_only_a_new_look_up_proves_that_a_target_is_gone() -> None:

@@ -324,7 +324,18 @@ class Prober:
         """Return the two delays of `_delay` according to the schedule alone."""
         waited = leaf.checked - self._begun
         min_interval = 0.0 if verdict.cause in NOT_REACHED else leaf.plan.target.scheme.min_interval
-        wait = schedule.next_wait(waited, leaf.attempts, min_interval, self._draw, interval)
+        # A server may also list a host whose name does not exist, as Kafka's brokers do.
+        name_is_missing = (
+            verdict.cause == Cause.NAME_NOT_FOUND and not leaf.pacing.last_attempt.reached_server
+        )
+        wait = schedule.next_wait(
+            waited,
+            leaf.attempts,
+            min_interval,
+            self._draw,
+            interval,
+            name_is_missing=name_is_missing,
+        )
         # With many targets, each is probed less often.
         ceiling = interval or schedule.ceiling(waited)
         share = min(ceiling, DELAY_PER_TARGET_SECONDS * self._tree.unsettled)

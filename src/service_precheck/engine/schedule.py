@@ -5,8 +5,9 @@ the lower limit depends on the scheme. The upper limit is one second for the fir
 Then it grows with the time waited, up to 30 s. So a gate is at most 2% late, and makes at most 520
 attempts in five minutes and 1,300 in an hour.
 
-A closed port is the exception: its delays are a second, and `net.port_poll` ends them when it
-opens.
+There are two exceptions in the first five minutes. The delays for a closed port are a second, and
+`net.port_poll` ends them when it opens. The delays for a name that does not exist have a lower
+maximum, because such an attempt reaches only the DNS server.
 """
 
 from __future__ import annotations
@@ -18,6 +19,9 @@ STEADY_SECONDS = 300.0
 # The longest delay during the first five minutes. The delay and the next attempt together take
 # about a second.
 MAX_EARLY_DELAY_SECONDS = 0.95
+# The same for a name that does not exist. An attempt in a pod sends about one or two DNS queries.
+# So the gate sends fewer than a program that tries five candidates for the name once a second.
+MAX_EARLY_NAME_DELAY_SECONDS = 0.55
 MAX_DELAY_SECONDS = 30.0
 # Jitter shortens a delay by at most this share. The numbers above include it.
 JITTER = 0.03
@@ -38,19 +42,28 @@ MIN_ABORTED_SECONDS = 1.0
 MAX_ABORTED_SECONDS = 60.0
 
 
-def ceiling(waited: float) -> float:
+def ceiling(waited: float, *, name_is_missing: bool = False) -> float:
     """Return the longest delay after `waited` seconds."""
+    if name_is_missing and waited < STEADY_SECONDS:
+        return MAX_EARLY_NAME_DELAY_SECONDS
     return min(MAX_DELAY_SECONDS, max(MAX_EARLY_DELAY_SECONDS, waited / STEADY_SECONDS))
 
 
 def next_wait(
-    waited: float, attempts: int, min_interval: float, draw: float, interval: float | None = None
+    waited: float,
+    attempts: int,
+    min_interval: float,
+    draw: float,
+    interval: float | None = None,
+    *,
+    name_is_missing: bool = False,
 ) -> float:
     """Return the seconds from the end of an attempt to the next one.
 
     `waited` is the time since the gate began, and `attempts` the number of attempts so far.
     `min_interval` is the scheme's shortest delay, `interval` replaces the longest one, and `draw`
-    is a random number in [0, 1).
+    is a random number in [0, 1). `name_is_missing` means that the last attempt reached no server
+    because a name does not exist.
 
     The first delay is random, between `min_interval` and twice `min_interval`. This is enough to
     keep apart gates that started together, because each later delay is the same share of the time
@@ -59,7 +72,7 @@ def next_wait(
     min_interval = max(min_interval, MIN_DELAY_SECONDS)
     if attempts == 1:
         return min_interval * (1 + draw)
-    longest = ceiling(waited) if interval is None else interval
+    longest = ceiling(waited, name_is_missing=name_is_missing) if interval is None else interval
     wait = min(DELAY_RATIO * waited, longest)
     return max(min_interval, wait * (1 - JITTER * draw))
 

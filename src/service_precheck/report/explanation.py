@@ -160,16 +160,18 @@ def _schedule(target: Target) -> Iterator[str]:
     interval = target.number("interval")
     first = schedule.next_wait(0.0, 1, min_interval, 0.0, interval)
     latest = schedule.next_wait(0.0, 1, min_interval, 1.0, interval)
-    delays = ", ".join(
-        f"{_time(schedule.next_wait(moment, 2, min_interval, 0.0, interval))} after {_time(moment)}"
+    is_name = target.scheme.name == "dns"
+    waits = {
+        moment: schedule.next_wait(moment, 2, min_interval, 0.0, interval, name_is_missing=is_name)
         for moment in SAMPLE_SECONDS
-    )
+    }
+    delays = ", ".join(f"{_time(wait)} after {_time(moment)}" for moment, wait in waits.items())
     if target.scheme.watch is not None:
         yield _line("watch", "the server reports changes; without a watch, the schedule applies")
     yield _line("schedule", f"at once, and again after {_time(first)} to {_time(latest)}")
     yield _line("", f"then with increasing delays: {delays}")
     in_five_minutes, in_an_hour = (
-        attempts(min_interval, interval, span) for span in (300.0, 3600.0)
+        attempts(min_interval, interval, span, is_name=is_name) for span in (300.0, 3600.0)
     )
     yield _line("", f"about {in_five_minutes} attempts in five minutes, {in_an_hour} in an hour")
 
@@ -178,12 +180,14 @@ def _time(duration: float) -> str:
     return f"{duration * 1000:g} ms" if duration < 1 else seconds(duration)
 
 
-def attempts(min_interval: float, interval: float | None, span: float) -> int:
+def attempts(
+    min_interval: float, interval: float | None, span: float, *, is_name: bool = False
+) -> int:
     """Return the number of attempts in `span` seconds if each of them ends at once."""
     now, count = 0.0, 0
     while now < span:
         count += 1
-        now += schedule.next_wait(now, count, min_interval, 0.5, interval)
+        now += schedule.next_wait(now, count, min_interval, 0.5, interval, name_is_missing=is_name)
     return count
 
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
+from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine import schedule
@@ -129,7 +130,10 @@ def wait(
             result.verdicts.append(error.verdict)
         else:
             return result
-        pause = schedule.next_wait(clock.now - begun, len(result.polls), min_interval, draw)
+        is_missing = result.verdicts[-1].cause == Cause.NAME_NOT_FOUND
+        pause = schedule.next_wait(
+            clock.now - begun, len(result.polls), min_interval, draw, name_is_missing=is_missing
+        )
         clock.now += max(pause, result.verdicts[-1].retry_after or 0.0)
     return result
 

@@ -46,6 +46,21 @@ def test_a_missing_name_costs_one_or_two_queries_per_poll(
     assert {query.rtype for query in zone.queries} == {"A"}
 
 
+@pytest.mark.parametrize("name", ["db", "db.shop", "db-0.db.shop"])
+def test_a_long_wait_needs_fewer_queries_than_a_loop(
+    monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
+    """For five minutes, the gate looks up a missing name at least every 0.7 s.
+
+    It still sends fewer queries than a loop that tries all five candidates once a second.
+    """
+    clock = Clock(monkeypatch)
+    zone = Zone(clock, lambda *_: negative_answer(None))
+    result = wait(clock, make_resolver(zone, *SEARCH), name, 300, draw=0.999)
+    assert max(b - a for a, b in itertools.pairwise(result.polls)) < 0.7
+    assert len(zone.queries) < 5 * 290
+
+
 @pytest.mark.parametrize("name", ["db", "db.shop", "db-0.db.shop", "db.eu.example.com", "db."])
 def test_there_is_a_pause_between_queries(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
     """Two queries for the same target are at least 25 ms apart, even when one poll tries all
