@@ -7,7 +7,7 @@ It prints nothing, opens no file, and collects the mistakes instead of stopping 
 import argparse
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import cache, partial
 from typing import Any, NoReturn
 
@@ -174,7 +174,6 @@ _FOREIGN_NAMES = {
 }
 
 
-@dataclass(repr=False)
 class Arguments:
     """The parts of a command line. They may contain secrets.
 
@@ -184,12 +183,13 @@ class Arguments:
     mistakes: the mistakes in the options and in the command. The operands are not checked.
     """
 
-    options: dict[str, Any]
-    operands: list[tuple[str, str]] = field(default_factory=list)
-    command: tuple[str, ...] = ()
-    mistakes: list[Mistake] = field(default_factory=list)
-    wants_help: bool = False
-    wants_version: bool = False
+    def __init__(self, options: dict[str, Any], command: tuple[str, ...]) -> None:
+        self.options = options
+        self.operands: list[tuple[str, str]] = []
+        self.command = command
+        self.mistakes: list[Mistake] = []
+        self.wants_help = False
+        self.wants_version = False
 
 
 class Parser(argparse.ArgumentParser):

@@ -159,17 +159,14 @@ class ProbeSession:
             self._finish(attempt)
 
     def _prepare(self, order: AttemptOrder) -> Attempt:
-        attempt = Attempt(
-            clock.monotonic() + self._plan.attempt_timeout,
-            self._shared,
-            kept=self._kept,
-            lifetime=self._lifetime,
-            memory=self._memory,
-            poller=self._poller,
-            sends_login=self._plan.target.has_login,
-            note=self._note,
-            is_abandoned=self._is_abandoned,
-        )
+        attempt = Attempt(clock.monotonic() + self._plan.attempt_timeout, self._shared)
+        attempt.kept = self._kept
+        attempt.lifetime = self._lifetime
+        attempt.memory = self._memory
+        attempt.poller = self._poller
+        attempt.sends_login = self._plan.target.has_login
+        attempt.note = self._note
+        attempt.is_abandoned = self._is_abandoned
         if self._plan.must_be_ready:
             # Only a new look-up proves that a target is gone.
             attempt.since = order.checked

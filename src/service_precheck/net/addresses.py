@@ -4,19 +4,18 @@ import errno
 import os
 import re
 import socket
-from dataclasses import dataclass, field
 from socket import AF_INET, AF_INET6
 
 _LABEL = re.compile(r"[A-Za-z0-9_-]{1,63}")
 
 
-@dataclass(frozen=True)
 class Proxy:
     """An HTTP proxy. `login` is the value of the header Proxy-Authorization, or empty."""
 
-    host: str
-    port: int
-    login: str = field(repr=False)
+    def __init__(self, host: str, port: int, login: str) -> None:
+        self.host = host
+        self.port = port
+        self.login = login
 
 
 def family_of(address: str) -> int | None:

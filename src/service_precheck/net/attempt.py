@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 import threading
 from collections.abc import Callable
-from dataclasses import KW_ONLY, dataclass, field
 from typing import TYPE_CHECKING, Any, Protocol
 
 from service_precheck.core.secrets import forget_secrets, printable
@@ -59,46 +58,42 @@ class Shared:
             return self._contexts
 
 
-@dataclass(eq=False, repr=False)
 class Attempt:
     """The limits of one probe, and what it shares with the gate. Times are `monotonic()` times."""
 
-    deadline: float
-    shared: Shared
-    _: KW_ONLY
-    started: float = field(init=False)
-    # If True, messages also contain the name of each host.
-    several_hosts: bool = False
-    # The servers that have accepted a connection, and the first bytes from each of them.
-    accepted: list[str] = field(default_factory=list)
-    greetings: list[bytes] = field(default_factory=list)
-    # The first IP address of each name to which the probe has tried to connect.
-    resolved: dict[str, str] = field(default_factory=dict)
-
-    # Only for a watch: returns True when the gate no longer needs it.
-    cancelled: Callable[[], bool] | None = None
-    # Returns True once the gate or the monitor has ended, so that nobody needs the verdict.
-    is_abandoned: Callable[[], bool] = lambda: False
-    # Returns True if the target contains a login.
-    sends_login: Callable[[], bool] = lambda: False
-    # Writes a sentence to the gate's log at once.
-    note: Callable[[str], None] = lambda _: None
-
-    # The next attempt inherits these: an open connection (`Stream.keep`), how long the target has
-    # kept connections open (`Stream.check_stays_open`), whatever the scheme stores, and the ports
-    # that were closed.
-    kept: Kept | None = None
-    lifetime: float = 0.0
-    memory: dict[str, Any] = field(default_factory=dict)
-    poller: PortPoller = field(default_factory=PortPoller)
-
-    # If another target's look-up of the same name has failed after this time, that counts.
-    since: float = math.inf
-    # If True, `connect` first tries the addresses of an earlier look-up.
-    reuses_addresses: bool = False
-
-    def __post_init__(self) -> None:
+    def __init__(self, deadline: float, shared: Shared) -> None:
+        self.deadline = deadline
+        self.shared = shared
         self.started = clock.monotonic()
+        # If True, messages also contain the name of each host.
+        self.several_hosts = False
+        # The servers that have accepted a connection, and the first bytes from each of them.
+        self.accepted: list[str] = []
+        self.greetings: list[bytes] = []
+        # The first IP address of each name to which the probe has tried to connect.
+        self.resolved: dict[str, str] = {}
+
+        # Only for a watch: returns True when the gate no longer needs it.
+        self.cancelled: Callable[[], bool] | None = None
+        # Returns True once the gate or the monitor has ended, so that nobody needs the verdict.
+        self.is_abandoned: Callable[[], bool] = lambda: False
+        # Returns True if the target contains a login.
+        self.sends_login: Callable[[], bool] = lambda: False
+        # Writes a sentence to the gate's log at once.
+        self.note: Callable[[str], None] = lambda _: None
+
+        # The next attempt inherits these: an open connection (`Stream.keep`), how long the target
+        # has kept connections open (`Stream.check_stays_open`), whatever the scheme stores, and the
+        # ports that were closed.
+        self.kept: Kept | None = None
+        self.lifetime = 0.0
+        self.memory: dict[str, Any] = {}
+        self.poller = PortPoller()
+
+        # If another target's look-up of the same name has failed after this time, that counts.
+        self.since = math.inf
+        # If True, `connect` first tries the addresses of an earlier look-up.
+        self.reuses_addresses = False
 
     def restart(self) -> None:
         """Restart the time limit and forget old secrets, before a watch connects again."""
@@ -113,19 +108,17 @@ class Attempt:
         answer is.
         """
         now = clock.monotonic()
-        return Attempt(
-            now + max(0.0, self.deadline - now) / left,
-            self.shared,
-            several_hosts=self.several_hosts,
-            accepted=self.accepted,
-            greetings=self.greetings,
-            resolved=self.resolved,
-            is_abandoned=self.is_abandoned,
-            sends_login=self.sends_login,
-            note=self.note,
-            poller=self.poller,
-            reuses_addresses=self.reuses_addresses,
-        )
+        part = Attempt(now + max(0.0, self.deadline - now) / left, self.shared)
+        part.several_hosts = self.several_hosts
+        part.accepted = self.accepted
+        part.greetings = self.greetings
+        part.resolved = self.resolved
+        part.is_abandoned = self.is_abandoned
+        part.sends_login = self.sends_login
+        part.note = self.note
+        part.poller = self.poller
+        part.reuses_addresses = self.reuses_addresses
+        return part
 
     @property
     def resolver(self) -> Resolver:

@@ -2,23 +2,24 @@
 
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
 
 
 class Wrong(ValueError):
     """Raised for a value that its kind does not allow: "what is wrong; what to write instead"."""
 
 
-@dataclass(frozen=True)
 class ValueKind:
     """A kind of value. `shape` shows in the help what to write.
 
     `read` converts text to a value or raises Wrong, and `write` does the opposite.
     """
 
-    shape: str
-    read: Callable[[str], object]
-    write: Callable[[object], str] = str
+    def __init__(
+        self, shape: str, read: Callable[[str], object], write: Callable[[object], str] = str
+    ) -> None:
+        self.shape = shape
+        self.read = read
+        self.write = write
 
 
 _DURATION_ADVICE = "use a value like 500ms, 30s, 5m or 1h30m"

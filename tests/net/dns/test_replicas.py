@@ -84,7 +84,9 @@ def test_an_expected_value_counts_only_when_all_replicas_have_it(
 
     def is_ready() -> bool:
         try:
-            return target.scheme.probe(target, Attempt(clock.now + 2, shared, memory=memory)).ready
+            attempt = Attempt(clock.now + 2, shared)
+            attempt.memory = memory
+            return target.scheme.probe(target, attempt).ready
         except NotReady:
             return False
 

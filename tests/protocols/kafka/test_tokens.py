@@ -59,7 +59,13 @@ def prober(text: str) -> Callable[[], Verdict]:
     """Return a function whose attempts share their memory, but forget all secrets."""
     leaf, memory = parse(text), dict[str, object]()
     assert isinstance(leaf, Target)
-    return lambda: verdict_on(leaf, Attempt(clock.monotonic() + 20, Shared(), memory=memory))
+
+    def probe() -> Verdict:
+        attempt = Attempt(clock.monotonic() + 20, Shared())
+        attempt.memory = memory
+        return verdict_on(leaf, attempt)
+
+    return probe
 
 
 def test_exchange(broker: Broker, pages: ScriptedHTTP, enter: Enter, ask: Ask) -> None:

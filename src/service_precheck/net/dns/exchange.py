@@ -11,7 +11,6 @@ import errno
 import os
 import socket
 from contextlib import ExitStack, closing
-from dataclasses import dataclass, field
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -40,14 +39,14 @@ _SILENCE_HINTS = {
 }
 
 
-@dataclass
 class _Pending:
     """A query that one server has not answered yet."""
 
-    sock: socket.socket
-    server: Server
-    ident: int
-    sent: float
+    def __init__(self, sock: socket.socket, server: Server, ident: int) -> None:
+        self.sock = sock
+        self.server = server
+        self.ident = ident
+        self.sent = clock.monotonic()
 
 
 class Servers:
@@ -79,17 +78,19 @@ class Servers:
         return query.over_tcp() if tcp else query.over_udp(rounds)
 
 
-@dataclass
 class _Query:
     """One query, from its first packet to its answer. `servers` has the best server first."""
 
-    state: Servers
-    name: str
-    rtype: int
-    servers: list[Server]
-    deadline: float
-    # For each server that has failed: the cause, and a phrase to put after its address.
-    failed: dict[Server, tuple[Cause, str]] = field(default_factory=dict)
+    def __init__(
+        self, state: Servers, name: str, rtype: int, servers: list[Server], deadline: float
+    ) -> None:
+        self.state = state
+        self.name = name
+        self.rtype = rtype
+        self.servers = servers
+        self.deadline = deadline
+        # For each server that has failed: the cause, and a phrase to put after its address.
+        self.failed: dict[Server, tuple[Cause, str]] = {}
 
     def over_tcp(self) -> message.Answer:
         """Try one server after the other. Raises NotReady."""
@@ -167,7 +168,7 @@ class _Query:
         except OSError as error:
             self.failed[server] = _explain(error)
             return []
-        return [_Pending(sock, server, ident, clock.monotonic())]
+        return [_Pending(sock, server, ident)]
 
     def _receive(self, pending: _Pending) -> message.Answer | None:
         """Return the answer in the next packet, or None if it is invalid or the server failed."""

@@ -18,7 +18,6 @@ import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field
 from functools import partial
 from itertools import zip_longest
 from typing import NamedTuple
@@ -214,19 +213,28 @@ class Resolver:
         return tuple(address for pair in pairs for address in pair if address)
 
 
-@dataclass
 class _Poll:
     """One look-up of a name, which tries the candidates that are due."""
 
-    candidates: tuple[Candidate, ...]
-    memory: _Name
-    servers: Servers
-    config: Config
-    rtypes: tuple[int, ...]
-    deadline: float
-    wildcard: bool
-    # The candidates that do not exist.
-    denied: set[str] = field(default_factory=set)
+    def __init__(
+        self,
+        candidates: tuple[Candidate, ...],
+        memory: _Name,
+        servers: Servers,
+        config: Config,
+        rtypes: tuple[int, ...],
+        deadline: float,
+        wildcard: bool,
+    ) -> None:
+        self.candidates = candidates
+        self.memory = memory
+        self.servers = servers
+        self.config = config
+        self.rtypes = rtypes
+        self.deadline = deadline
+        self.wildcard = wildcard
+        # The candidates that do not exist.
+        self.denied: set[str] = set()
 
     def run(self, since: float) -> Found:
         """Return the result of this look-up, or of another that counts (see `Resolver.find`)."""

@@ -1,7 +1,8 @@
 """Get access tokens for a client's credentials (RFC 6749 section 4.4), and cache them."""
 
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from copy import copy
+from dataclasses import dataclass
 from urllib.parse import quote_plus, urlencode
 
 from service_precheck.core.causes import Cause
@@ -71,7 +72,9 @@ def _request(target: Target, attempt: Attempt, login: str) -> Token:
     body = urlencode({name: value for name, value in form.items() if value}).encode()
     headers = [*url.headers, ("Authorization", login), ("Content-Type", _FORM_TYPE)]
     # This connection must not count as a sign that a broker exists.
-    attempt, proxy = replace(attempt, accepted=[]), target.text("proxy")
+    attempt = copy(attempt)
+    attempt.started, attempt.accepted = clock.monotonic(), []
+    proxy = target.text("proxy")
     try:
         with connections.connect_by_proxy(
             proxy, url.host, url.port, attempt, scheme=url.scheme

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from service_precheck.core.errors import split_advice
@@ -69,7 +68,6 @@ _DOTNET_REDIS = (
 )
 
 
-@dataclass(repr=False)
 class DriverAddress:
     """What a driver connects to, and what it requires.
 
@@ -92,24 +90,32 @@ class DriverAddress:
     notes: sentences for the start of the log.
     """
 
-    hosts: list[str]
-    user: str = ""
-    password: str = ""
-    path: str = ""
-    scheme: str = ""
-    demands: Demands | None = None
-    inherits_tls: bool = False
-    options: list[str] = field(default_factory=list)
-    group: str = "any"
-    query: str = ""
-    default_login: tuple[str, str] = ("", "")
-    password_variable: str = ""
-    path_needs_user: bool = False
-    creates_database: bool = False
-    migration_table: str = ""
-    needs: dict[str, str] = field(default_factory=dict)
-    unknown: dict[str, str] = field(default_factory=dict)
-    notes: list[str] = field(default_factory=list)
+    def __init__(
+        self,
+        hosts: list[str],
+        user: str = "",
+        password: str = "",
+        path: str = "",
+        group: str = "any",
+    ) -> None:
+        self.hosts = hosts
+        self.user = user
+        self.password = password
+        self.path = path
+        self.scheme = ""
+        self.demands: Demands | None = None
+        self.inherits_tls = False
+        self.options: list[str] = []
+        self.group = group
+        self.query = ""
+        self.default_login = ("", "")
+        self.password_variable = ""
+        self.path_needs_user = False
+        self.creates_database = False
+        self.migration_table = ""
+        self.needs: dict[str, str] = {}
+        self.unknown: dict[str, str] = {}
+        self.notes: list[str] = []
 
 
 def split(url: str) -> DriverAddress:
