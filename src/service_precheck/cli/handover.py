@@ -5,7 +5,6 @@ from __future__ import annotations
 import errno
 import os
 import re
-from pathlib import Path
 
 from service_precheck.core.text import escaped
 from service_precheck.engine.state import ExitStatus
@@ -29,11 +28,11 @@ def execute(command: tuple[str, ...]) -> ExitStatus:
     return status
 
 
-def candidates(program: str) -> list[Path]:
+def candidates(program: str) -> list[str]:
     """Return the paths at which execvp(3) looks for a program."""
     if "/" in program:
-        return [Path(program)]
-    return [Path(folder, program) for folder in os.get_exec_path()]
+        return [program]
+    return [os.path.join(folder, program) for folder in os.get_exec_path()]
 
 
 def _explain(program: str, error: OSError) -> tuple[ExitStatus, str]:

@@ -7,7 +7,6 @@ import os
 import socket
 import stat
 import sys
-from pathlib import Path
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import SHORTAGES, NotReady, blocked
@@ -222,7 +221,7 @@ def _unix_failure(path: str, error: OSError) -> tuple[Cause, str, str]:
 def _is_other_file(path: str) -> bool:
     """Return True if the path exists, but is not a socket. An abstract socket has no file."""
     try:
-        return not path.startswith("@") and not stat.S_ISSOCK(Path(path).stat().st_mode)
+        return not path.startswith("@") and not stat.S_ISSOCK(os.stat(path).st_mode)
     except OSError:
         return False
 

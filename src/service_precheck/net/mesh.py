@@ -13,7 +13,6 @@ import errno
 import socket
 from collections.abc import Iterable
 from contextlib import closing
-from pathlib import Path
 from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
@@ -42,8 +41,8 @@ class TcpCounters(NamedTuple):
 def tcp_counters() -> TcpCounters:
     """Return the kernel's counters for this network namespace (RFC 4022)."""
     try:
-        lines = Path("/proc/thread-self/net/snmp").read_bytes().splitlines()
-        names, values = (line.split() for line in lines if line.startswith(b"Tcp:"))
+        with open("/proc/thread-self/net/snmp", "rb") as file:
+            names, values = (line.split() for line in file if line.startswith(b"Tcp:"))
         counters = dict(zip(names, values, strict=True))
         return TcpCounters(int(counters[b"PassiveOpens"]), int(counters[b"OutRsts"]))
     except (OSError, ValueError, KeyError):

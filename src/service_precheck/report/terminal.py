@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import signal
-from pathlib import Path
 
 from .output import STDERR
 
@@ -55,8 +54,8 @@ def _neighbours() -> set[str]:
         try:
             if os.getsid(int(pid)) != session:
                 continue
-            stat = Path(f"/proc/{pid}/stat").read_bytes()
-            state, parent = stat.rpartition(b")")[2].split()[:2]
+            with open(f"/proc/{pid}/stat", "rb") as file:
+                state, parent = file.read().rpartition(b")")[2].split()[:2]
         except (OSError, ValueError):
             # The process has ended, or it is hidden from this user.
             continue

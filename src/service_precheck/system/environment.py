@@ -4,7 +4,6 @@ import os
 import re
 from collections.abc import Mapping
 from contextlib import suppress
-from pathlib import Path
 
 from service_precheck.core.runtime import Runtime
 
@@ -25,8 +24,8 @@ def child_environment() -> dict[str, str]:
     """Return the variables for another program, without Python's own LC_CTYPE (PEP 538)."""
     variables = dict(os.environ)
     if variables.get("LC_CTYPE") in ("C.UTF-8", "C.utf8", "UTF-8"):
-        with suppress(OSError):
-            inherited = Path("/proc/self/environ").read_bytes()
+        with suppress(OSError), open("/proc/self/environ", "rb") as file:
+            inherited = file.read()
             if match := re.search(rb"(?:^|\0)LC_CTYPE=([^\0]*)", inherited):
                 variables["LC_CTYPE"] = os.fsdecode(match[1])
             else:

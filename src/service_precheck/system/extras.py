@@ -3,12 +3,12 @@
 The parser works without them, so `lint` and `why` can read every target on every machine.
 """
 
+import os
 import shlex
 import sys
 from collections.abc import Iterable
 from enum import Enum, auto
 from importlib.util import find_spec
-from pathlib import Path
 from typing import NamedTuple
 
 from service_precheck.core.project import IMAGE
@@ -94,20 +94,20 @@ def _install_command(*names: str) -> str:
 
     The `pip` on the user's PATH may belong to another Python, and pipx and uv have their own tools.
     """
-    environment = Path(sys.prefix)
-    if (environment / "pipx_metadata.json").exists():
-        words = ["pipx", "runpip", environment.name, "install", *names]
+    if os.path.exists(os.path.join(sys.prefix, "pipx_metadata.json")):
+        words = ["pipx", "runpip", os.path.basename(sys.prefix), "install", *names]
     elif find_spec("pip"):
         words = [sys.executable, "-m", "pip", "install", *names]
-    elif _is_from_uv(environment):
+    elif _is_from_uv(sys.prefix):
         words = ["uv", "pip", "install", *names, "--python", sys.prefix]
     else:
         words = ["pip", "install", *names]
     return shlex.join(words)
 
 
-def _is_from_uv(environment: Path) -> bool:
+def _is_from_uv(environment: str) -> bool:
     try:
-        return b"\nuv = " in (environment / "pyvenv.cfg").read_bytes()
+        with open(os.path.join(environment, "pyvenv.cfg"), "rb") as file:
+            return b"\nuv = " in file.read()
     except OSError:
         return False

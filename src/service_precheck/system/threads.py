@@ -12,7 +12,6 @@ import time
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
-from pathlib import Path
 from typing import Generic, TypeVar
 
 from . import clock
@@ -136,7 +135,7 @@ def join_all(timeout: float) -> None:
             thread.join(max(0.0, deadline - clock.monotonic()))
     # C libraries clean up after a thread when Python already considers it ended. Linux shows when
     # they are done. Elsewhere, one short pause has to do.
-    tasks = [Path(f"/proc/self/task/{task}") for task in set(_ended) - {threading.get_native_id()}]
+    tasks = [f"/proc/self/task/{task}" for task in set(_ended) - {threading.get_native_id()}]
     while tasks and clock.monotonic() < deadline:
         time.sleep(0.001)
-        tasks = [task for task in tasks if task.exists()]
+        tasks = [task for task in tasks if os.path.exists(task)]
