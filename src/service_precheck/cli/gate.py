@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import sys
-import textwrap
 from collections.abc import Callable, Mapping
 from typing import Any, NoReturn
 
@@ -175,6 +174,8 @@ def understand(arguments: list[str], environment: Mapping[str, str]) -> Request:
 
 def help_text(program: str) -> str:
     """Return the text of `--help`. It also lists the schemes of installed packages."""
+    import textwrap  # noqa: PLC0415 only the help needs it
+
     names = textwrap.fill(", ".join(schemes.names()), HELP_COLUMNS - 2)
     parser = SYNTAX.parser()
     parser.usage = f"{program} {SYNTAX.usage}"
@@ -226,6 +227,8 @@ def _note_misspelled_variables(environment: Mapping[str, str]) -> None:
 
 def _wrapped(text: str) -> str:
     """Break long lines between words, for a terminal. A log keeps one line for each mistake."""
+    import textwrap  # noqa: PLC0415 only errors need it
+
     wrapper = textwrap.TextWrapper(
         HELP_COLUMNS, subsequent_indent="    ", break_long_words=False, break_on_hyphens=False
     )

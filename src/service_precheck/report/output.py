@@ -6,7 +6,6 @@ import os
 import select
 import sys
 import time
-import traceback
 from collections.abc import Callable, Iterable
 
 from service_precheck.core.secrets import redacted
@@ -108,6 +107,8 @@ def write_traceback(error: BaseException, *, in_attempt: bool = True) -> None:
     Outside an attempt, nobody knows which secrets the exception's text contains, so the text is
     left out.
     """
+    import traceback  # noqa: PLC0415 only a defect needs it
+
     for restore in restores:
         restore()
     if in_attempt:
