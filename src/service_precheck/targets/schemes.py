@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import cache
 from importlib import import_module
 from types import ModuleType
 from typing import TYPE_CHECKING
@@ -69,8 +70,15 @@ def load(name: str) -> Scheme | None:
     """Return the scheme with this name, or None if there is none. Raises Unusable."""
     scheme = built_in(name) or _from_entry_points(name)
     if scheme is None and is_dialect(name):
-        scheme = replace(protocol("sql.probe").SCHEME, name=name, example=dialects.example(name))
+        scheme = _for_dialect(name)
     return scheme
+
+
+@cache
+def _for_dialect(name: str) -> Scheme:
+    """Return the same object for each call, because targets compare their schemes by identity."""
+    general: Scheme = protocol("sql.probe").SCHEME
+    return replace(general, name=name, example=dialects.example(name))
 
 
 def is_dialect(name: str) -> bool:

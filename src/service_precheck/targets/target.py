@@ -31,7 +31,7 @@ MAX_TARGET_LENGTH = 65_536
 Given = tuple[tuple[str, object], ...]
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False, repr=False)
 class Option:
     """One option of a scheme: a row of its table.
 
@@ -142,7 +142,7 @@ class Form(StrEnum):
     OBJECT = "object"  # words with slashes between them
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False, repr=False)
 class Scheme:
     """A kind of target, and how to probe it.
 
