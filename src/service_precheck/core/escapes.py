@@ -10,12 +10,13 @@ from contextlib import suppress
 
 _IN_JSON = dict(zip("\"'\\/bfnrt", "\"'\\/\b\f\n\r\t", strict=True))
 _HEX = "[0-9a-fA-F]"
-_BACKSLASH = re.compile(
+# Most runs have no secrets, so `re` compiles these patterns at their first use.
+_BACKSLASH = (
     rf"\\(?:u([dD][89abAB]{_HEX}{{2}})\\u([dD][c-fC-F]{_HEX}{{2}})"  # a surrogate pair
     rf"|(x{_HEX}{{2}}|u{_HEX}{{4}})|([0-7]{{3}})|([\"'\\/bfnrt]))"
 )
-_PERCENT = re.compile(f"(?:%{_HEX}{{2}}){{1,4}}")
-_REFERENCE = re.compile(rf"&(?:#[xX]({_HEX}{{1,8}})|#(\d{{1,9}})|(\w{{1,10}}));")
+_PERCENT = f"(?:%{_HEX}{{2}}){{1,4}}"
+_REFERENCE = rf"&(?:#[xX]({_HEX}{{1,8}})|#(\d{{1,9}})|(\w{{1,10}}));"
 
 
 def decoded(text: str, mark: str) -> str:
@@ -41,7 +42,8 @@ def spread(flags: bytearray, text: str, mark: str) -> bytearray:
 
 def _escapes(text: str, mark: str) -> Iterator[tuple[int, int, str]]:
     """Yield the start, the end and the character of each valid escape that starts with `mark`."""
-    pattern, read = _READERS[mark]
+    source, read = _READERS[mark]
+    pattern = re.compile(source)
     end = 0
     while found := pattern.search(text, end):
         length, character = read(found)

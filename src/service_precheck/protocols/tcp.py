@@ -28,12 +28,12 @@ IPV6_WAIT_SECONDS = 0.5
 MESH_SETTLE_SECONDS = 2.0
 
 _ESCAPES = {b"r": b"\r", b"n": b"\n", b"t": b"\t", b"0": b"\0", b"\\": b"\\"}
-_ESCAPE = re.compile(rb"\\(?:x(?P<hex>[0-9a-fA-F]{2})|(?P<letter>.?))")
+_ESCAPE = rb"\\(?:x(?P<hex>[0-9a-fA-F]{2})|(?P<letter>.?))"
 
 
 def _unescaped(text: str) -> bytes:
     r"""Replace `\r`, `\n`, `\t`, `\0`, `\\` and `\xHH` as in C. Raises Wrong."""
-    return _ESCAPE.sub(_escaped_byte, text.encode())
+    return re.sub(_ESCAPE, _escaped_byte, text.encode())
 
 
 def _escaped_byte(match: re.Match[bytes]) -> bytes:

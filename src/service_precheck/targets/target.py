@@ -7,7 +7,6 @@ shell completion all use that table.
 from __future__ import annotations
 
 import re
-import string
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import KW_ONLY, dataclass, field, replace
 from enum import StrEnum
@@ -577,7 +576,7 @@ def masked_query(query: str, harmless: Collection[str] = ()) -> str:
 
 # The characters that the path of a file must encode, besides those that `quoted` always encodes.
 IN_PATH = b" *?[{"
-_PLAIN = frozenset(f"{string.punctuation} ".encode()) - frozenset(b"#%@")
+_PLAIN = frozenset(range(0x20, 0x7F)) - frozenset(b"#%@")
 
 
 def unknown_notes(names: Collection[str], url: str) -> tuple[str, ...]:

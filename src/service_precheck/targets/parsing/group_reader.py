@@ -24,7 +24,7 @@ from .variables import REFERENCE
 
 MAX_DEPTH = 32
 # The parenthesis of a variable does not end a member.
-_MEMBER = re.compile(f"(?:{REFERENCE.pattern}|[^,)])+")
+_MEMBER = f"(?:{REFERENCE.pattern}|[^,)])+"
 
 
 class GroupReader:
@@ -170,7 +170,7 @@ class GroupReader:
 
 
 def _first_member(text: str) -> str:
-    found = _MEMBER.match(text)
+    found = re.match(_MEMBER, text)
     return found[0] if found else ""
 
 

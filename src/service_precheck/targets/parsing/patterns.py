@@ -9,7 +9,7 @@ from service_precheck.targets.problems import rejected
 _OPERATORS = frozenset(("like", "ilike", "similar"))
 # An escape of an ASCII character, or a % before a variable. The parser already rejects a single
 # byte above 7F. `quoted` encodes @, as in `'%25%40example.com'`.
-_ESCAPE = re.compile(r"%((?!40[^\W\d_])[0-7][0-9A-Fa-f]|\$\(|env\()")
+_ESCAPE = r"%((?!40[^\W\d_])[0-7][0-9A-Fa-f]|\$\(|env\()"
 
 
 def reject_bare_percent(text: str) -> None:
@@ -21,7 +21,7 @@ def reject_bare_percent(text: str) -> None:
             continue
         # `quoted` writes `$(` and `env(` in this way.
         patterns = _patterns(option.replace("$%28", "").replace("env%28", ""))
-        if any(code.upper() not in needed for code in _ESCAPE.findall(" ".join(patterns))):
+        if any(code.upper() not in needed for code in re.findall(_ESCAPE, " ".join(patterns))):
             message = "a % in a LIKE pattern would be decoded together with the next two characters"
             advice = "write %25 for the wildcard %; write a space or another character as it is"
             raise rejected(message, advice, f"#{option}")

@@ -32,7 +32,7 @@ from service_precheck.targets.values import VARIABLE
 from . import guesses
 from .option_reader import decode, read_options
 
-_INSTANCE_OR_NOTHING = re.compile(r"([\w.-]+\\\w+)(?::(\d{1,5}))?|")  # HOST\INSTANCE:PORT
+_INSTANCE_OR_NOTHING = r"([\w.-]+\\\w+)(?::(\d{1,5}))?|"  # HOST\INSTANCE:PORT
 
 
 def read_target(text: str, environment: Mapping[str, str] | None) -> Target:
@@ -209,7 +209,7 @@ def _host_and_port(target: Target, where: str) -> tuple[str, int]:
     """Return a host with its port or the scheme's default. The port of a name look-up is 0."""
     scheme = target.scheme
     expected = "write HOST:PORT" if target.bare else guesses.expected_form(scheme)
-    if scheme.has_driver and (found := _INSTANCE_OR_NOTHING.fullmatch(where)):
+    if scheme.has_driver and (found := re.fullmatch(_INSTANCE_OR_NOTHING, where)):
         instance, digits = found.groups("")
         return instance, int(digits) if digits else 0
     host, after = _split_ipv6(where) if where.startswith("[") else _split_host(where, expected)

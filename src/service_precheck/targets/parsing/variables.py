@@ -45,10 +45,10 @@ MAX_REFERENCES = 100
 # The spellings of other tools, such as `env("NAME")`, `ENV(NAME)`, `env:NAME` and `{env:NAME}`.
 _MISSPELT = re.compile(r"(?<![^/:@,=( ])(?i:env\(|\{env[:.])|^env:(?://)?[A-Z_]\w*$")
 # The start of a TCP target that ends inside an option with backslash escapes.
-_IN_BYTES = re.compile(r"(?:(?i:tcp)://|(?![^#]*://))(?>(?:[^#]*+#)+)(?:send|expect)=[^#]*")
+_IN_BYTES = r"(?:(?i:tcp)://|(?![^#]*://))(?>(?:[^#]*+#)+)(?:send|expect)=[^#]*"
 # The start of a group, or of a program. A driver's URL may have a prefix and a suffix, as in
 # `jdbc:postgresql:` and `postgresql+psycopg:`.
-_NOT_AN_ADDRESS = re.compile(rf"{GROUP_START.pattern}|(?i:(?:\w+:)*exec(?:\+\w+)*:/)")
+_NOT_AN_ADDRESS = rf"{GROUP_START.pattern}|(?i:(?:\w+:)*exec(?:\+\w+)*:/)"
 # These characters would end a user's name, a password or a parameter, so they are encoded there.
 _IN_LOGIN = b"+:/?@ $"
 _IN_QUERY = b"&=+;/:?@ $"
@@ -112,7 +112,7 @@ def _is_for_shell(variable: re.Match[str], before: str, environment: Mapping[str
 
 def _encode(value: str, before: str, after: str) -> str:
     """Return a value as it must be written between these parts of a target."""
-    if _IN_BYTES.fullmatch(before):
+    if re.fullmatch(_IN_BYTES, before):
         value = value.replace("\\", "\\\\")
     if _is_in_string(before, after):
         return as_value(value)
@@ -182,7 +182,7 @@ def _check_start(variable: re.Match[str], before: str, value: str, after: str) -
 
     The value is the application's setting. Changing it must not give control of the gate.
     """
-    start = _NOT_AN_ADDRESS.match(before + value + after)
+    start = re.match(_NOT_AN_ADDRESS, before + value + after)
     if start is None or start.end() <= len(before):
         return None
     what = "a group or a negation" if start[0].endswith("(") else "a program"
