@@ -1,7 +1,5 @@
 """Collect targets from the arguments, from files, and from the environment."""
 
-from __future__ import annotations
-
 import io
 import os
 from collections.abc import Mapping, Sequence

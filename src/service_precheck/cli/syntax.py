@@ -1,7 +1,5 @@
 """The description of a command. Its parser, help, completion and documentation come from it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

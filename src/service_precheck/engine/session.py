@@ -5,8 +5,6 @@ A thread never sees the tree. `Prober.start` hands it the target's session with 
 has at most one attempt in flight, so a session needs no lock.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from errno import EMFILE, ENFILE

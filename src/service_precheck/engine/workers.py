@@ -5,8 +5,6 @@ because of a pids limit, the caller of `take` does the work itself. Each watch r
 thread, so it never blocks a worker.
 """
 
-from __future__ import annotations
-
 import queue
 import threading
 from collections.abc import Callable

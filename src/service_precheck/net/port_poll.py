@@ -9,8 +9,6 @@ sends only one such message a second to a pod (icmp(7)). It drops the other pack
 sockets would retry only after a second.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import socket
