@@ -294,7 +294,7 @@ def test_sentence_about_a_large_group_is_short(sim: Simulation) -> None:
     assert outcome.states[0].verdict.seen.endswith("; and 992 more)")
 
 
-def test_no_time_limit_by_default(sim: Simulation) -> None:
+def test_no_timeout_by_default(sim: Simulation) -> None:
     """Without a time limit, a gate may wait for hours."""
     sim.up("a", 8 * 3600.0)
     outcome = sim.run("x://a")
@@ -302,7 +302,7 @@ def test_no_time_limit_by_default(sim: Simulation) -> None:
     assert outcome.waited - 8 * 3600.0 <= ceiling(8 * 3600.0)
 
 
-def test_time_limit_is_exact(sim: Simulation) -> None:
+def test_timeout_is_exact(sim: Simulation) -> None:
     """`--timeout` ends the gate on time with status 124, even during an attempt."""
     sim.takes = 7.0
     sim.returns("a", DOWN)
@@ -310,7 +310,7 @@ def test_time_limit_is_exact(sim: Simulation) -> None:
     assert (outcome.status, outcome.waited) == (ExitStatus.TIMED_OUT, 10.0)
 
 
-def test_time_limit_of_a_target_ends_the_gate(sim: Simulation) -> None:
+def test_timeout_of_a_target_ends_the_gate(sim: Simulation) -> None:
     """When a target's own time limit passes, the target has failed.
 
     The gate ends with status 124.
@@ -322,7 +322,7 @@ def test_time_limit_of_a_target_ends_the_gate(sim: Simulation) -> None:
     assert [state.failed for state in outcome.states] == [False, True]
 
 
-def test_any_does_not_need_a_member_whose_time_limit_has_passed(sim: Simulation) -> None:
+def test_any_does_not_need_a_member_whose_timeout_has_passed(sim: Simulation) -> None:
     """When the time limit of one member of `any(...)` passes, the gate stops probing it and waits
     for the other."""
     sim.up("a", 6.0)
@@ -333,14 +333,14 @@ def test_any_does_not_need_a_member_whose_time_limit_has_passed(sim: Simulation)
     assert max(sim.probed["a"]) <= 5.0
 
 
-def test_time_limit_does_not_matter_once_a_target_is_ready(sim: Simulation) -> None:
+def test_timeout_does_not_matter_once_a_target_is_ready(sim: Simulation) -> None:
     """A target that becomes ready before its time limit does not fail when the limit passes."""
     sim.returns("a", UP)
     sim.up("b", 20.0)
     assert sim.run("x://a#timeout=5s", "x://b").status == ExitStatus.OPEN
 
 
-def test_target_that_is_lost_after_its_time_limit_has_failed(sim: Simulation) -> None:
+def test_target_that_is_lost_after_its_timeout_has_failed(sim: Simulation) -> None:
     """If a target is ready when its time limit passes, but not at the last check, it has failed."""
     sim.up("a", 0.0, 10.0)
     sim.up("b", 20.0)
@@ -349,7 +349,7 @@ def test_target_that_is_lost_after_its_time_limit_has_failed(sim: Simulation) ->
     assert outcome.waited < 21.0
 
 
-def test_group_has_its_own_time_limit(sim: Simulation) -> None:
+def test_group_has_its_own_timeout(sim: Simulation) -> None:
     """When a group's time limit passes, the group has failed, even if a member becomes ready
     later."""
     sim.up("a", 6.0)
@@ -358,7 +358,7 @@ def test_group_has_its_own_time_limit(sim: Simulation) -> None:
     assert (outcome.status, outcome.waited) == (ExitStatus.TIMED_OUT, 5.0)
 
 
-def test_time_limit_of_a_group_below_not(sim: Simulation) -> None:
+def test_timeout_of_a_group_below_not(sim: Simulation) -> None:
     """If a group below `not` reaches its time limit, the group counts as gone, and `not` stays
     ready."""
     sim.returns("a", DOWN)
@@ -594,7 +594,7 @@ def test_number_of_probes_is_bounded(sim: Simulation, length: float, max_probes:
         assert max_probes * 0.5 < len(sim.probed[name]) <= max_probes
 
 
-def test_process_stopped_past_its_time_limit(sim: Simulation) -> None:
+def test_process_stopped_past_its_timeout(sim: Simulation) -> None:
     """If the time limit passes while the process is suspended, the gate probes once more before it
     decides."""
     sim.up("a", 30.0)
@@ -604,7 +604,7 @@ def test_process_stopped_past_its_time_limit(sim: Simulation) -> None:
     assert 65.0 <= outcome.waited < 65.1
 
 
-def test_process_stopped_past_its_time_limit_gives_up(sim: Simulation) -> None:
+def test_process_stopped_past_its_timeout_gives_up(sim: Simulation) -> None:
     """If the time limit passes while the process is suspended, and one more attempt fails, the gate
     gives up."""
     sim.returns("a", DOWN)
@@ -615,7 +615,7 @@ def test_process_stopped_past_its_time_limit_gives_up(sim: Simulation) -> None:
     assert 65.0 <= outcome.waited <= 70.1
 
 
-def test_process_stopped_past_the_time_limit_of_a_target(sim: Simulation) -> None:
+def test_process_stopped_past_the_timeout_of_a_target(sim: Simulation) -> None:
     """If the time limit of a target or group passes while the process is suspended, the gate makes
     one more attempt."""
     sim.up("a", 30.0)
@@ -624,7 +624,7 @@ def test_process_stopped_past_the_time_limit_of_a_target(sim: Simulation) -> Non
     assert sim.run("x://a#timeout=10s", "any(x://b)#timeout=11s").status == ExitStatus.OPEN
 
 
-def test_process_stopped_before_its_time_limit(sim: Simulation) -> None:
+def test_process_stopped_before_its_timeout(sim: Simulation) -> None:
     """If the process is suspended and continues before its time limit, this does not extend the
     limit."""
     sim.returns("a", DOWN)

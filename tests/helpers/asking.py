@@ -29,7 +29,7 @@ def probe(text: str, names: Shared, timeout: float = 5.0) -> Verdict:
 
 def verdict_on(leaf: Target, attempt: Attempt) -> Verdict:
     """Make this attempt on a target that is already parsed, and return the verdict."""
-    attempt.sends_login = leaf.has_login
+    attempt.sends_credentials = leaf.has_login
     try:
         with Secrets(leaf.secrets, str(leaf)):
             return leaf.scheme.probe(leaf, attempt)

@@ -162,7 +162,7 @@ class ProbeSession:
         attempt.lifetime = self._lifetime
         attempt.memory = self._memory
         attempt.poller = self._poller
-        attempt.sends_login = self._plan.target.has_login
+        attempt.sends_credentials = self._plan.target.has_login
         attempt.note = self._note
         attempt.is_abandoned = self._is_abandoned
         if self._plan.must_be_ready:

@@ -78,7 +78,7 @@ class Attempt:
         # Returns True once the gate or the monitor has ended, so that nobody needs the verdict.
         self.is_abandoned: Callable[[], bool] = lambda: False
         # Returns True if the target contains a login.
-        self.sends_login: Callable[[], bool] = lambda: False
+        self.sends_credentials: Callable[[], bool] = lambda: False
         # Writes a sentence to the gate's log at once.
         self.note: Callable[[str], None] = lambda _: None
 
@@ -114,7 +114,7 @@ class Attempt:
         part.greetings = self.greetings
         part.resolved = self.resolved
         part.is_abandoned = self.is_abandoned
-        part.sends_login = self.sends_login
+        part.sends_credentials = self.sends_credentials
         part.note = self.note
         part.poller = self.poller
         part.reuses_addresses = self.reuses_addresses
@@ -137,7 +137,7 @@ class Attempt:
         if is_address(host):
             return (host,)
         return self.resolver.addresses(
-            host, self.deadline, hold, self.sends_login, listed, self.since, self.note
+            host, self.deadline, hold, self.sends_credentials, listed, self.since, self.note
         )
 
     def describe(self, host: str, address: str, port: int) -> str:

@@ -222,7 +222,7 @@ def connect_through(proxy: Proxy, server: Location, attempt: Attempt) -> Stream:
     Plain HTTP/1.1 uses no tunnel, because many proxies allow tunnels only to port 443.
     """
     if proxy.login:
-        attempt.sends_login = lambda: True
+        attempt.sends_credentials = lambda: True
     try:
         stream = connect(proxy.host, proxy.port, attempt)
     except NotReady as error:

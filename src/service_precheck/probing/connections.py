@@ -82,7 +82,7 @@ def connect(
     else:
         assert port, "the target has no port"
         connection = connect_tcp(host, port, attempt, listed=bool(listed_by))
-        if listed_by and attempt.sends_login():
+        if listed_by and attempt.sends_credentials():
             where = host_port(host, port)
             at = "" if where == connection.peer else f" at {connection.peer}"
             attempt.note(f"{listed_by} lists {where}{at}, which may get the login")

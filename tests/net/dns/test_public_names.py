@@ -43,10 +43,12 @@ def pod(cluster: ClusterDNS) -> Resolver:
     return Resolver(Set(*POD, servers=(cluster.address,)))
 
 
-def look_up(resolver: Resolver, name: str, login: bool = False) -> tuple[str, ...] | Verdict:
+def look_up(resolver: Resolver, name: str, credentials: bool = False) -> tuple[str, ...] | Verdict:
     """Return the addresses of a name, or the verdict if the gate must wait."""
     try:
-        return resolver.addresses(name, clock.monotonic() + 5, sends_login=lambda: login)
+        return resolver.addresses(
+            name, clock.monotonic() + 5, sends_credentials=lambda: credentials
+        )
     except NotReady as error:
         return error.verdict
 
@@ -54,7 +56,7 @@ def look_up(resolver: Resolver, name: str, login: bool = False) -> tuple[str, ..
 def wait_for(resolver: Resolver, name: str) -> tuple[str, ...]:
     """Look up a name for a login, as the gate does, until it has addresses."""
     end = time.monotonic() + 30
-    while isinstance(found := look_up(resolver, name, login=True), Verdict):
+    while isinstance(found := look_up(resolver, name, credentials=True), Verdict):
         assert time.monotonic() < end, found
         time.sleep(found.retry_after or 0.025)
     return found
@@ -87,7 +89,7 @@ def test_a_stranger_does_not_replace_a_missing_service(
         assert STRANGER in seen.seen
         assert service in seen.hint
         assert f"{name}. " in seen.hint
-    assert look_up(pod, f"{name}.", login=True) == (STRANGER,)
+    assert look_up(pod, f"{name}.", credentials=True) == (STRANGER,)
     seen = look_up(pod, service)
     assert isinstance(seen, Verdict)
     assert seen.cause == "name-not-found"
@@ -131,7 +133,7 @@ def test_an_external_name_service(
     internet.add("db.example.com", "A", "198.51.100.7")
     cluster.create_service("db", "dev", type="ExternalName", externalName="db.example.com")
     for name in ("db.dev", "db.dev.svc"):
-        assert look_up(pod, name, login=True) == ("198.51.100.7",)
+        assert look_up(pod, name, credentials=True) == ("198.51.100.7",)
 
 
 @pytest.mark.system
@@ -165,21 +167,21 @@ def test_public_names(internet: ScriptedDNS, pod: Resolver) -> None:
         for _ in range(2):
             assert look_up(pod, name) == (STRANGER,)
     for name in public[:3]:
-        assert look_up(pod, name, login=True) == (STRANGER,)
-    seen = look_up(pod, "example.com", login=True)
+        assert look_up(pod, name, credentials=True) == (STRANGER,)
+    seen = look_up(pod, "example.com", credentials=True)
     assert isinstance(seen, Verdict)
     assert seen.cause == "ambiguous-name"
     assert "no login was sent" in seen.seen
     assert "example.com.svc" in seen.hint
-    assert look_up(pod, "example.com.", login=True) == (STRANGER,)
+    assert look_up(pod, "example.com.", credentials=True) == (STRANGER,)
 
 
 @pytest.mark.system
-def test_a_private_name_gets_the_login(internet: ScriptedDNS, pod: Resolver) -> None:
+def test_a_private_name_gets_the_credentials(internet: ScriptedDNS, pod: Resolver) -> None:
     """A name of the company's own DNS leads to a private address, so a stranger cannot get the
     login."""
     internet.add("db.corp", "A", "10.1.2.3")
-    assert look_up(pod, "db.corp", login=True) == ("10.1.2.3",)
+    assert look_up(pod, "db.corp", credentials=True) == ("10.1.2.3",)
 
 
 def test_dns_that_does_not_know_namespaces(names: ScriptedDNS) -> None:
@@ -263,10 +265,10 @@ def test_a_dns_server_that_tries_the_search_list(enter: Enter, internet: Scripte
         assert seen.cause == "ambiguous-name"
     for name in ("example.com", "db.example.com"):
         assert look_up(pod, name) == (STRANGER,)
-    seen = look_up(pod, "example.com", login=True)
+    seen = look_up(pod, "example.com", credentials=True)
     assert isinstance(seen, Verdict)
     assert seen.cause == "ambiguous-name"
-    assert look_up(pod, "db.example.com", login=True) == (STRANGER,)
+    assert look_up(pod, "db.example.com", credentials=True) == (STRANGER,)
     cluster.create_service("mysql", "dev", clusterIP="10.96.0.7", clusterIPs=["10.96.0.7"])
     assert wait_for(pod, "mysql.dev") == ("10.96.0.7",)
 
@@ -314,4 +316,4 @@ def test_outside_a_cluster_names_count_as_written(
     laptop = Resolver(Set(*search, servers=(names.address,)))
     for name in ("db", "mysql.dev", "mysql-0.mysql.dev"):
         names.add(name, "A", STRANGER)
-        assert look_up(laptop, name, login=True) == (STRANGER,)
+        assert look_up(laptop, name, credentials=True) == (STRANGER,)

@@ -410,7 +410,7 @@ def test_a_look_up_that_gets_no_answer_delays_no_other(monkeypatch: pytest.Monke
         assert stuck.result().values
 
 
-def test_a_short_time_limit_counts_for_one_target(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_short_timeout_counts_for_one_target(monkeypatch: pytest.MonkeyPatch) -> None:
     """If a target's time limit ends its look-up early, this says nothing about the other
     targets."""
     clock = simulated.Clock(monkeypatch)

@@ -147,8 +147,8 @@ def _decode(wire: bytes, ident: int, name: str, rtype: int) -> Answer:
     if answers + authorities > MAX_RECORDS:
         raise BadMessage(f"{answers + authorities} records, more than {MAX_RECORDS}")
     found, at = _records(wire, at, answers)
-    denied, at = _records(wire, at, authorities)
-    return Answer(rcode, False, found, denied)
+    authority, at = _records(wire, at, authorities)
+    return Answer(rcode, False, found, authority)
 
 
 def _records(wire: bytes, at: int, count: int) -> tuple[tuple[Record, ...], int]:

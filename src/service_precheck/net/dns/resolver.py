@@ -48,7 +48,7 @@ RECENT_SECONDS = 1.0
 # Servers can list new hosts without end, so remember only this many of those names.
 MAX_LISTED_NAMES = 64
 
-_DENIED = (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES)
+_NEGATIVE = (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES)
 _FAILED = (Cause.RESOLVER_FAILURE, Cause.RESOLVER_TIMEOUT)
 
 
@@ -170,7 +170,7 @@ class Resolver:
         name: str,
         deadline: float,
         hold: float = 0.05,
-        sends_login: Callable[[], bool] = lambda: False,
+        sends_credentials: Callable[[], bool] = lambda: False,
         listed: bool = False,
         since: float = math.inf,
         warn: Callable[[str], None] | None = None,
@@ -178,7 +178,7 @@ class Resolver:
         """Return all addresses of a name, IPv6 and IPv4 in turn (RFC 8305 section 4).
 
         If the name has IPv4 addresses, wait at most `hold` seconds for IPv6 addresses (section 3).
-        If `sends_login()` is True, raise `ambiguous-name` for a public address that a stranger
+        If `sends_credentials()` is True, raise `ambiguous-name` for a public address that a stranger
         could own. `listed`, `since`, `warn` and the other errors are as in `find`.
         """
         if is_address(name):
@@ -188,7 +188,7 @@ class Resolver:
         addresses = self._with_ipv6(found, deadline, hold)
         if not (listed or found.service):
             self._recent[name] = found.at + min(RECENT_SECONDS, found.ttl), addresses
-        if found.service and sends_login() and any(map(public_names.is_public, addresses)):
+        if found.service and sends_credentials() and any(map(public_names.is_public, addresses)):
             result = ", so no login was sent"
             raise public_names.ambiguous(found.name, found.service, addresses, result)
         return addresses
@@ -234,7 +234,7 @@ class _Poll:
         self.deadline = deadline
         self.wildcard = wildcard
         # The candidates that do not exist.
-        self.denied: set[str] = set()
+        self.negative: set[str] = set()
 
     def run(self, since: float) -> Found:
         """Return the result of this look-up, or of another that counts (see `Resolver.find`)."""
@@ -308,17 +308,17 @@ class _Poll:
     def _remember(self, candidate: Candidate, error: NotReady) -> None:
         """Record what a failed look-up shows about a candidate."""
         memory, name, cause = self.memory, candidate.name, error.verdict.cause
-        is_denied = cause in _DENIED
-        if is_denied:
+        is_negative = cause in _NEGATIVE
+        if is_negative:
             memory.missing.add(name)
             memory.unconfirmed.add(name)
-        if isinstance(error, _Doubt) or (not is_denied and self._may_be_outside(candidate)):
+        if isinstance(error, _Doubt) or (not is_negative and self._may_be_outside(candidate)):
             memory.doubt = name, error.verdict
         else:
             if memory.doubt and memory.doubt[0] == name:
                 memory.doubt = None
-            if is_denied or not candidate.suffix:
-                self.denied.add(name)
+            if is_negative or not candidate.suffix:
+                self.negative.add(name)
         if memory.answered == name and cause not in _FAILED:
             memory.answered = ""
 
@@ -486,13 +486,13 @@ class _Poll:
         """
         usual = self._with(Frequency.EACH, Frequency.FOURTH)
         foreign = {candidate.name for candidate in self.candidates if candidate.is_foreign}
-        is_denied = all(candidate.name in self.denied for candidate in usual)
+        is_negative = all(candidate.name in self.negative for candidate in usual)
         pause = min(map(self._useful, usual)) - clock.monotonic()
         verdict = self._most_useful(obstacles)
         return verdict.replace(
             seen=f"{verdict.seen} ({self.config.note})" if self.config.note else verdict.seen,
             retry_after=pause if pause > 0 else None,
-            inconclusive=not (is_denied and foreign <= self.memory.missing),
+            inconclusive=not (is_negative and foreign <= self.memory.missing),
         )
 
     def _most_useful(self, obstacles: list[tuple[Candidate, Verdict]]) -> Verdict:

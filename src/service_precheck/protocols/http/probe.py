@@ -80,7 +80,7 @@ def check_page(target: Target, spec: Spec, attempt: Attempt) -> Verdict:
         # redirect leads back. Such a detour may be an attack.
         if redirect.origin != spec.location.origin:
             trusted, headers = False, []
-            attempt.sends_login = lambda: False
+            attempt.sends_credentials = lambda: False
         if response.status == 303 or (response.status in (301, 302) and method == "POST"):
             method = "HEAD" if method == "HEAD" else "GET"
             body = b""
