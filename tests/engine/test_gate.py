@@ -295,7 +295,7 @@ def test_sentence_about_a_large_group_is_short(sim: Simulation) -> None:
 
 
 def test_no_timeout_by_default(sim: Simulation) -> None:
-    """Without a time limit, a gate may wait for hours."""
+    """Without a timeout, a gate may wait for hours."""
     sim.up("a", 8 * 3600.0)
     outcome = sim.run("x://a")
     assert outcome.status == ExitStatus.OPEN
@@ -311,7 +311,7 @@ def test_timeout_is_exact(sim: Simulation) -> None:
 
 
 def test_timeout_of_a_target_ends_the_gate(sim: Simulation) -> None:
-    """When a target's own time limit passes, the target has failed.
+    """When a target's own timeout passes, the target has failed.
 
     The gate ends with status 124.
     """
@@ -323,7 +323,7 @@ def test_timeout_of_a_target_ends_the_gate(sim: Simulation) -> None:
 
 
 def test_any_does_not_need_a_member_whose_timeout_has_passed(sim: Simulation) -> None:
-    """When the time limit of one member of `any(...)` passes, the gate stops probing it and waits
+    """When the timeout of one member of `any(...)` passes, the gate stops probing it and waits
     for the other."""
     sim.up("a", 6.0)
     sim.up("b", 20.0)
@@ -334,14 +334,14 @@ def test_any_does_not_need_a_member_whose_timeout_has_passed(sim: Simulation) ->
 
 
 def test_timeout_does_not_matter_once_a_target_is_ready(sim: Simulation) -> None:
-    """A target that becomes ready before its time limit does not fail when the limit passes."""
+    """A target that becomes ready before its timeout does not fail when the limit passes."""
     sim.returns("a", UP)
     sim.up("b", 20.0)
     assert sim.run("x://a#timeout=5s", "x://b").status == ExitStatus.OPEN
 
 
 def test_target_that_is_lost_after_its_timeout_has_failed(sim: Simulation) -> None:
-    """If a target is ready when its time limit passes, but not at the last check, it has failed."""
+    """If a target is ready when its timeout passes, but not at the last check, it has failed."""
     sim.up("a", 0.0, 10.0)
     sim.up("b", 20.0)
     outcome = sim.run("x://a#timeout=5s", "x://b")
@@ -350,7 +350,7 @@ def test_target_that_is_lost_after_its_timeout_has_failed(sim: Simulation) -> No
 
 
 def test_group_has_its_own_timeout(sim: Simulation) -> None:
-    """When a group's time limit passes, the group has failed, even if a member becomes ready
+    """When a group's timeout passes, the group has failed, even if a member becomes ready
     later."""
     sim.up("a", 6.0)
     sim.returns("b", UP)
@@ -359,7 +359,7 @@ def test_group_has_its_own_timeout(sim: Simulation) -> None:
 
 
 def test_timeout_of_a_group_below_not(sim: Simulation) -> None:
-    """If a group below `not` reaches its time limit, the group counts as gone, and `not` stays
+    """If a group below `not` reaches its timeout, the group counts as gone, and `not` stays
     ready."""
     sim.returns("a", DOWN)
     sim.up("b", 20.0)
@@ -595,7 +595,7 @@ def test_number_of_probes_is_bounded(sim: Simulation, length: float, max_probes:
 
 
 def test_process_stopped_past_its_timeout(sim: Simulation) -> None:
-    """If the time limit passes while the process is suspended, the gate probes once more before it
+    """If the timeout passes while the process is suspended, the gate probes once more before it
     decides."""
     sim.up("a", 30.0)
     sim.stop(5.0, 60.0)
@@ -605,7 +605,7 @@ def test_process_stopped_past_its_timeout(sim: Simulation) -> None:
 
 
 def test_process_stopped_past_its_timeout_gives_up(sim: Simulation) -> None:
-    """If the time limit passes while the process is suspended, and one more attempt fails, the gate
+    """If the timeout passes while the process is suspended, and one more attempt fails, the gate
     gives up."""
     sim.returns("a", DOWN)
     sim.stop(5.0, 60.0)
@@ -616,7 +616,7 @@ def test_process_stopped_past_its_timeout_gives_up(sim: Simulation) -> None:
 
 
 def test_process_stopped_past_the_timeout_of_a_target(sim: Simulation) -> None:
-    """If the time limit of a target or group passes while the process is suspended, the gate makes
+    """If the timeout of a target or group passes while the process is suspended, the gate makes
     one more attempt."""
     sim.up("a", 30.0)
     sim.up("b", 30.0)
@@ -625,7 +625,7 @@ def test_process_stopped_past_the_timeout_of_a_target(sim: Simulation) -> None:
 
 
 def test_process_stopped_before_its_timeout(sim: Simulation) -> None:
-    """If the process is suspended and continues before its time limit, this does not extend the
+    """If the process is suspended and continues before its timeout, this does not extend the
     limit."""
     sim.returns("a", DOWN)
     sim.stop(5.0, 60.0)
@@ -655,7 +655,7 @@ def test_once_returns_all_verdicts(sim: Simulation) -> None:
 
 
 def test_cancel_ends_the_wait(sim: Simulation) -> None:
-    """`cancel` ends the gate at once, with the same status as a time limit."""
+    """`cancel` ends the gate at once, with the same status as a timeout."""
     sim.returns("a", DOWN)
 
     def cancel() -> None:

@@ -91,7 +91,7 @@ def test_gate_opens(sim: Simulation, targets: str, seconds: int, without: str) -
     ],
 )
 def test_gate_stays_closed(sim: Simulation, targets: str, seconds: int, status: int) -> None:
-    """The option changes neither other targets, nor earlier time limits, nor the last check."""
+    """The option changes neither other targets, nor earlier timeouts, nor the last check."""
     outcome = sim.run(*targets.split(" & "), timeout=60)
     assert (outcome.status, outcome.started_without) == (status, ())
     assert seconds <= outcome.waited < seconds + 1

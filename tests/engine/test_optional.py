@@ -80,7 +80,7 @@ def test_optional_target_is_not_checked_again(sim: Simulation) -> None:
 
 
 def test_failed_optional_target_does_not_end_the_gate(sim: Simulation) -> None:
-    """The gate keeps waiting for db, although one optional target has failed, and the time limit of
+    """The gate keeps waiting for db, although one optional target has failed, and the timeout of
     another one has passed."""
     sim.up("db", 10.0)
     sim.returns("job", FINAL)

@@ -206,7 +206,7 @@ def test_target_without_a_thread_for_its_watch_is_probed(sim: Simulation) -> Non
 
 
 def test_timeout_of_a_watched_target(sim: Simulation) -> None:
-    """When the time limit of a watched target passes, the target has failed."""
+    """When the timeout of a watched target passes, the target has failed."""
     sim.reports("a", (0.0, DOWN), (10.0, UP))
     outcome = sim.run("w://a#timeout=5s")
     assert (outcome.status, outcome.waited) == (ExitStatus.TIMED_OUT, 5.0)

@@ -70,8 +70,8 @@ def test_other_targets_while_files_hang() -> None:
 def test_the_log_says_that_an_attempt_hangs() -> None:
     """A few seconds after the time limit of an attempt that hangs, the cause is `local`."""
     with Gate(f"{TARGETS[0]}#attempt-timeout=100ms", inside=[HUNG]) as gate:
-        gate.wait_output("the attempt does not end, although its time limit has passed [local]")
-        gate.wait_output("check that the file systems with the target's files respond")
+        gate.wait_output("the attempt is still running after its timeout [local]")
+        gate.wait_output("check that the volumes or mounts that contain the target's files")
 
 
 def test_a_single_check_while_a_file_hangs() -> None:
@@ -79,7 +79,7 @@ def test_a_single_check_while_a_file_hangs() -> None:
     target = f"{TARGETS[0]}#attempt-timeout=100ms"
     done = run("check", target, command=CLI, inside=[HUNG], timeout=30)
     assert done.status == 1
-    assert "the attempt does not end" in done.stdout
+    assert "the attempt is still running" in done.stdout
 
 
 def test_a_credential_file_that_hangs_later(tmp_path: Path) -> None:

@@ -202,7 +202,7 @@ def test_few_threads(more: int, open_port: str, closed: str) -> None:
         done = run(*words, inside=[group])
     assert done.status == 124
     assert f"{closed} refused the connection [refused]" in done.stderr
-    assert f"waits for its turn: threads are limited to {more}" in done.stderr
+    assert f"waiting for a free thread: threads are limited to {more}" in done.stderr
     assert "[local]" in done.stderr
     for port in ports:
         assert f"ready: {port} accepts" in done.stderr

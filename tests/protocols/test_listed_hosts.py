@@ -76,7 +76,7 @@ def test_a_final_dot_applies_to_listed_hosts(names: ScriptedDNS, enter: Enter) -
     for text in (target, target.replace(".com", ".com.")):
         verdict = probe(text, pod)
         assert verdict.cause == "ambiguous-name"
-        assert "no login was sent" in verdict.seen
+        assert "sent no credentials" in verdict.seen
     names.add("redis-0.example.com", "A", "127.0.0.1")
     second = enter(Server(sentinel("redis-0.example.com", 6379)))
     names.queries.clear()

@@ -39,8 +39,8 @@ LAST_ATTEMPT_SECONDS = 1.0
 # The loop never sleeps for longer than this many seconds, even if nothing happens.
 MAX_SLEEP_SECONDS = 60.0
 REFUSED_LOGIN_NOTE = (
-    "the pauses between refused logins grow to 30 s; "
-    "if the user is created later and the server does not lock accounts, add #interval=1s"
+    "the gate waits longer after each refused login, up to 30 s, because servers lock accounts; "
+    "if the account will be created later and this server never locks accounts, add #interval=1s"
 )
 
 
@@ -175,7 +175,7 @@ class Gate:
             return
         if leaf.settled and leaf not in self._prober.confirmation.pending:
             return
-        # The first attempt ends at the time limit at the latest, so that the gate can report its
+        # The first attempt ends at the timeout at the latest, so that the gate can report its
         # result.
         deadline = FOREVER
         if leaf.verdict is None:
@@ -186,7 +186,9 @@ class Gate:
         """Report the targets whose first attempt has to wait for a free thread."""
         for leaf in self._prober.waiting():
             if leaf.verdict is None:
-                leaf.verdict = Verdict(Cause.LOCAL, f"waits for its turn: {self._prober.shortage}")
+                leaf.verdict = Verdict(
+                    Cause.LOCAL, f"waiting for a free thread: {self._prober.shortage}"
+                )
                 self._report_changes(leaf)
 
     def _note(self, leaf: Leaf, verdict: Verdict) -> None:
@@ -268,7 +270,7 @@ class Gate:
 
 
 class Deadlines:
-    """The time limit of the whole gate, and the time limits of single targets and groups."""
+    """The timeout of the whole gate, and the timeouts of single targets and groups."""
 
     def __init__(self, tree: Tree, end: float) -> None:
         self.end = end
@@ -330,7 +332,7 @@ class Deadlines:
                 yield node
 
     def in_grace(self, now: float) -> bool:
-        """Return True just after the gate's time limit, if a first attempt is about to end."""
+        """Return True just after the gate's timeout, if a first attempt is about to end."""
         return now < self.end + GRACE_SECONDS and any(map(_awaits_first_verdict, self._tree.leaves))
 
 

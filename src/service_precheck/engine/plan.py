@@ -61,7 +61,7 @@ class LeafPlan(NodePlan):
         self.attempt_timeout: Final = (
             target.number("attempt-timeout") or target.scheme.attempt_timeout
         )
-        # The time limit does not include the time in `settle`.
+        # The timeout does not include the time in `settle`.
         self.longest_attempt: Final = self.attempt_timeout + _settle_seconds(target)
         # Under `not`, a target that refuses the login may still go.
         self.refusal_is_final: Final = self.must_be_ready and _fails_at_refusal(target)

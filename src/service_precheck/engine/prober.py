@@ -390,11 +390,11 @@ def _waits_for_port(leaf: Leaf, verdict: Verdict) -> bool:
 def _late_verdict(leaf: Leaf) -> Verdict:
     """Return the verdict on a leaf whose attempt does not end."""
     scheme = leaf.plan.target.scheme.name
-    seen = "the attempt does not end, although its time limit has passed"
+    seen = "the attempt is still running after its timeout"
     if scheme in schemes.BUILT_IN:
         # Only a file system can hang here, so this is the same problem as a file that cannot be
         # read.
-        hint = "check that the file systems with the target's files respond"
+        hint = "check that the volumes or mounts that contain the target's files are responding"
         return Verdict(Cause.LOCAL, seen, hint)
     # The probe may still wait for its server. Like every defect of a probe, this is inconclusive.
     hint = f"the probe of {scheme}:// may ignore attempt.deadline; report this to its authors"

@@ -78,7 +78,7 @@ def next_wait(
 
 
 def poll_interval(waited: float) -> float:
-    """Return the seconds between two polls a closed port, after `waited` seconds."""
+    """Return the seconds between two polls of a closed port, after `waited` seconds."""
     return min(MAX_POLL_SECONDS, max(MIN_POLL_SECONDS, POLL_RATIO * waited))
 
 

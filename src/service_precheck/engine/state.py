@@ -35,7 +35,7 @@ class ExitStatus(IntEnum):
 class Settings(NamedTuple):
     """How to wait. Durations are in seconds.
 
-    `timeout` is None for no time limit, and `interval` is None for the delays of the schedule. With
+    `timeout` is None for no timeout, and `interval` is None for the delays of the schedule. With
     `once`, the gate probes each target only once.
     """
 
@@ -151,7 +151,7 @@ def _negated(verdict: Verdict, *, is_gone: bool) -> Verdict:
     hint = verdict.hint
     is_missing = verdict.cause in (*NOBODY, Cause.MISSING_OBJECT, Cause.NO_SUCH_DATABASE)
     if is_missing and not verdict.inconclusive:
-        # The operator may expect that these causes are enough. Their usual hints do not fit.
+        # The user may expect that these causes are enough. Their usual hints do not fit.
         page = documentation("reference/targets")
         hint = f"this does not prove that it is gone; see not(...) in {page}"
     return verdict.replace(seen=f"{verdict.seen}, so it may still be there", hint=hint)

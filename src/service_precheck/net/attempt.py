@@ -77,7 +77,7 @@ class Attempt:
         self.cancelled: Callable[[], bool] | None = None
         # Returns True once the gate or the monitor has ended, so that nobody needs the verdict.
         self.is_abandoned: Callable[[], bool] = lambda: False
-        # Returns True if the target contains a login.
+        # Returns True if the target contains credentials.
         self.sends_credentials: Callable[[], bool] = lambda: False
         # Writes a sentence to the gate's log at once.
         self.note: Callable[[str], None] = lambda _: None
@@ -96,13 +96,13 @@ class Attempt:
         self.reuses_addresses = False
 
     def restart(self) -> None:
-        """Restart the time limit and forget old secrets, before a watch connects again."""
+        """Restart the timeout and forget old secrets, before a watch connects again."""
         forget_secrets()
         now = clock.monotonic()
         self.started, self.deadline = now, now + self.deadline - self.started
 
     def share(self, left: int) -> Attempt:
-        """Divide the remaining time by `left`, and return a new attempt with this time limit.
+        """Divide the remaining time by `left`, and return a new attempt with this timeout.
 
         It has no `since`, because a verdict on several hosts does not show how old each negative
         answer is.
@@ -126,13 +126,13 @@ class Attempt:
         return self.shared.resolver
 
     def limit(self) -> str:
-        """Return the time limit as text, like `3s`."""
+        """Return the timeout as text, like `3s`."""
         return seconds(max(0.0, self.deadline - self.started))
 
     def addresses(self, host: str, hold: float = 0.05, *, listed: bool = False) -> tuple[str, ...]:
         """Look up a host and return its addresses. Raises NotReady.
 
-        `listed` means that a server listed the host, and not the operator.
+        `listed` means that a server listed the host, and not the user.
         """
         if is_address(host):
             return (host,)

@@ -38,7 +38,7 @@ class PortPolls(NamedTuple):
 
 
 class PortPoller:
-    """PortPolls at the closed ports of one target. Only one thread may use it at a time.
+    """Polls the closed ports of one target. Only one thread may use it at a time.
 
     Attempts add the endpoints that refuse them to `closed`. `counters` are the kernel's counters
     before the polls, or None if no polls came before the current attempt.

@@ -54,7 +54,7 @@ def look_up(resolver: Resolver, name: str, credentials: bool = False) -> tuple[s
 
 
 def wait_for(resolver: Resolver, name: str) -> tuple[str, ...]:
-    """Look up a name for a login, as the gate does, until it has addresses."""
+    """Look up a name for a target with credentials, as the gate does, until it has addresses."""
     end = time.monotonic() + 30
     while isinstance(found := look_up(resolver, name, credentials=True), Verdict):
         assert time.monotonic() < end, found
@@ -111,7 +111,7 @@ def test_a_headless_service_without_ready_pods(
     internet: ScriptedDNS, cluster: ClusterDNS, pod: Resolver
 ) -> None:
     """While a headless Service has no ready pod, a stranger with the pod's name does not replace
-    it. A pod with a public IPv6 address is ready, and gets the login."""
+    it. A pod with a public IPv6 address is ready, and gets the credentials."""
     for name in ("mysql.dev", "mysql-0.mysql.dev"):
         internet.add(name, "A", STRANGER)
     cluster.create_service("mysql", "dev", clusterIP="None", clusterIPs=["None"])
@@ -129,7 +129,7 @@ def test_an_external_name_service(
     internet: ScriptedDNS, cluster: ClusterDNS, pod: Resolver
 ) -> None:
     """An ExternalName Service leads to a managed database with a public address, which gets the
-    login."""
+    credentials."""
     internet.add("db.example.com", "A", "198.51.100.7")
     cluster.create_service("db", "dev", type="ExternalName", externalName="db.example.com")
     for name in ("db.dev", "db.dev.svc"):
@@ -159,7 +159,7 @@ def test_an_external_name_that_cannot_be_looked_up(
 def test_public_names(internet: ScriptedDNS, pod: Resolver) -> None:
     """A public name resolves as before.
 
-    Only if a Service could have the name, a login needs the final dot.
+    Only if a Service could have the name, a target with credentials needs the final dot.
     """
     public = ("api.example.com", "db.example.com", "db-1.eu.example.com", "example.com")
     for name in public:
@@ -171,7 +171,7 @@ def test_public_names(internet: ScriptedDNS, pod: Resolver) -> None:
     seen = look_up(pod, "example.com", credentials=True)
     assert isinstance(seen, Verdict)
     assert seen.cause == "ambiguous-name"
-    assert "no login was sent" in seen.seen
+    assert "sent no credentials" in seen.seen
     assert "example.com.svc" in seen.hint
     assert look_up(pod, "example.com.", credentials=True) == (STRANGER,)
 
@@ -179,7 +179,7 @@ def test_public_names(internet: ScriptedDNS, pod: Resolver) -> None:
 @pytest.mark.system
 def test_a_private_name_gets_the_credentials(internet: ScriptedDNS, pod: Resolver) -> None:
     """A name of the company's own DNS leads to a private address, so a stranger cannot get the
-    login."""
+    credentials."""
     internet.add("db.corp", "A", "10.1.2.3")
     assert look_up(pod, "db.corp", credentials=True) == ("10.1.2.3",)
 
@@ -301,7 +301,7 @@ def test_the_gate_never_connects_to_a_stranger(enter: Enter, target: str) -> Non
     waiting = run(target, "--timeout", "2s", inside=[netns, etc])
     assert waiting.status == 124
     assert "exists only outside the cluster (203.0.113.66)" in waiting.stderr
-    assert ".svc for the one in the cluster, or " in waiting.stderr
+    assert ".svc if you mean a name in the cluster, or " in waiting.stderr
     assert not stranger.connections
 
 
@@ -311,7 +311,7 @@ def test_outside_a_cluster_names_count_as_written(
 ) -> None:
     """In Compose and on a laptop, the search list is not that of a pod.
 
-    Every name counts as written, and gets the login.
+    Every name counts as written, and gets the credentials.
     """
     laptop = Resolver(Set(*search, servers=(names.address,)))
     for name in ("db", "mysql.dev", "mysql-0.mysql.dev"):

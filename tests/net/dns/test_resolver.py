@@ -389,7 +389,7 @@ def _find_twice(resolver: Resolver) -> list[object]:
 def test_a_look_up_that_gets_no_answer_delays_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
     """If a DNS server is silent for one thread, another thread soon sends its own query.
 
-    It does not wait for the first thread's time limit.
+    It does not wait for the first thread's timeout.
     """
     servers = Slow(simulated.found("db"))
     resolver = pod()
@@ -411,7 +411,7 @@ def test_a_look_up_that_gets_no_answer_delays_no_other(monkeypatch: pytest.Monke
 
 
 def test_a_short_timeout_counts_for_one_target(monkeypatch: pytest.MonkeyPatch) -> None:
-    """If a target's time limit ends its look-up early, this says nothing about the other
+    """If a target's timeout ends its look-up early, this says nothing about the other
     targets."""
     clock = simulated.Clock(monkeypatch)
     full = "db.cluster.local"

@@ -33,9 +33,11 @@ RESEND_SECONDS = 1.0
 # Prefer all other servers to a silent one for this many seconds.
 DISTRUST_SECONDS = 30.0
 _SILENCE_HINTS = {
-    Runtime.POD: "check the DNS service, and network policies for port 53",
-    Runtime.CONTAINER: "if this is another container, check that it runs, and on the same network",
-    Runtime.MACHINE: "check the servers in /etc/resolv.conf, and firewalls for port 53",
+    Runtime.POD: "check that the cluster's DNS server is running, and that network policies "
+    "allow port 53",
+    Runtime.CONTAINER: "if the name belongs to another container, check that the container is "
+    "running and is on the same network",
+    Runtime.MACHINE: "check the servers in /etc/resolv.conf, and that firewalls allow port 53",
 }
 
 

@@ -71,7 +71,7 @@ class NegativeAnswers:
             self._begin(now, ttl)
 
     def note_disagreement(self, now: float, ttl: int | None) -> None:
-        """Pause while one replica denies a name for `ttl` seconds, although another one has it.
+        """Pause while one replica has a negative answer for `ttl` seconds, but another has values.
 
         Each new attempt to confirm the name would be one more chance to miss that replica.
         """

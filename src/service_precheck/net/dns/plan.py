@@ -6,7 +6,7 @@ The resolver tries such names only at the start and then every 30 s, in case the
 This is called a sweep. `precheck explain` prints the same plan.
 
 If the cluster does not know a name, its DNS server looks the name up on the Internet. Somebody may
-own `mysql.dev` there, so the answer for a name as written may be about a stranger's server.
+own `db.dev` there, so the answer for a name as written may be about somebody else's server.
 """
 
 from enum import StrEnum
@@ -28,8 +28,8 @@ class Candidate(NamedTuple):
 
     `suffix` comes from the search list, and is empty for the name as written. `trusted` is True if
     no other name can get the same answer by accident: the name is in the cluster's own domain, or
-    the operator wrote it in full. `service` is set only for a name as written that a Service or a
-    pod could have, too. It contains the spelling that means nothing else, such as `mysql.shop.svc`.
+    the user wrote it in full. `service` is set only for a name as written that a Service or a
+    pod could have, too. It contains the spelling that means nothing else, such as `db.shop.svc`.
     """
 
     name: str
@@ -89,7 +89,7 @@ def _is_cluster_domain(suffix: str, config: Config) -> bool:
 def _service(name: str, namespace: str) -> str:
     """Return the full spelling of a name that a Service or a pod could have, or else "".
 
-    `namespace` is the pod's own namespace. A pod of a StatefulSet has a name like `mysql-0`.
+    `namespace` is the pod's own namespace. A pod of a StatefulSet has a name like `db-0`.
     """
     first, *rest = _without_port(name).split(".")
     is_pod = "-" in first and first.rpartition("-")[2].isdecimal()

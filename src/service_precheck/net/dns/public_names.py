@@ -1,4 +1,4 @@
-"""Find out whether an answer is about the server that the target means, or about a stranger's.
+"""Find out whether an answer is about the server that the target means, or about another one.
 
 This matters only for names outside the cluster. In these functions, `ask` looks up a name and a
 type of record. It returns None if there is no answer in time.
@@ -30,9 +30,9 @@ _PRIVATE_NETWORKS = (
 def is_outside(service: str, config: Config, ask: Ask) -> bool:
     """Return True if a name cannot be that of `service`, because its namespace does not exist.
 
-    DNS has no records for a namespace, but denies only those that do not exist. If it also denies
-    the pod's own namespace, it does not know the cluster's namespaces, and the negative answer
-    proves nothing.
+    DNS has no records for a namespace, but returns NXDOMAIN only for those that do not exist. If it
+    also does so for the pod's own namespace, it does not know the cluster's namespaces, and the
+    negative answer proves nothing.
     """
     namespace = service.split(".")[-2]
     if namespace == config.namespace:
@@ -99,8 +99,8 @@ def ambiguous(name: str, service: str, addresses: tuple[str, ...], result: str =
     return blocked(
         Cause.AMBIGUOUS_NAME,
         f"{name} exists only outside the cluster ({addresses[0]}){result}",
-        f"write {service} for the one in the cluster, or {name}. with a final dot for the one "
-        "outside",
+        f"write {service} if you mean a name in the cluster, or {name}. with a final dot if you "
+        "mean the external host",
     )
 
 

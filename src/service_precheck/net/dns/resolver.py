@@ -39,7 +39,7 @@ from .search_domains import SearchDomains
 
 # The shortest pause between two queries for one name, in seconds.
 QUERY_SPACING_SECONDS = 0.025
-# The time limit for an unlikely candidate, which must not delay the others.
+# The timeout for an unlikely candidate, which must not delay the others.
 SIDE_QUERY_SECONDS = 1.0
 # The pause between two sweeps over unlikely names.
 SWEEP_INTERVAL_SECONDS = 30.0
@@ -71,7 +71,7 @@ class Found(NamedTuple):
 
 
 class _Doubt(NotReady):
-    """Raised if a candidate has values, but they may be those of a stranger's server."""
+    """Raised if a candidate has values, but they may be those of somebody else's server."""
 
 
 class _Name:
@@ -91,7 +91,7 @@ class _Name:
         self.doubt: tuple[str, Verdict] | None = None
         # The candidates that did not exist at their last look-up.
         self.missing: set[str] = set()
-        # The candidates that a replica may still deny, even if another one has them (`replicas`).
+        # The candidates for which a replica may still have a negative answer (`replicas`).
         self.unconfirmed: set[str] = set()
         # The last values that did not come from a wildcard, and when to check this again.
         self.genuine: tuple[set[str], float] = (set(), 0.0)
@@ -130,7 +130,7 @@ class Resolver:
         If a candidate has values of several `rtypes`, only those of the first type are returned.
         With `server`, only that server gets a query, and only for the name as written. `wildcard`
         accepts answers from a wildcard in the search list. `listed` means that a server listed the
-        name, and not the operator. If another target's look-up has failed after the `monotonic()`
+        name, and not the user. If another target's look-up has failed after the `monotonic()`
         time `since`, this counts, too. `own_pod` is as in `Files.addresses`. `warn` receives the
         warnings of `search_domains`. Raises NotReady: `name-not-found`, `no-addresses`, `wildcard`,
         `ambiguous-name`, `resolver-failure`, `resolver-timeout` or `local`.
@@ -178,7 +178,7 @@ class Resolver:
         """Return all addresses of a name, IPv6 and IPv4 in turn (RFC 8305 section 4).
 
         If the name has IPv4 addresses, wait at most `hold` seconds for IPv6 addresses (section 3).
-        If `sends_credentials()` is True, raise `ambiguous-name` for a public address that a stranger
+        If `sends_credentials()` is True, raise `ambiguous-name` for a public address that anybody
         could own. `listed`, `since`, `warn` and the other errors are as in `find`.
         """
         if is_address(name):
@@ -189,7 +189,7 @@ class Resolver:
         if not (listed or found.service):
             self._recent[name] = found.at + min(RECENT_SECONDS, found.ttl), addresses
         if found.service and sends_credentials() and any(map(public_names.is_public, addresses)):
-            result = ", so no login was sent"
+            result = ", so the gate sent no credentials"
             raise public_names.ambiguous(found.name, found.service, addresses, result)
         return addresses
 
@@ -262,7 +262,7 @@ class _Poll:
                 soon = min(self._useful(candidate) for candidate in likely)
                 if not now < soon <= now + NEAR_EXPIRY_SECONDS or soon >= self.deadline:
                     verdict = self._summary(found)
-                    # Others can use the result, unless this target's time limit caused it.
+                    # Others can use the result, unless this target's timeout caused it.
                     if now < self.deadline:
                         memory.result = now, verdict
                     raise NotReady(verdict)
@@ -474,7 +474,7 @@ class _Poll:
             return None
 
     def _shown(self, candidate: Candidate) -> str:
-        """Return the name of a denied candidate, and the name for which it is an alias."""
+        """Return the name of a missing candidate, and the name for which it is an alias."""
         _, via = self.memory.negative_answers[candidate.name, self.rtypes[0]].last
         is_alias = via not in ("", candidate.name)
         return f"{candidate.name} (an alias for {via})" if is_alias else candidate.name
@@ -482,7 +482,7 @@ class _Poll:
     def _summary(self, obstacles: list[tuple[Candidate, Verdict]]) -> Verdict:
         """Return the verdict of a poll that found nothing.
 
-        It is conclusive if DNS denied all usual candidates now, and foreign ones last time.
+        It is conclusive if all usual candidates are missing now, and foreign ones were last time.
         """
         usual = self._with(Frequency.EACH, Frequency.FOURTH)
         foreign = {candidate.name for candidate in self.candidates if candidate.is_foreign}
