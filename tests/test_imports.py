@@ -56,6 +56,15 @@ def test_a_port() -> None:
     assert not modules & {"difflib", "html", "service_precheck.net.tls_settings"}
 
 
+def test_a_port_needs_few_standard_modules() -> None:
+    """A port does not need the slow modules for paths, the help and tracebacks."""
+    with Server(hang) as server:
+        modules = loaded(server.address)
+    # An editable installation may load some of them in every process.
+    modules -= loaded("-c", "pass", command=[sys.executable])
+    assert not modules & {"pathlib", "string", "textwrap", "traceback"}
+
+
 def test_tls(authority: Authority) -> None:
     """A handshake with a valid certificate needs only the standard library's TLS."""
     with Server(hang, tls=TLS(authority.issue())) as server:
