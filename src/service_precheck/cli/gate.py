@@ -34,6 +34,7 @@ from service_precheck.targets.groups import Group
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 from service_precheck.targets.target import Target
 
+from . import ready_file
 from .handover import candidates, execute
 from .sources import Request, read_request
 from .syntax import Syntax
@@ -129,8 +130,6 @@ def _wait_and_open(request: Request, arguments: list[str]) -> ExitStatus:
     """Wait, and then stay, run the command or return. Raises UsageError."""
     path = request.options["ready-file"]
     if path:
-        from . import ready_file  # noqa: PLC0415 only --ready-file needs it
-
         ready_file.prepare(path)
     outcome = wait(
         request.root, request.options, lambda target: _missing_dashes(target, arguments, request)

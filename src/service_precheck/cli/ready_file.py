@@ -14,7 +14,6 @@ import struct
 import sys
 import time
 from collections.abc import Iterator
-from pathlib import Path
 
 from service_precheck.command_line import GATE
 from service_precheck.core.errors import Mistake, UsageError
@@ -60,6 +59,8 @@ class _Server:
 
 def prepare(path: str) -> None:
     """Remove the file of an earlier run. Raises UsageError if the path is unusable."""
+    from pathlib import Path  # noqa: PLC0415 only --ready-file needs it
+
     file = Path(path)
     if not file.is_absolute():
         raise _mistake(path, "the path is not absolute")
@@ -81,7 +82,7 @@ def stay(path: str, states: tuple[State, ...]) -> ExitStatus:
     servers = list(_servers(states)) if sys.platform == "linux" else []
     cleanup.registry.files.add(path)
     try:
-        Path(path).touch(exist_ok=False)
+        open(path, "xb").close()
     except OSError as error:
         raise _mistake(path, f"cannot create the file: {error.strerror}") from None
     while True:
