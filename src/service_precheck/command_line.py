@@ -7,7 +7,6 @@ It prints nothing, opens no file, and collects the errors instead of stopping at
 import argparse
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
 from functools import cache, partial
 from typing import Any, NoReturn
 
@@ -180,7 +179,6 @@ _FOREIGN_NAMES = {
 }
 
 
-@dataclass(repr=False)
 class Arguments:
     """The parts of a command line. They may contain secrets.
 
@@ -190,12 +188,13 @@ class Arguments:
     errors: the errors in the options and in the command. The operands are not checked.
     """
 
-    options: dict[str, Any]
-    operands: list[tuple[str, str]] = field(default_factory=list)
-    command: tuple[str, ...] = ()
-    errors: list[InvalidInput] = field(default_factory=list)
-    wants_help: bool = False
-    wants_version: bool = False
+    def __init__(self, options: dict[str, Any], command: tuple[str, ...]) -> None:
+        self.options = options
+        self.operands: list[tuple[str, str]] = []
+        self.command = command
+        self.errors: list[InvalidInput] = []
+        self.wants_help = False
+        self.wants_version = False
 
 
 class Parser(argparse.ArgumentParser):

@@ -294,15 +294,15 @@ def test_sentence_about_a_large_group_is_short(sim: Simulation) -> None:
     assert outcome.states[0].verdict.seen.endswith("; and 992 more)")
 
 
-def test_no_time_limit_by_default(sim: Simulation) -> None:
-    """Without a time limit, a gate may wait for hours."""
+def test_no_timeout_by_default(sim: Simulation) -> None:
+    """Without a timeout, a gate may wait for hours."""
     sim.up("a", 8 * 3600.0)
     outcome = sim.run("x://a")
     assert outcome.status == ExitStatus.OPEN
     assert outcome.waited - 8 * 3600.0 <= ceiling(8 * 3600.0)
 
 
-def test_time_limit_is_exact(sim: Simulation) -> None:
+def test_timeout_is_exact(sim: Simulation) -> None:
     """`--timeout` ends the gate on time with status 124, even during an attempt."""
     sim.takes = 7.0
     sim.returns("a", DOWN)
@@ -310,8 +310,8 @@ def test_time_limit_is_exact(sim: Simulation) -> None:
     assert (outcome.status, outcome.waited) == (ExitStatus.TIMED_OUT, 10.0)
 
 
-def test_time_limit_of_a_target_ends_the_gate(sim: Simulation) -> None:
-    """When a target's own time limit passes, the target has failed.
+def test_timeout_of_a_target_ends_the_gate(sim: Simulation) -> None:
+    """When a target's own timeout passes, the target has failed.
 
     The gate ends with status 124.
     """
@@ -322,8 +322,8 @@ def test_time_limit_of_a_target_ends_the_gate(sim: Simulation) -> None:
     assert [state.failed for state in outcome.states] == [False, True]
 
 
-def test_any_does_not_need_a_member_whose_time_limit_has_passed(sim: Simulation) -> None:
-    """When the time limit of one member of `any(...)` passes, the gate stops probing it and waits
+def test_any_does_not_need_a_member_whose_timeout_has_passed(sim: Simulation) -> None:
+    """When the timeout of one member of `any(...)` passes, the gate stops probing it and waits
     for the other."""
     sim.up("a", 6.0)
     sim.up("b", 20.0)
@@ -333,15 +333,15 @@ def test_any_does_not_need_a_member_whose_time_limit_has_passed(sim: Simulation)
     assert max(sim.probed["a"]) <= 5.0
 
 
-def test_time_limit_does_not_matter_once_a_target_is_ready(sim: Simulation) -> None:
-    """A target that becomes ready before its time limit does not fail when the limit passes."""
+def test_timeout_does_not_matter_once_a_target_is_ready(sim: Simulation) -> None:
+    """A target that becomes ready before its timeout does not fail when the limit passes."""
     sim.returns("a", UP)
     sim.up("b", 20.0)
     assert sim.run("x://a#timeout=5s", "x://b").status == ExitStatus.OPEN
 
 
-def test_target_that_is_lost_after_its_time_limit_has_failed(sim: Simulation) -> None:
-    """If a target is ready when its time limit passes, but not at the last check, it has failed."""
+def test_target_that_is_lost_after_its_timeout_has_failed(sim: Simulation) -> None:
+    """If a target is ready when its timeout passes, but not at the last check, it has failed."""
     sim.up("a", 0.0, 10.0)
     sim.up("b", 20.0)
     outcome = sim.run("x://a#timeout=5s", "x://b")
@@ -349,8 +349,8 @@ def test_target_that_is_lost_after_its_time_limit_has_failed(sim: Simulation) ->
     assert outcome.waited < 21.0
 
 
-def test_group_has_its_own_time_limit(sim: Simulation) -> None:
-    """When a group's time limit passes, the group has failed, even if a member becomes ready
+def test_group_has_its_own_timeout(sim: Simulation) -> None:
+    """When a group's timeout passes, the group has failed, even if a member becomes ready
     later."""
     sim.up("a", 6.0)
     sim.returns("b", UP)
@@ -358,8 +358,8 @@ def test_group_has_its_own_time_limit(sim: Simulation) -> None:
     assert (outcome.status, outcome.waited) == (ExitStatus.TIMED_OUT, 5.0)
 
 
-def test_time_limit_of_a_group_below_not(sim: Simulation) -> None:
-    """If a group below `not` reaches its time limit, the group counts as gone, and `not` stays
+def test_timeout_of_a_group_below_not(sim: Simulation) -> None:
+    """If a group below `not` reaches its timeout, the group counts as gone, and `not` stays
     ready."""
     sim.returns("a", DOWN)
     sim.up("b", 20.0)
@@ -594,8 +594,8 @@ def test_number_of_probes_is_bounded(sim: Simulation, length: float, max_probes:
         assert max_probes * 0.5 < len(sim.probed[name]) <= max_probes
 
 
-def test_process_stopped_past_its_time_limit(sim: Simulation) -> None:
-    """If the time limit passes while the process is suspended, the gate probes once more before it
+def test_process_stopped_past_its_timeout(sim: Simulation) -> None:
+    """If the timeout passes while the process is suspended, the gate probes once more before it
     decides."""
     sim.up("a", 30.0)
     sim.stop(5.0, 60.0)
@@ -604,8 +604,8 @@ def test_process_stopped_past_its_time_limit(sim: Simulation) -> None:
     assert 65.0 <= outcome.waited < 65.1
 
 
-def test_process_stopped_past_its_time_limit_gives_up(sim: Simulation) -> None:
-    """If the time limit passes while the process is suspended, and one more attempt fails, the gate
+def test_process_stopped_past_its_timeout_gives_up(sim: Simulation) -> None:
+    """If the timeout passes while the process is suspended, and one more attempt fails, the gate
     gives up."""
     sim.returns("a", DOWN)
     sim.stop(5.0, 60.0)
@@ -615,8 +615,8 @@ def test_process_stopped_past_its_time_limit_gives_up(sim: Simulation) -> None:
     assert 65.0 <= outcome.waited <= 70.1
 
 
-def test_process_stopped_past_the_time_limit_of_a_target(sim: Simulation) -> None:
-    """If the time limit of a target or group passes while the process is suspended, the gate makes
+def test_process_stopped_past_the_timeout_of_a_target(sim: Simulation) -> None:
+    """If the timeout of a target or group passes while the process is suspended, the gate makes
     one more attempt."""
     sim.up("a", 30.0)
     sim.up("b", 30.0)
@@ -624,8 +624,8 @@ def test_process_stopped_past_the_time_limit_of_a_target(sim: Simulation) -> Non
     assert sim.run("x://a#timeout=10s", "any(x://b)#timeout=11s").status == ExitStatus.OPEN
 
 
-def test_process_stopped_before_its_time_limit(sim: Simulation) -> None:
-    """If the process is suspended and continues before its time limit, this does not extend the
+def test_process_stopped_before_its_timeout(sim: Simulation) -> None:
+    """If the process is suspended and continues before its timeout, this does not extend the
     limit."""
     sim.returns("a", DOWN)
     sim.stop(5.0, 60.0)
@@ -655,7 +655,7 @@ def test_once_returns_all_verdicts(sim: Simulation) -> None:
 
 
 def test_cancel_ends_the_wait(sim: Simulation) -> None:
-    """`cancel` ends the gate at once, with the same status as a time limit."""
+    """`cancel` ends the gate at once, with the same status as a timeout."""
     sim.returns("a", DOWN)
 
     def cancel() -> None:
@@ -859,7 +859,7 @@ def test_any_group_with_any_changes(text: str, changes: dict[str, list[float]]) 
 
 
 def test_many_targets_share_a_rate(sim: Simulation) -> None:
-    """The gate makes about 250 attempts per second on a hundred targets together.
+    """The gate makes about 100 attempts per second on a hundred targets together.
 
     When only one of them is not ready, the gate probes it as often as if it were the only target.
     """
@@ -870,7 +870,7 @@ def test_many_targets_share_a_rate(sim: Simulation) -> None:
     outcome = sim.run(*[f"x://{name}" for name in names])
     assert outcome.status == ExitStatus.OPEN
     early = sum(moment < 1.0 for name in names for moment in sim.probed[name])
-    assert early == 100 + 200
+    assert early == 100 + 100
     assert 3.0 <= outcome.waited <= 3.0 * 1.02 + 0.03
 
 

@@ -32,9 +32,11 @@ FOREVER = math.inf
 # interval, in seconds, whether the target's credential files have changed.
 CREDENTIAL_CHECK_SECONDS = 1.0
 # If N targets are not ready, the delay between two attempts on one of them is at least N times this
-# many seconds, up to the longest delay. So a hundred targets cause 250 attempts per second.
-DELAY_PER_TARGET_SECONDS = 0.004
-# With more closed ports than this, nobody polls, because each target needs a thread for it.
+# many seconds, up to the longest delay. So a hundred targets cause about 100 attempts per second.
+DELAY_PER_TARGET_SECONDS = 0.01
+# The same for the time between two polls of a closed port, which cost less than attempts.
+POLL_DELAY_PER_TARGET_SECONDS = 0.004
+# With more closed ports than this, the gate does not poll, because each target needs a thread.
 MAX_POLLED_PORTS = 25
 # An attempt ends at its deadline, unless a file system or a scheme from another package hangs. If
 # it still runs this many seconds later, report that. With little CPU time, attempts also end a
@@ -110,7 +112,7 @@ class Prober:
         verdict = leaf.verdict
         if verdict is None or verdict.final or leaf.running:
             return
-        if leaf.pacing.refusals or leaf.pacing.last_attempt.greetings:
+        if leaf.pacing.refusals or leaf.pacing.last_attempt.aborted_handshakes:
             return
         shortest_pause = max(leaf.plan.target.scheme.min_interval, verdict.retry_after or 0)
         when = max(when, leaf.checked + shortest_pause)
@@ -262,8 +264,8 @@ class Prober:
 
         `pause` replaces the delay of the schedule, unless the server refused the login or asked for
         more time. It also applies to a watch, and to an attempt that does not end: they then repeat
-        their last verdict. `longest` limits the delay, whatever its reason. But after MySQL's
-        greeting, the delay is at least a second.
+        their last verdict. `longest` limits the delay, whatever its reason. But after an aborted
+        handshake, the delay is at least a second.
         """
         pacing = leaf.pacing
         if pacing.activity is Activity.PROBING and pause is None:
@@ -293,7 +295,7 @@ class Prober:
         longest = leaf.plan.interval or self._interval or FOREVER
         pause = max(wait, min(longest, schedule.POLLING_SECONDS))
         interval = schedule.poll_interval(leaf.checked - self._begun)
-        interval = min(pause, max(interval, DELAY_PER_TARGET_SECONDS * self._tree.unsettled))
+        interval = min(pause, max(interval, POLL_DELAY_PER_TARGET_SECONDS * self._tree.unsettled))
         self.probe_at(leaf, leaf.checked + interval)
         leaf.pacing.polls = PortPolls(interval, until=leaf.checked + pause)
 
@@ -311,10 +313,9 @@ class Prober:
             wait, soonest = self._scheduled_delay(leaf, verdict, interval)
         if verdict.retry_after is not None and verdict.retry_after > soonest:
             wait = soonest = max(wait, verdict.retry_after)
-        greetings = leaf.pacing.last_attempt.greetings
-        if greetings:
-            wait = soonest = max(wait, schedule.greeted_wait(greetings, interval))
-            longest = max(longest, schedule.MIN_GREETED_SECONDS)
+        if handshakes := leaf.pacing.last_attempt.aborted_handshakes:
+            wait = soonest = max(wait, schedule.aborted_wait(handshakes, interval))
+            longest = max(longest, schedule.MIN_ABORTED_SECONDS)
         return min(wait, longest), min(soonest, longest)
 
     def _scheduled_delay(
@@ -323,7 +324,18 @@ class Prober:
         """Return the two delays of `_delay` according to the schedule alone."""
         waited = leaf.checked - self._begun
         min_interval = 0.0 if verdict.cause in NOT_REACHED else leaf.plan.target.scheme.min_interval
-        wait = schedule.next_wait(waited, leaf.attempts, min_interval, self._draw, interval)
+        # A server may also list a host whose name does not exist, as Kafka's brokers do.
+        name_is_missing = (
+            verdict.cause == Cause.NAME_NOT_FOUND and not leaf.pacing.last_attempt.reached_server
+        )
+        wait = schedule.next_wait(
+            waited,
+            leaf.attempts,
+            min_interval,
+            self._draw,
+            interval,
+            name_is_missing=name_is_missing,
+        )
         # With many targets, each is probed less often.
         ceiling = interval or schedule.ceiling(waited)
         share = min(ceiling, DELAY_PER_TARGET_SECONDS * self._tree.unsettled)
@@ -378,11 +390,11 @@ def _waits_for_port(leaf: Leaf, verdict: Verdict) -> bool:
 def _late_verdict(leaf: Leaf) -> Verdict:
     """Return the verdict on a leaf whose attempt does not end."""
     scheme = leaf.plan.target.scheme.name
-    seen = "the attempt does not end, although its time limit has passed"
+    seen = "the attempt is still running after its timeout"
     if scheme in schemes.BUILT_IN:
         # Only a file system can hang here, so this is the same problem as a file that cannot be
         # read.
-        hint = "check that the file systems with the target's files respond"
+        hint = "check that the volumes or mounts that contain the target's files are responding"
         return Verdict(Cause.LOCAL, seen, hint)
     # The probe may still wait for its server. Like every defect of a probe, this is inconclusive.
     hint = f"the probe of {scheme}:// may ignore attempt.deadline; report this to its authors"

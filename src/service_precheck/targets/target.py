@@ -7,7 +7,6 @@ shell completion all use that table.
 from __future__ import annotations
 
 import re
-import string
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import KW_ONLY, dataclass, field, replace
 from enum import StrEnum
@@ -31,7 +30,7 @@ MAX_TARGET_LENGTH = 65_536
 Given = tuple[tuple[str, object], ...]
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False, repr=False)
 class Option:
     """One option of a scheme: a row of its table.
 
@@ -142,7 +141,7 @@ class Form(StrEnum):
     OBJECT = "object"  # words with slashes between them
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False, repr=False)
 class Scheme:
     """A kind of target, and how to probe it.
 
@@ -582,7 +581,7 @@ def masked_query(query: str, harmless: Collection[str] = ()) -> str:
 
 # The characters that the path of a file must encode, besides those that `quoted` always encodes.
 IN_PATH = b" *?[{"
-_PLAIN = frozenset(f"{string.punctuation} ".encode()) - frozenset(b"#%@")
+_PLAIN = frozenset(range(0x20, 0x7F)) - frozenset(b"#%@")
 
 
 def unknown_notes(names: Collection[str], url: str) -> tuple[str, ...]:

@@ -2,21 +2,22 @@
 
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
 
 from service_precheck.core.errors import invalid
 
 
-@dataclass(frozen=True)
 class ValueKind:
     """A kind of value. `shape` shows in the help what to write.
 
     `read` converts text to a value or raises UsageError, and `write` does the opposite.
     """
 
-    shape: str
-    read: Callable[[str], object]
-    write: Callable[[object], str] = str
+    def __init__(
+        self, shape: str, read: Callable[[str], object], write: Callable[[object], str] = str
+    ) -> None:
+        self.shape = shape
+        self.read = read
+        self.write = write
 
 
 _DURATION_ADVICE = "use a value like 500ms, 30s, 5m or 1h30m"
