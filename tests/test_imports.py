@@ -62,7 +62,7 @@ def test_a_port_needs_few_standard_modules() -> None:
         modules = loaded(server.address)
     # An editable installation may load some of them in every process.
     modules -= loaded("-c", "pass", command=[sys.executable])
-    assert not modules & {"pathlib", "string", "textwrap", "traceback"}
+    assert not modules & {"dataclasses", "pathlib", "string", "textwrap", "traceback"}
 
 
 def test_tls(authority: Authority) -> None:

@@ -28,7 +28,7 @@ from service_precheck.net.tls_settings import Settings
 from service_precheck.targets import schemes
 from service_precheck.targets.options.security import PASSWORD_OPTIONS
 from service_precheck.targets.parsing.grammar import parse
-from service_precheck.targets.target import Option, Scheme
+from service_precheck.targets.target import Form, Option, Scheme
 from service_precheck.targets.values import VARIABLE
 from tests.helpers.attempts import probe
 from tests.helpers.facts import facts_of, path_of
@@ -630,7 +630,7 @@ def test_a_traceback() -> None:
 def test_the_targets_of_a_scheme_without_users() -> None:
     """If a scheme has no option `user`, its targets in these tests contain only the password."""
     scheme = Scheme(
-        *("search", "url", scheme_of("tcp").probe),
+        *("search", Form.URL, scheme_of("tcp").probe),
         proves="it is there",
         not_proves="more",
         example="search://a",

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import inspect
 import re
+from enum import Enum
 from typing import TYPE_CHECKING
 
 import service_precheck
@@ -27,8 +28,8 @@ def describe(name: str) -> str:
         parts.append(signature(name, value))
     elif issubclass(value, Exception):
         parts.append(f"Inherits from {listed([base.__name__ for base in value.__bases__])}.")
-    elif dataclasses.is_dataclass(value):
-        parts.append(f"Attributes: {listed([field.name for field in dataclasses.fields(value)])}.")
+    elif not issubclass(value, Enum):
+        parts.append(f"Attributes: {listed(list(inspect.signature(value).parameters))}.")
     parts.append(docstring(value))
     members = vars(value) if inspect.isclass(value) else {}
     for key, member in members.items():

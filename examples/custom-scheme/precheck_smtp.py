@@ -8,6 +8,7 @@ from __future__ import annotations
 from service_precheck.plugin import (
     TEXT,
     Attempt,
+    Form,
     Option,
     Scheme,
     Target,
@@ -41,7 +42,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 
 SMTP = Scheme(
     "smtp",
-    "host:port",
+    Form.HOST_PORT,
     probe,
     proves="a mail server greets",
     not_proves="that the server accepts your mail",

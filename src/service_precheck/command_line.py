@@ -285,7 +285,7 @@ def read_arguments(
 ) -> Arguments:
     """Read a command line. For a missing option, use its variable, or else its default."""
     words = _words(before_command(arguments), table)
-    defaults = {option.name: option.default for option in table}
+    defaults = {option.name: option.value_if_absent for option in table}
     parsed = Arguments(defaults, command=tuple(arguments[len(words) + 1 :]))
     given: dict[str, list[str] | None] = {}
     try:

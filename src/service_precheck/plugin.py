@@ -33,7 +33,7 @@ from service_precheck.targets.options.security import (
     check_credentials,
     check_tls_choice,
 )
-from service_precheck.targets.target import Option, Scheme, Target
+from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import (
     COUNT,
     DURATION,
@@ -62,6 +62,7 @@ __all__ = [
     "TLS_OPTIONS",
     "Attempt",
     "Cause",
+    "Form",
     "InvalidInput",
     "NotReady",
     "Option",

@@ -125,7 +125,7 @@ def broken_package(folder: Path, module: str) -> dict[str, str]:
                 "from service_precheck.plugin import Scheme\n"
                 "SMTP = Scheme('smtp', 'host', print, proves='', not_proves='', example='')"
             ),
-            "ValueError: there is no form 'host'; the forms are name, host:port, ",
+            "there is no form 'host'; the forms are name, host:port, ",
         ),
     ],
 )

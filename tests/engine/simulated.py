@@ -33,7 +33,7 @@ from service_precheck.targets import schemes
 from service_precheck.targets.groups import Group
 from service_precheck.targets.options.security import ON_AUTH_REFUSED
 from service_precheck.targets.parsing.grammar import parse_all
-from service_precheck.targets.target import Option, Scheme, Target
+from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT
 
 if TYPE_CHECKING:
@@ -121,7 +121,7 @@ class Simulation:
         self._patched = pytest.MonkeyPatch()
         self._scheme = Scheme(
             "x",
-            "name",
+            Form.NAME,
             self._probe,
             proves="the script",
             not_proves="anything else",
@@ -131,7 +131,7 @@ class Simulation:
         )
         self._watched = Scheme(
             "w",
-            "name",
+            Form.NAME,
             self._probe,
             proves="the script",
             not_proves="anything else",

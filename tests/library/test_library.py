@@ -123,7 +123,7 @@ def test_failed_dependency_ends_the_wait(
     def probe(_target: Target, _attempt: Attempt) -> Verdict:
         return Verdict(Cause.FAILED, "the job failed", "look at its log", final=True)
 
-    job = Scheme("job", "path", probe, proves="", not_proves="", example="")
+    job = Scheme("job", Form.PATH, probe, proves="", not_proves="", example="")
     load = schemes.load
     monkeypatch.setattr(schemes, "load", lambda name: job if name == "job" else load(name))
     with pytest.raises(DependencyFailed) as caught:
@@ -323,7 +323,7 @@ def test_defect_in_a_probe_is_a_verdict(
     def probe(_target: Target, _attempt: Attempt) -> NoReturn:
         raise ZeroDivisionError
 
-    broken = Scheme("tcp", "path", probe, proves="", not_proves="", example="")
+    broken = Scheme("tcp", Form.PATH, probe, proves="", not_proves="", example="")
     monkeypatch.setattr(schemes, "load", lambda _: broken)
     (state,) = check("tcp:///x").states
     assert state.cause == "local"

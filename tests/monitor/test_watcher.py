@@ -25,7 +25,7 @@ from service_precheck.monitor.watcher import Watcher
 from service_precheck.system import threads
 from service_precheck.targets import schemes
 from service_precheck.targets.parsing.grammar import parse_all
-from service_precheck.targets.target import Scheme
+from service_precheck.targets.target import Form, Scheme
 from tests.engine.simulated import DOWN as REFUSED
 from tests.engine.simulated import UP as ACCEPTED
 from tests.engine.simulated import Simulation
@@ -544,7 +544,7 @@ def test_attempt_that_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
         return ready("is there")
 
     scheme = Scheme(
-        "x", "name", probe, proves="", not_proves="", example="x://a", attempt_timeout=0.1
+        "x", Form.NAME, probe, proves="", not_proves="", example="x://a", attempt_timeout=0.1
     )
     load = schemes.load
     monkeypatch.setattr(schemes, "load", lambda name: scheme if name == "x" else load(name))

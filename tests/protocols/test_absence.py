@@ -13,6 +13,7 @@ import pytest
 from service_precheck.engine.state import ExitStatus
 from service_precheck.library import check
 from service_precheck.targets import schemes
+from service_precheck.targets.target import Target
 from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import Proxy, ScriptedHTTP, redirect, respond
 from tests.helpers.names import Reply, ScriptedDNS
@@ -262,4 +263,4 @@ def test_each_scheme_has_causes_for_absence() -> None:
     for name in schemes.BUILT_IN:
         scheme = schemes.load(name)
         assert scheme is not None
-        assert scheme.gone
+        assert Target(scheme).gone

@@ -23,6 +23,7 @@ from service_precheck.targets.target import (
     NAME,
     OUTERMOST,
     TIMEOUT,
+    Form,
     Option,
     Scheme,
     Target,
@@ -624,7 +625,7 @@ def test_a_secret_in_a_query_is_masked_decoded_too() -> None:
 def several_hosts(monkeypatch: pytest.MonkeyPatch) -> None:
     """Add the scheme `seats://`, whose targets may have several hosts."""
     made = Scheme(
-        *("seats", "hosts", lambda *_: ready("the seat is free")),
+        *("seats", Form.HOSTS, lambda *_: ready("the seat is free")),
         proves="the seat is free",
         not_proves="that it is comfortable",
         example="seats://a,b",

@@ -14,7 +14,7 @@ from service_precheck.system import clock
 from service_precheck.targets import schemes
 from service_precheck.targets.options import security
 from service_precheck.targets.parsing.grammar import parse
-from service_precheck.targets.target import Option, Scheme, Target
+from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import TEXT
 from tests.helpers.errors import reports
 from tests.helpers.facts import facts_of, path_of
@@ -36,7 +36,7 @@ def scheme(
     login: tuple[Option, ...] = security.CREDENTIAL_OPTIONS,
 ) -> Scheme:
     return Scheme(
-        *(name, "url", probe),
+        *(name, Form.URL, probe),
         proves="it is there",
         not_proves="more",
         example=f"{name}://a",
@@ -289,7 +289,7 @@ def test_the_tls_variant_of_a_scheme_that_has_tls_options(tls: Option) -> None:
 def forgetful(*options: Option) -> Scheme:
     """Return a scheme that has these options, but no `check`."""
     return Scheme(
-        *("own", "url", probe),
+        *("own", Form.URL, probe),
         proves="it is there",
         not_proves="more",
         example="own://a",

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import dataclasses
-from typing import Any
+from typing import Any, Final
 
 from .causes import Cause
 from .text import escaped
@@ -12,7 +11,6 @@ from .text import escaped
 NO_ANSWER = "no answer yet"
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
 class Verdict:
     """The result of one probe.
 
@@ -31,27 +29,44 @@ class Verdict:
     read_only: True if the server is ready, but rejects writes. The monitor shows it as degraded.
     """
 
-    cause: Cause | None
-    seen: str
-    hint: str = ""
-    retry_after: float | None = None
-    final: bool = False
-    inconclusive: bool = False
-    age: float = 0.0
-    shortage: bool = False
-    urgent: bool = False
-    absence: str = dataclasses.field(default="", kw_only=True, repr=False, compare=False)
-    summary: str = ""
-    read_only: bool = dataclasses.field(default=False, kw_only=True, repr=False)
-
-    def __post_init__(self) -> None:
-        object.__setattr__(self, "seen", escaped(self.seen))
-        object.__setattr__(self, "hint", escaped(self.hint))
+    def __init__(
+        self,
+        cause: Cause | None,
+        seen: str,
+        hint: str = "",
+        retry_after: float | None = None,
+        *,
+        final: bool = False,
+        inconclusive: bool = False,
+        age: float = 0.0,
+        shortage: bool = False,
+        urgent: bool = False,
+        absence: str = "",
+        summary: str = "",
+        read_only: bool = False,
+    ) -> None:
         # A scheme from another package may pass a plain string, or another kind of number.
-        if self.cause is not None:
-            object.__setattr__(self, "cause", Cause(self.cause))
-        if self.retry_after is not None:
-            object.__setattr__(self, "retry_after", float(self.retry_after))
+        self.cause: Final = None if cause is None else Cause(cause)
+        self.retry_after: Final = None if retry_after is None else float(retry_after)
+        self.seen: Final = escaped(seen)
+        self.hint: Final = escaped(hint)
+        self.final: Final = final
+        self.inconclusive: Final = inconclusive
+        self.age: Final = age
+        self.shortage: Final = shortage
+        self.urgent: Final = urgent
+        self.absence: Final = absence
+        self.summary: Final = summary
+        self.read_only: Final = read_only
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Verdict) and vars(self) == vars(other)
+
+    def __hash__(self) -> int:
+        return hash((self.cause, self.seen))
+
+    def __repr__(self) -> str:
+        return f"Verdict(cause={self.cause!r}, seen={self.seen!r}, hint={self.hint!r})"
 
     @property
     def ready(self) -> bool:
@@ -65,7 +80,7 @@ class Verdict:
 
     def replace(self, **changes: Any) -> Verdict:  # noqa: ANN401 the types of the fields
         """Return a copy with some fields changed."""
-        return dataclasses.replace(self, **changes)
+        return Verdict(**(vars(self) | changes))
 
 
 def ready(seen: str) -> Verdict:

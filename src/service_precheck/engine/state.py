@@ -4,9 +4,6 @@ All are immutable and contain no secrets. Reports, JSON, metrics and the library
 objects.
 """
 
-from __future__ import annotations
-
-from dataclasses import KW_ONLY, dataclass
 from enum import IntEnum
 from typing import NamedTuple
 
@@ -45,8 +42,7 @@ class Settings(NamedTuple):
     once: bool = False
 
 
-@dataclass(frozen=True, slots=True)
-class State:
+class State(NamedTuple):
     """The state of a dependency, or of a group of them.
 
     `name` is the `name` option, or else the target without its options. `target` is the whole
@@ -61,7 +57,6 @@ class State:
 
     name: str
     target: str
-    _: KW_ONLY
     ready: bool
     optional: bool = False
     failed: bool = False
@@ -70,7 +65,7 @@ class State:
     waited: float = 0.0
     attempts: int = 0
     retry_in: float | None = None
-    members: tuple[State, ...] = ()
+    members: tuple["State", ...] = ()
     host: str = ""
     ip: str = ""
 
@@ -85,8 +80,7 @@ class State:
         return self.ready
 
 
-@dataclass(frozen=True, slots=True)
-class Outcome:
+class Outcome(NamedTuple):
     """The end of a wait: its exit status, its seconds, and the state of each dependency."""
 
     status: ExitStatus

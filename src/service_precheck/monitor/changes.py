@@ -7,7 +7,7 @@ import sys
 import threading
 from collections import deque
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Generic, TypeVar
 
@@ -112,7 +112,7 @@ def state_of(dependency: Dependency) -> State:
     """Return the state for the application. A degraded dependency is ready, with its reason."""
     if not dependency.degradation:
         return dependency.state
-    return replace(dependency.state, ready=True, verdict=ready(dependency.message))
+    return dependency.state._replace(ready=True, verdict=ready(dependency.message))
 
 
 def described(dependency: Dependency) -> list[str]:

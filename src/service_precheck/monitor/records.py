@@ -1,9 +1,9 @@
-"""Converts dataclasses and tuples to JSON and back. Their annotations are the schema."""
+"""Converts records and tuples to JSON and back. Their annotations are the schema."""
 
 from __future__ import annotations
 
-import dataclasses
 import functools
+import inspect
 import json
 import operator
 from collections.abc import Callable
@@ -28,9 +28,16 @@ def decode(kind: type[Record], data: bytes) -> Record | None:
         return None
 
 
-def _fields(record: Any) -> dict[str, object]:  # noqa: ANN401 any dataclass
-    # `dataclasses.asdict` would copy each value, after every probe.
-    return {field.name: getattr(record, field.name) for field in dataclasses.fields(record)}
+def _fields(record: object) -> dict[str, object]:
+    kind: type = type(record)
+    return {name: getattr(record, name) for name in _field_types(kind)}
+
+
+@functools.cache
+def _field_types(kind: Any) -> dict[str, object]:  # noqa: ANN401 any class
+    """Return the types of a record's fields, which are the parameters of its constructor."""
+    hints = get_type_hints(kind) or get_type_hints(kind.__init__)
+    return {name: hints[name] for name in inspect.signature(kind).parameters}
 
 
 @functools.cache
@@ -51,13 +58,11 @@ def _reader(kind: Any) -> Callable[[Any], object]:  # noqa: ANN401 any annotatio
         return float
     if issubclass(kind, Enum):
         return {member.value: member for member in kind}.__getitem__
-    hints = get_type_hints(kind)
+    # A record may contain itself, so look up the readers of its fields only when they are used.
+    types = _field_types(kind)
     if issubclass(kind, tuple):
-        readers = [_reader(hint) for hint in hints.values()]
-        return lambda values: kind(*_read_items(readers, values))
-    # A dataclass may contain itself, so look up the readers of its fields only when they are used.
-    names = [field.name for field in dataclasses.fields(kind)]
-    return lambda value: kind(**{name: _reader(hints[name])(value[name]) for name in names})
+        return lambda values: kind(*_read_items(list(map(_reader, types.values())), values))
+    return lambda value: kind(**{name: _reader(hint)(value[name]) for name, hint in types.items()})
 
 
 def _read_items(readers: list[Callable[[Any], object]], values: list[object]) -> tuple[Any, ...]:

@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Iterator
-from dataclasses import replace
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput, blocked
@@ -51,5 +50,5 @@ def with_token(target: Target, attempt: Attempt) -> Target:
     region = target.text("aws-region") or (in_host[1] if in_host else keys.region)
     if not region:
         raise blocked(Cause.LOCAL, "the AWS region is unknown", "add #aws-region=NAME")
-    address = replace(target, host=host).where()
-    return replace(target, password=sigv4.rds_token(keys, region, address, target.login_user))
+    address = target.replace(host=host).where()
+    return target.replace(password=sigv4.rds_token(keys, region, address, target.login_user))

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
 from enum import StrEnum, auto
+from typing import NamedTuple
 
 from service_precheck.core.text import escaped
 
@@ -28,8 +28,7 @@ class GroupKind(StrEnum):
 GROUP_START = re.compile(rf"({'|'.join(GroupKind)})\(")
 
 
-@dataclass(frozen=True)
-class Group:
+class Group(NamedTuple):
     """Several targets or groups, of which at least `need` must be ready.
 
     The member of a `not` group must be gone. `given` contains the group's options.
@@ -120,4 +119,4 @@ def map_leaves(node: Node, change: Callable[[Target], Target]) -> Node:
     """Return a copy of a tree, with `change(target)` in place of each target."""
     if isinstance(node, Target):
         return change(node)
-    return replace(node, members=tuple(map_leaves(member, change) for member in node.members))
+    return node._replace(members=tuple(map_leaves(member, change) for member in node.members))

@@ -7,8 +7,6 @@ the group `service_precheck.schemes`. They are searched only for a scheme that i
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
-from functools import cache
 from importlib import import_module
 from types import ModuleType
 from typing import TYPE_CHECKING
@@ -16,7 +14,7 @@ from typing import TYPE_CHECKING
 from service_precheck.catalogue.services import SERVICES
 
 from . import dialects
-from .target import Scheme
+from .target import Form, Scheme
 
 if TYPE_CHECKING:
     from importlib.metadata import EntryPoint
@@ -70,15 +68,8 @@ def load(name: str) -> Scheme | None:
     """Return the scheme with this name, or None if there is none. Raises Unusable."""
     scheme = built_in(name) or _from_entry_points(name)
     if scheme is None and is_dialect(name):
-        scheme = _for_dialect(name)
+        scheme = protocol("sql.probe").SCHEME._replace(name=name, example=dialects.example(name))
     return scheme
-
-
-@cache
-def _for_dialect(name: str) -> Scheme:
-    """Return the same object for each call, because targets compare their schemes by identity."""
-    general: Scheme = protocol("sql.probe").SCHEME
-    return replace(general, name=name, example=dialects.example(name))
 
 
 def is_dialect(name: str) -> bool:
@@ -127,4 +118,6 @@ def _from_entry_points(name: str) -> Scheme | None:
         raise Unusable(f"{type(error).__name__}: {error}") from error
     if not isinstance(found, Scheme):
         raise Unusable(f"{entry.value} is not a Scheme")
-    return found
+    if found.form not in tuple(Form):
+        raise Unusable(f"there is no form {found.form!r}; the forms are {', '.join(Form)}")
+    return found._replace(form=Form(found.form))

@@ -8,9 +8,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator
-from dataclasses import KW_ONLY, dataclass, field, replace
 from enum import StrEnum
-from typing import Any
+from typing import Any, Final, NamedTuple
 from urllib.parse import quote
 
 from service_precheck.core.causes import Cause
@@ -30,8 +29,7 @@ MAX_TARGET_LENGTH = 65_536
 Given = tuple[tuple[str, object], ...]
 
 
-@dataclass(frozen=True, eq=False, repr=False)
-class Option:
+class Option(NamedTuple):
     """One option of a scheme: a row of its table.
 
     `meaning` explains it in one sentence without a full stop. `default` is its value if it is not
@@ -45,16 +43,16 @@ class Option:
     kind: ValueKind
     meaning: str
     default: object = None
-    _: KW_ONLY
     many: bool = False
     secret: bool = False
     negatable: bool = True
     check: Callable[[Target], Iterable[InvalidInput]] | None = None
     read_files: Callable[[Target], object] | None = None
 
-    def __post_init__(self) -> None:
-        if self.many and self.default is None:
-            object.__setattr__(self, "default", ())
+    @property
+    def value_if_absent(self) -> object:
+        """The default. For an option with `many` and without a default, it is an empty tuple."""
+        return () if self.many and self.default is None else self.default
 
     def read(self, text: str) -> tuple[object, ...]:
         """Return the values in a text, which may list choices: `200|404`. Raises UsageError."""
@@ -103,7 +101,7 @@ URGENCY = Option(
     "how much a problem raises the monitor's severity; required, or weak with #optional",
 )
 DESCRIPTION = Option("description", LINE, "what this dependency is for; the monitor shows it")
-RUNBOOK = Option("runbook", LINK, "a page that explains what to do; the monitor links to it")
+RUNBOOK = Option("runbook", LINK, "the URL of a runbook for outages; the monitor links to it")
 # The options of a whole dependency. The members of a group cannot have them.
 OUTERMOST = (OPTIONAL, ON_LOST, URGENCY, DESCRIPTION, RUNBOOK)
 # The options that every target has.
@@ -112,7 +110,7 @@ COMMON = (
     TIMEOUT,
     ON_TIMEOUT,
     *OUTERMOST,
-    Option("attempt-timeout", DURATION, "the time limit of one attempt"),
+    Option("attempt-timeout", DURATION, "the timeout of one attempt"),
     Option("successes", NUMBER, "how many attempts in a row must succeed", 1),
     Option("interval", DURATION, "the longest delay between two attempts"),
 )
@@ -126,8 +124,6 @@ def is_usual_name(text: str) -> bool:
 # These causes prove that nobody serves at a host: its name does not exist or has no address, or its
 # port refuses connections.
 NOBODY = (Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES, Cause.REFUSED)
-# The default of `Scheme.gone`, which depends on the scheme's form.
-_BY_FORM = ("by form",)
 
 
 class Form(StrEnum):
@@ -141,11 +137,10 @@ class Form(StrEnum):
     OBJECT = "object"  # words with slashes between them
 
 
-@dataclass(frozen=True, eq=False, repr=False)
-class Scheme:
+class Scheme(NamedTuple):
     """A kind of target, and how to probe it.
 
-    form: a `Form`, or its value: "name", "host:port", "url", "hosts", "path" or "object".
+    form: what follows `://` in a target.
     probe: makes one attempt. It blocks until the attempt's deadline at most, and returns a verdict
         or raises NotReady.
     watch: replaces `probe` if the server reports changes. It yields a verdict for each change, and
@@ -159,8 +154,7 @@ class Scheme:
     not_proves: completes the sentence "It does not prove ...".
     cost: what an attempt costs the server.
     min_interval: the shortest delay after an attempt that reached the server, in seconds. The
-    higher the
-        `cost`, the longer it is.
+        higher the `cost`, the longer it is.
     port: the default port. Without one, a target must have a port. With 0, a driver finds the
         server: the port and the host are optional, and the host may name an instance.
     logins: the supported login methods, by the protocol's own names.
@@ -188,16 +182,15 @@ class Scheme:
     """
 
     name: str
-    form: Form | str
+    form: Form
     probe: Callable[[Target, Attempt], Verdict]
-    _: KW_ONLY
     proves: str
     not_proves: str
     example: str
     cost: str = ""
     logins: tuple[str, ...] = ()
     causes: tuple[str, ...] = ()
-    gone: tuple[str, ...] = _BY_FORM
+    gone: tuple[str, ...] | None = None
     query: tuple[str, ...] = ()
     options: tuple[Option, ...] = ()
     port: int | None = None
@@ -214,14 +207,6 @@ class Scheme:
     not_implies: str = ""
     objects: tuple[str, ...] = ()
     looks_inside: Callable[[Target], bool] = lambda _: False
-
-    def __post_init__(self) -> None:
-        if self.form not in tuple(Form):
-            raise ValueError(f"there is no form {self.form!r}; the forms are {', '.join(Form)}")
-        object.__setattr__(self, "form", Form(self.form))
-        if self.gone in (_BY_FORM, None):
-            has_host = self.form not in (Form.PATH, Form.OBJECT)
-            object.__setattr__(self, "gone", NOBODY if has_host else ())
 
     @property
     def has_driver(self) -> bool:
@@ -244,7 +229,7 @@ class Scheme:
             "plain": self.name,
             "min_interval": 0.1,
         }
-        return replace(self, name=name, example=example, **(fields | changes))
+        return self._replace(name=name, example=example, **(fields | changes))
 
     def errors(self, target: Target) -> tuple[InvalidInput, ...]:
         """Return the errors that the checks of this scheme and its options find, each once."""
@@ -265,9 +250,8 @@ class Scheme:
 MAX_UNMASKED_LENGTH = 5
 
 
-@dataclass(frozen=True, repr=False)
 class Target:
-    """A dependency as the operator described it.
+    """A dependency as the user described it.
 
     host: a name, or an IP address without brackets.
     more: the hosts after the first one, with their ports.
@@ -280,27 +264,53 @@ class Target:
         address, and its probe only reports this problem.
     """
 
-    scheme: Scheme
-    _: KW_ONLY
-    host: str = ""
-    port: int | None = None
-    more: tuple[tuple[str, int], ...] = ()
-    path: str = ""
-    query: str = ""
-    user: str = ""
-    password: str = ""
-    given: Given = ()
-    bare: bool = False
-    apart: Given = field(default=(), compare=False)
-    secrets: tuple[str, ...] = field(default=(), compare=False)
-    notes: tuple[str, ...] = field(default=(), compare=False)
-    unusable: InvalidInput | None = None
+    def __init__(
+        self,
+        scheme: Scheme,
+        *,
+        host: str = "",
+        port: int | None = None,
+        more: tuple[tuple[str, int], ...] = (),
+        path: str = "",
+        query: str = "",
+        user: str = "",
+        password: str = "",
+        given: Given = (),
+        bare: bool = False,
+        apart: Given = (),
+        secrets: tuple[str, ...] = (),
+        notes: tuple[str, ...] = (),
+        unusable: InvalidInput | None = None,
+    ) -> None:
+        self.scheme: Final = scheme
+        self.host: Final = host
+        self.port: Final = port
+        self.more: Final = more
+        self.path: Final = path
+        self.query: Final = query
+        self.user: Final = user
+        self.password: Final = password
+        self.given: Final = given
+        self.bare: Final = bare
+        self.apart: Final = apart
+        self.notes: Final = notes
+        self.unusable: Final = unusable
+        found = {*secrets, password, *query_secrets(query, scheme.query)}
+        if len(user) > MAX_UNMASKED_LENGTH and self.user_may_be_token():
+            found.add(user)
+        self.secrets: Final = tuple(found - {""})
 
-    def __post_init__(self) -> None:
-        secrets = {*self.secrets, self.password, *query_secrets(self.query, self.scheme.query)}
-        if len(self.user) > MAX_UNMASKED_LENGTH and self.user_may_be_token():
-            secrets.add(self.user)
-        object.__setattr__(self, "secrets", tuple(secrets - {""}))
+    def replace(self, **changes: Any) -> Target:  # noqa: ANN401 the types of the fields
+        """Return a copy with some fields changed."""
+        return Target(**(vars(self) | changes))
+
+    def __eq__(self, other: object) -> bool:
+        """Return True if both targets mean the same, whatever their `apart`, secrets and notes."""
+        ignored = dict.fromkeys(("apart", "secrets", "notes"))
+        return isinstance(other, Target) and vars(self) | ignored == vars(other) | ignored
+
+    def __hash__(self) -> int:
+        return hash((self.host, self.port, self.path, self.given))
 
     @property
     def hosts(self) -> tuple[tuple[str, int], ...]:
@@ -318,10 +328,13 @@ class Target:
     @property
     def gone(self) -> tuple[str, ...]:
         """The causes that prove that this target is gone, which `not(...)` waits for."""
+        causes = self.scheme.gone
+        if causes is None:
+            causes = () if self.scheme.form in (Form.PATH, Form.OBJECT) else NOBODY
         if self.looks_inside:
             # A lock outlasts a restart of its server, so only the server's reply counts.
-            return tuple(cause for cause in self.scheme.gone if cause not in NOBODY)
-        return self.scheme.gone
+            return tuple(cause for cause in causes if cause not in NOBODY)
+        return causes
 
     @property
     def given_options(self) -> list[Option]:
@@ -340,7 +353,7 @@ class Target:
     def option(self, name: str) -> object:
         """Return the value of an option, or its default."""
         given = dict(self.given)
-        return given[name] if name in given else self._row(name).default
+        return given[name] if name in given else self._row(name).value_if_absent
 
     def text(self, name: str) -> str:
         """Return the value of a text option, or "" if it is not given."""

@@ -120,4 +120,4 @@ def test_proof_that_a_namespace_is_gone(
         text = f"temporal://{server.address}/shop"
         verdict = ask(text)
     (target,) = leaves(grammar.parse(text))
-    assert (verdict.cause in target.scheme.gone and not verdict.inconclusive) == is_gone
+    assert (verdict.cause in target.gone and not verdict.inconclusive) == is_gone

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from django.db import connections
 from django.utils.functional import SimpleLazyObject
 
@@ -60,7 +58,7 @@ class ProjectMonitor(Monitor):
     def _read_targets(self, _targets: tuple[str, ...], /) -> Group:
         root = self._project.root()
         members = (noticing_writes(node) if node.name in WRITTEN else node for node in root.members)
-        return replace(root, members=tuple(members))
+        return root._replace(members=tuple(members))
 
     def _tracked_names(self) -> list[str]:
         return [*super()._tracked_names(), *self._project.unwatched]

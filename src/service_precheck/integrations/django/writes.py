@@ -5,8 +5,6 @@ Such a backend is still ready, because a worker may have to drain a full queue.
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from service_precheck.core.causes import NOT_REACHED, Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
@@ -30,15 +28,15 @@ def noticing_writes(node: Node) -> Node:
     if isinstance(node, Group):
         # Django and Celery write to the first server.
         first, *others = node.members
-        return replace(node, members=(noticing_writes(first), *others))
+        return node._replace(members=(noticing_writes(first), *others))
     protocol = node.scheme.plain or node.scheme.name
     if protocol not in SCHEMES or CHOICES & dict(node.given).keys():
         return node
-    strict = replace(node, given=(*node.given, ("role", "primary")))
+    strict = node.replace(given=(*node.given, ("role", "primary")))
     if strict.scheme.errors(strict):
         return node
-    scheme = replace(node.scheme, probe=lambda _, attempt: _probe(node, strict, attempt))
-    return replace(node, scheme=scheme)
+    scheme = node.scheme._replace(probe=lambda _, attempt: _probe(node, strict, attempt))
+    return node.replace(scheme=scheme)
 
 
 def _probe(plain: Target, strict: Target, attempt: Attempt) -> Verdict:

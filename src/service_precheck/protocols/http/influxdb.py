@@ -11,7 +11,6 @@ ignore.
 """
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
@@ -75,7 +74,7 @@ def _endpoint(target: Target, path: str, *expected: tuple[str, object], query: s
     """Return an endpoint of InfluxDB as an `http:` or `https:` target."""
     given = (*(pair for pair in target.given if pair[0] != "tls"), *expected)
     scheme = _HTTPS if security.wants_tls(target) else _HTTP
-    return replace(target, scheme=scheme, path=path, query=query, given=given)
+    return target.replace(scheme=scheme, path=path, query=query, given=given)
 
 
 def check(target: Target) -> Iterator[InvalidInput]:

@@ -6,7 +6,6 @@ defined in RFC 4616, and OAUTHBEARER in RFC 7628. The module `net.scram` impleme
 """
 
 from contextlib import ExitStack
-from dataclasses import replace
 from functools import partial
 
 from service_precheck.core.causes import Cause
@@ -74,7 +73,7 @@ class Connector:
             # #server-name= applies only to the target's own hosts. The certificate of any other
             # broker must contain the name that this broker advertises.
             options = tuple(option for option in target.given if option[0] != "server-name")
-            target, listed_by = replace(target, given=options), f"broker {host_port(*self.address)}"
+            target, listed_by = target.replace(given=options), f"broker {host_port(*self.address)}"
         while True:
             with ExitStack() as cleanup:
                 stream = connect(target, attempt, host, port, tls=self._tls, listed_by=listed_by)

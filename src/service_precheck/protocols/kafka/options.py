@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Iterator
-from dataclasses import replace
 
 from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.targets.options import proxies, security
@@ -34,7 +33,7 @@ _FOR_ENDPOINT = (
     Option("scope", TEXT, "a scope to request the token for", many=True),
     Option("audience", TEXT, "the audience to request the token for"),
     Option("token-ca", PATH, "a file of CA certificates for the token endpoint"),
-    replace(proxies.PROXY, meaning="a proxy for the token endpoint, but not for the brokers"),
+    proxies.PROXY._replace(meaning="a proxy for the token endpoint, but not for the brokers"),
 )
 OPTIONS = (
     Option("topic", ValueKind("TOPIC", _read_topic), "a topic that must exist", many=True),

@@ -5,7 +5,6 @@ the hosts, and a TXT record contains parameters for the connection string.
 """
 
 from collections.abc import Sequence
-from dataclasses import replace
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
@@ -69,7 +68,7 @@ def resolved(target: Target, attempt: Attempt) -> Target:
         hosts.append((f"{host}.", int(port)))
     (first, first_port), *more = hosts
     query = "&".join(filter(None, (_parameters(name, attempt), target.query)))
-    return replace(target, host=first, port=first_port, more=tuple(more), query=query)
+    return target.replace(host=first, port=first_port, more=tuple(more), query=query)
 
 
 def _parameters(name: str, attempt: Attempt) -> str:

@@ -4,7 +4,6 @@ import os
 import re
 import sys
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
 from urllib.parse import unquote_plus
 
 from service_precheck.catalogue.lookup import default_port
@@ -111,10 +110,9 @@ def _url(target: Target) -> str:
             keep_secret(secret)
     if target.scheme.name.startswith("oracle") and "dsn" in dict(target.parameters):
         # SQLAlchemy would prefer the host, and so drop the TLS settings in the DSN.
-        target = replace(target, host="", port=None, path="/")
-    return replace(
-        target,
-        scheme=replace(target.scheme, name=_driver(target)),
+        target = target.replace(host="", port=None, path="/")
+    return target.replace(
+        scheme=target.scheme._replace(name=_driver(target)),
         user=target.login_user,
         password=credentials.password(target),
         path="" if target.path == "/" else target.path,

@@ -6,7 +6,6 @@ It does not use the network. It reads no files, except the pod's own namespace f
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import replace
 from functools import partial
 
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
@@ -108,7 +107,7 @@ def _read_argument(argument: str, environment: Mapping[str, str], *, probed: boo
         # Kubernetes or a shell may have put a variable here, which the application gets untrimmed.
         advice = f"remove it, or write >- in YAML; {variables.ECHO_ADDS_LINE_BREAK}"
         raise invalid("the target ends with a line break", advice, part="\n")
-    return map_leaves(node, lambda leaf: replace(leaf, secrets=(*leaf.secrets, *secrets)))
+    return map_leaves(node, lambda leaf: leaf.replace(secrets=(*leaf.secrets, *secrets)))
 
 
 def _reject_exec(node: Node) -> None:
@@ -187,7 +186,7 @@ def _read_url(text: str, environment: Mapping[str, str] | None) -> Node:
     else:
         node = read_target(text, environment)
     first = next(leaves(node))
-    noted = replace(first, notes=(*notes, *first.notes))
+    noted = first.replace(notes=(*notes, *first.notes))
     return map_leaves(node, lambda leaf: noted if leaf is first else leaf)
 
 
@@ -217,7 +216,7 @@ def _with_distinct_names(members: list[Node]) -> tuple[Node, ...]:
     def set_apart(leaf: Target) -> Target:
         shared = common.get(leaf.address(), leaf.given)
         apart = tuple(pair for pair in leaf.given if pair not in shared)
-        return replace(leaf, apart=apart) if apart else leaf
+        return leaf.replace(apart=apart) if apart else leaf
 
     return tuple(map_leaves(member, set_apart) for member in members)
 

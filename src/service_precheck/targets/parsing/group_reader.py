@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Callable, Iterable
-from dataclasses import replace
 from urllib.parse import unquote
 
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
@@ -74,7 +73,7 @@ class GroupReader:
         options = _first_member(self._rest) if depth else self._rest
         self._rest = self._rest.removeprefix(options)
         _, *texts = self._expand(f"#{options.rstrip()}").split("#")
-        return replace(group, given=read_options(texts, None))
+        return group._replace(given=read_options(texts, None))
 
     def _members(self, kind: GroupKind, depth: int, *, negated: bool) -> tuple[Node, ...]:
         """Read members up to the closing parenthesis."""
@@ -196,7 +195,7 @@ def _negated(target: Target, text: str) -> Target:
     if not flag or target.flag(flag):
         return target
     others = (pair for pair in target.given if pair[0] != flag)
-    target = replace(target, given=(*others, (flag, True)))
+    target = target.replace(given=(*others, (flag, True)))
     if errors := scheme.errors(target):
         problem = f"not() implies #{flag}, but {errors[0].problem}"
         raise invalid(problem, "remove not(), or remove the other options", part=text)

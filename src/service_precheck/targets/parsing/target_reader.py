@@ -6,7 +6,6 @@ of a URL. The functions in this module raise UsageError.
 
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
 
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid, origin
 from service_precheck.core.secrets import Secrets
@@ -115,10 +114,10 @@ def _read_parts(target: Target, rest: str, options: list[str]) -> Target:
         raise UsageError(*problems, *error.errors) from None
     if problems:
         raise UsageError(*problems)
-    target = replace(target, given=given, secrets=tuple(secrets.values))
+    target = target.replace(given=given, secrets=tuple(secrets.values))
     if problems := _check(target):
         raise UsageError(UNENCODED_CREDENTIALS) if may_be_cut else UsageError(*problems)
-    return replace(target, notes=scheme.notes(target)) if scheme.notes else target
+    return target.replace(notes=scheme.notes(target)) if scheme.notes else target
 
 
 def _check(target: Target) -> tuple[InvalidInput, ...]:
@@ -143,7 +142,7 @@ def _with_address(target: Target, rest: str) -> Target:
     if scheme.form == Form.PATH:
         _check_file_path(scheme, rest)
     if scheme.form in (Form.PATH, Form.OBJECT):
-        target = replace(target, path=decode(rest))
+        target = target.replace(path=decode(rest))
     else:
         target = _with_url(target, *_split_authority(rest))
     if password_start(target.path):
@@ -189,7 +188,7 @@ def _with_url(target: Target, authority: str, tail: str) -> Target:
     user, _, password = map(decode, userinfo.partition(":"))
     if not path:
         path = "/"
-    return replace(target, path=path, query=query, user=user, password=password)
+    return target.replace(path=path, query=query, user=user, password=password)
 
 
 def _with_hosts(target: Target, where: str, tail: str) -> Target:
@@ -207,7 +206,7 @@ def _with_hosts(target: Target, where: str, tail: str) -> Target:
     if len(distinct) < len(hosts):
         raise invalid("a host appears twice", "name each host once", part=where)
     host, port = hosts[0]
-    return replace(target, host=host, port=port or None, more=tuple(hosts[1:]))
+    return target.replace(host=host, port=port or None, more=tuple(hosts[1:]))
 
 
 def _host_and_port(target: Target, where: str) -> tuple[str, int]:

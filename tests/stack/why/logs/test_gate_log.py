@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -77,7 +76,7 @@ def test_formats(tmp_path: Path, option: str, program: str) -> None:
 def test_names_and_servers_forge_nothing(name: str, seen: str, host: str) -> None:
     """A change, a reminder, a hint and a note report only the true facts."""
     down = states.leaf(name, Cause.REFUSED, seen, hint=seen, host=host)
-    down = replace(down, target=f"x://{host}#name=...")
+    down = down._replace(target=f"x://{host}#name=...")
 
     def use(report: Plain) -> None:
         report.changed(down)

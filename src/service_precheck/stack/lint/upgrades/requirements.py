@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from service_precheck.protocols.kube.options import Spec, names_cluster
 from service_precheck.stack.lint.findings import Finding, Level, Rule
@@ -109,10 +109,10 @@ def _needs_something_here(target: Target) -> bool:
 
 def with_option(target: Target, name: str, value: object) -> Target:
     """Return a target in which an option has this value."""
-    return replace(target, given=(*without_options(target, name).given, (name, value)))
+    return target.replace(given=(*without_options(target, name).given, (name, value)))
 
 
 def without_options(target: Target, *names: str) -> Target:
     """Return a target that lacks some options."""
     kept = tuple((name, value) for name, value in target.given if name not in names)
-    return replace(target, given=kept)
+    return target.replace(given=kept)

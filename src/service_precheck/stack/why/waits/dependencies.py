@@ -185,7 +185,7 @@ class Dependencies:
         if is_address(target.host):
             service = service_at(target.host, "", self._cluster.stack)
             if service:
-                return replace(target, host=service.name)
+                return target.replace(host=service.name)
         return target
 
     def _step(self, target: Target, blocker: Blocker) -> Step:
