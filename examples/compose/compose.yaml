@@ -21,7 +21,8 @@ services:
       db: {condition: service_started, restart: true}
   app:
     image: alpine:3
-    command: [echo, The database is ready.]
+    command: [sleep, infinity]
+    init: true
     depends_on:
       ready: {condition: service_healthy}
 secrets:

@@ -1,8 +1,9 @@
-"""The guide's recipe with a real engine, and with both Debian's and the newest Compose."""
+"""The guide's examples with a real engine, and with both Debian's and the newest Compose."""
 
 from __future__ import annotations
 
 import itertools
+import re
 import shutil
 import time
 from collections.abc import Iterator
@@ -13,9 +14,9 @@ import pytest
 import yaml
 
 from image.variants import Variant
-from service_precheck.core.project import DEFAULT_IMAGE, IMAGE
+from service_precheck.core.project import DEFAULT_IMAGE
 from tests.docker.engine import Engine, Result, running_engine
-from tests.helpers.guides import ROOT, commands, guide
+from tests.helpers.guides import ROOT, blocks, commands, guide
 from tests.helpers.process import need_cached
 from tools.servers import chroot
 
@@ -28,39 +29,63 @@ UP = ("up",)
 WAIT = ("up", "--wait")
 RUN = ("run", "--rm", "app")
 TESTS = ("up", "--exit-code-from", "app")
+HEALTHCHECK, PRE_START, SERVICE = "healthcheck.yaml", "pre-start.yaml", "compose.yaml"
+STARTED = "The application has started."
 _numbers = itertools.count()
 
 
 class Project:
-    """A copy of the example. A test may change `services` before each command."""
+    """A copy of an example. A test may change `services` before each command."""
 
-    def __init__(self, engine: Engine, *program: str) -> None:
+    def __init__(self, engine: Engine, example: str, *program: str) -> None:
         self.folder = engine.work / f"shop{next(_numbers)}"
         shutil.copytree(ROOT / "examples/compose", self.folder)
         self._engine, self._program = engine, program
-        self._document = yaml.safe_load((self.folder / "compose.yaml").read_text())
-        self.services = self._document["services"]
+        self.document = yaml.safe_load((self.folder / example).read_text())
+        self.services = self.document["services"]
         self.services["db"]["volumes"] = [".:/late"]
+        # The database does not start while this file exists.
         self.hold = self.folder / "hold"
 
-    def compose(self, *words: str) -> Result:
-        """Run Compose in the project's folder."""
-        (self.folder / "compose.yaml").write_text(yaml.safe_dump(self._document))
+    def run(self, *words: str) -> Result:
+        """Run Compose in the project's folder, with exactly these arguments."""
         return self._engine.run("env", f"--chdir={self.folder}", *self._program, *words)
 
-    def late(self, *words: str, gate: str = "ready") -> Result:
-        """Run Compose. A database that starts meanwhile is late, until the gate has noticed."""
-        logs = ("docker", "logs", f"--since={time.time()}", f"{self.folder.name}-{gate}-1")
+    def compose(self, *words: str) -> Result:
+        """Run Compose on the changed example."""
+        (self.folder / "changed.yaml").write_text(yaml.safe_dump(self.document))
+        return self.run("--file=changed.yaml", *words)
+
+    def late(self, *words: str) -> Result:
+        """Run Compose. A database that starts meanwhile is late, until a check has noticed."""
+        start = time.time()
         self.hold.touch()
         with ThreadPoolExecutor() as pool:
             running = pool.submit(self.compose, *words)
             try:
-                self._engine.until(
-                    lambda: running.done() or "[refused]" in self._engine.run(*logs).stdout
-                )
+                self._engine.until(lambda: running.done() or self._has_check_failed(start))
             finally:
                 self.hold.unlink()
             return running.result()
+
+    def _has_check_failed(self, since: float) -> bool:
+        run, name = self._engine.run, self.folder.name
+        if "healthcheck" in self.services["db"]:
+            return "no response" in run("docker", "inspect", f"{name}-db-1").stdout
+        filters = (f"-flabel=com.docker.compose.project={name}", f"-fancestor={DEFAULT_IMAGE}")
+        gates = self._engine.docker("ps", "--quiet", *filters).split()
+        logs = (run("docker", "logs", f"--since={since}", gate).stdout for gate in gates)
+        return any("[refused]" in log for log in logs)
+
+    def stop_database(self) -> None:
+        """Stop the database, and keep it from starting again."""
+        self.hold.touch()
+        self._engine.docker("stop", f"{self.folder.name}-db-1")
+
+    def application(self, field: str) -> str:
+        """Return a field of the state of the application's container."""
+        template = f"--format={{{{.State.{field}}}}}"
+        return self._engine.docker("inspect", template, f"{self.folder.name}-app-1")
 
     def log_in(self, then: str) -> None:
         """Let the application try to log in once, and then run a command."""
@@ -71,32 +96,44 @@ class Project:
 @pytest.fixture(scope="module")
 def engine(dist: Path) -> Iterator[Engine]:
     with running_engine() as engine:
-        engine.load(dist / Variant.DEFAULT.archive, IMAGE)
-        engine.docker("tag", IMAGE, DEFAULT_IMAGE)
+        engine.load(dist / Variant.DEFAULT.archive, DEFAULT_IMAGE)
         engine.import_root(chroot.OLDER)
         engine.build_stand_ins("alpine:3", "postgres:17")
-        engine.docker("tag", "postgres:17", "shop")
         shutil.copy(need_cached("docker-compose"), engine.work)
         yield engine
 
 
-@pytest.fixture(params=["debian", "newest"])
-def project(request: pytest.FixtureRequest, engine: Engine) -> Iterator[Project]:
+@pytest.fixture
+def project(engine: Engine, example: str, version: str) -> Iterator[Project]:
     programs = {"debian": ("docker", "compose"), "newest": (f"{engine.work}/docker-compose",)}
-    project = Project(engine, *programs[request.param])
+    project = Project(engine, example, *programs[version])
     yield project
-    project.compose("down", "--timeout=0", "--remove-orphans")
+    # Both versions can read the default file.
+    project.run("down", "--timeout=0", "--remove-orphans")
+
+
+def using(*examples: str) -> pytest.MarkDecorator:
+    """Run a test with these examples, and with each version of Compose that can read them."""
+    pairs = [(example, "newest") for example in examples]
+    pairs += [(example, "debian") for example in examples if example != PRE_START]
+    return pytest.mark.parametrize(("example", "version"), pairs)
 
 
 @pytest.mark.smoke
-def test_the_guide(project: Project) -> None:
-    """The example works with the guide's commands."""
-    lines = [words[2:] for words in commands(guide("compose")) if words[1] == "compose"]
-    results = [project.compose(*words) for words in lines]
-    assert {done.returncode for done in results} == {0}, results
-    assert "The database is ready." in results[0].stdout
+@using(HEALTHCHECK, PRE_START, SERVICE)
+def test_the_guide(project: Project, example: str) -> None:
+    """Each example, without a change, passes the commands that follow it in the guide."""
+    section = guide("compose").split(f"file:examples/compose/{example}")[1].split("\n## ")[0]
+    lines = commands(section)
+    assert lines[0][-2:] == list(WAIT)
+    for docker, compose, *words in lines:
+        assert (docker, compose) == ("docker", "compose")
+        done = project.run(*words)
+        assert done.returncode == 0, done.stdout
+        assert "down" in words or project.application("Status") == "running"
 
 
+@using(HEALTHCHECK, SERVICE)
 @pytest.mark.parametrize("words", [RUN, TESTS], ids=" ".join)
 def test_the_status_is_that_of_the_application(project: Project, words: tuple[str, ...]) -> None:
     """The application waits for a late server, and runs to its end."""
@@ -105,6 +142,7 @@ def test_the_status_is_that_of_the_application(project: Project, words: tuple[st
     assert (done.returncode, "logged in" in done.stdout) == (7, True), done.stdout
 
 
+@using(SERVICE)
 def test_up(project: Project) -> None:
     """A plain `up` waits for a late server. It ends after the application has stopped that."""
     stop = "psql -h db -U app shop -c \"COPY (SELECT) TO PROGRAM 'kill -INT 1'\""
@@ -113,6 +151,7 @@ def test_up(project: Project) -> None:
     assert output.index("[refused]") < output.index("logged in")
 
 
+@using(SERVICE)
 def test_wait_and_day_two(project: Project, engine: Engine) -> None:
     """`up --wait` waits for a late server. So does `run`, after a stop, a restart or an upgrade."""
 
@@ -132,13 +171,94 @@ def test_wait_and_day_two(project: Project, engine: Engine) -> None:
     can_log_in()
 
 
+@using(SERVICE)
 @pytest.mark.parametrize("words", [UP, WAIT, RUN, TESTS], ids=" ".join)
 def test_a_wrong_password(project: Project, words: tuple[str, ...]) -> None:
     """Each command fails, the application never starts, and the gate's log has the reason."""
     project.services["db"]["environment"]["POSTGRES_PASSWORD"] = "another"
     project.services["ready"]["command"][1] = "--timeout=5s"
+    project.services["app"]["command"] = ["echo", STARTED]
     assert project.compose("run", "--rm", "ready", "postgres://db").returncode == 0
     done = project.compose(*words)
     assert done.returncode != 0, done.stdout
-    assert "The database is ready." not in done.stdout + project.compose("logs", "app").stdout
+    assert STARTED not in done.stdout + project.compose("logs", "app").stdout
     assert "auth-refused" in project.compose("logs", "ready").stdout
+
+
+@using(HEALTHCHECK, PRE_START, SERVICE)
+def test_a_restart_does_not_wait(project: Project, engine: Engine) -> None:
+    """Both Compose and Docker restart the application while its database is down."""
+    assert project.compose(*WAIT).returncode == 0
+    project.stop_database()
+    starts = {project.application("StartedAt")}
+    assert project.compose("restart", "app").returncode == 0
+    starts.add(project.application("StartedAt"))
+    engine.docker("restart", f"{project.folder.name}-app-1")
+    starts.add(project.application("StartedAt"))
+    assert len(starts) == 3
+
+
+@using(HEALTHCHECK)
+def test_a_health_check_misses_a_wrong_password(project: Project) -> None:
+    """`pg_isready` succeeds, so the application starts and fails."""
+    project.services["db"]["environment"]["POSTGRES_PASSWORD"] = "another"
+    project.log_in(then="true")
+    assert "password authentication failed" in project.compose(*RUN).stdout
+
+
+@using(SERVICE)
+def test_localhost_is_not_the_server(project: Project) -> None:
+    """A published port does not lead to the server from the gate's container, but its name does."""
+    project.services["db"]["ports"] = ["5432:5432"]
+    project.services["ready"]["environment"] = {"DATABASE_URL": "postgres://db:5432"}
+    assert project.compose("run", "--rm", "ready", "env(DATABASE_URL)").returncode == 0
+    check = ("run", "--rm", "--entrypoint=precheck", "ready", "check")
+    assert "refused" in project.compose(*check, "localhost:5432#attempt-timeout=60s").stdout
+
+
+@using(PRE_START)
+def test_pre_start_waits(project: Project) -> None:
+    """The gate gets the application's network, variables and secret. It runs again after a stop."""
+    app = project.services["app"]
+    project.services["db"]["networks"] = app["networks"] = ["backend"]
+    project.document["networks"] = {"backend": {}}
+    app["environment"] = {"DATABASE_URL": "postgres://app@db/shop"}
+    app["pre_start"][0]["command"][1] = "env(DATABASE_URL)#password-file=/run/secrets/db"
+    project.log_in(then="sleep 1; exit 7")
+    for _ in range(2):
+        done = project.late(*TESTS)
+        assert (done.returncode, "logged in" in done.stdout) == (7, True), done.stdout
+
+
+@using(PRE_START)
+def test_commands_that_skip_pre_start(project: Project) -> None:
+    """`run` does not wait. Neither does `up`, while the application is running."""
+    assert project.compose(*WAIT).returncode == 0
+    project.stop_database()
+    assert project.compose(*WAIT).returncode == 0
+    assert project.compose("stop", "app").returncode == 0
+    done = project.compose(*RUN, "echo", STARTED)
+    assert (done.returncode, STARTED in done.stdout) == (0, True), done.stdout
+
+
+@using(PRE_START)
+@pytest.mark.parametrize("words", [UP, WAIT, TESTS], ids=" ".join)
+def test_pre_start_times_out(project: Project, engine: Engine, words: tuple[str, ...]) -> None:
+    """Compose prints the guide's error, and starts no application. Only Docker has the log."""
+    project.hold.touch()
+    project.services["app"]["pre_start"][0]["command"][0] = "--timeout=1s"
+    done = project.compose(*words)
+    (error,) = blocks(guide("compose"), "text")
+    found = re.search(re.sub("[0-9a-f]{12}", "(.+)", re.escape(error.strip())), done.stdout)
+    assert done.returncode != 0
+    assert found, done.stdout
+    assert project.application("Status") == "created"
+    assert "gave up" not in project.compose("logs").stdout
+    assert "gave up" in engine.docker("logs", found[1])
+
+
+@pytest.mark.parametrize(("example", "version"), [(PRE_START, "debian")])
+def test_an_older_compose_rejects_pre_start(project: Project) -> None:
+    """It does not silently start the application without the gate."""
+    done = project.compose(*WAIT)
+    assert (done.returncode != 0, "pre_start is not allowed" in done.stdout) == (True, True), done

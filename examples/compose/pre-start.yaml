@@ -1,0 +1,23 @@
+services:
+  db:
+    image: postgres:17
+    environment:
+      POSTGRES_USER: app
+      POSTGRES_DB: shop
+      POSTGRES_PASSWORD_FILE: /run/secrets/db
+    secrets: [db]
+  app:
+    image: alpine:3
+    command: [sleep, infinity]
+    init: true
+    secrets: [db]
+    depends_on: [db]
+    pre_start:
+      - image: service-precheck
+        command:
+          - --timeout=2m
+          - "postgres://app@db/shop#password-file=/run/secrets/db"
+secrets:
+  db:
+    # The gate runs as user 65532, which must be able to read this file.
+    file: ./db-password
