@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -12,7 +14,7 @@ import pytest
 from image.variants import Variant
 from service_precheck.core.project import IMAGE
 from tests.docker.engine import Engine, Result, running_engine
-from tests.helpers.guides import blocks, guide
+from tests.helpers.guides import blocks, commands, guide
 from tests.helpers.tls import Authority
 from tests.image.containers import Image
 from tools.servers import chroot
@@ -132,6 +134,26 @@ def test_docker_stop(engine: Engine, base: str) -> None:
     engine.until(lambda: "db:5432" in engine.docker("logs", container))
     engine.docker("stop", "--time=60", container)
     assert engine.docker("wait", container) == "143"
+
+
+def test_get_a_shell(engine: Engine) -> None:
+    """Each command in the guide opens a shell without a database. A plain `docker run` waits."""
+    engine.docker("tag", "in-alpine", "my-image")
+    engine.docker("run", "--detach", "--name=my-container", "my-image", "sh")
+    engine.until(lambda: "db:5432" in engine.docker("logs", "my-container"))
+    folder = engine.folder()
+    (folder / "compose.yaml").write_text("{name: shell, services: {app: {image: my-image}}}")
+    lines = commands(guide("own-image"))
+    assert lines
+    for words in lines:
+        keyboard, terminal = os.openpty()
+        os.write(keyboard, b"exit 42\n")
+        command = engine.command("env", f"--chdir={folder}", *words)
+        done = subprocess.run(command, stdin=terminal, stdout=terminal, stderr=subprocess.PIPE)
+        os.close(keyboard)
+        os.close(terminal)
+        assert done.returncode == 42, done
+    engine.docker("rm", "--force", "my-container")
 
 
 @pytest.mark.parametrize("base", BASES)
