@@ -18,6 +18,8 @@ from datetime import UTC, datetime
 from functools import cache
 from pathlib import Path
 
+from service_precheck.core.project import REPOSITORY
+
 from . import bom, layout, root, wheels
 from .packages import MACHINES, Archive, Failed
 from .toolchain import Toolchain, native_architecture
@@ -68,6 +70,7 @@ def _write(
         "org.opencontainers.image.title": name,
         "org.opencontainers.image.description": metadata["Summary"],
         "org.opencontainers.image.licenses": metadata["License-Expression"],
+        "org.opencontainers.image.source": f"https://github.com/{REPOSITORY}",
         "org.opencontainers.image.version": version,
     }
 

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.command_line import SUBCOMMANDS
+from service_precheck.core.project import REPOSITORY
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.netns import NetworkNamespace, resolv_conf
 from tests.helpers.pages import ScriptedHTTP, page
@@ -215,6 +216,12 @@ def test_both_commands_are_on_the_path(start: Start, own_image: Image) -> None:
     with start("--version", entrypoint=["precheck"]) as cli:
         done = cli.wait()
     assert (done.status, version in done.stdout) == (0, True), done
+
+
+def test_the_image_names_its_source(own_image: Image) -> None:
+    """Registries and update bots find the repository through this label."""
+    labels = own_image.config["config"]["Labels"]
+    assert labels["org.opencontainers.image.source"] == f"https://github.com/{REPOSITORY}"
 
 
 def test_explain_runs_next_to_a_waiting_gate(
