@@ -116,7 +116,7 @@ lock: python ## pin the packages in requirements/ (ARGS=--upgrade)
 	$(LOCK) --universal requirements/outages.in --extra cli pyproject.toml -o requirements/outages.txt
 
 .PHONY: names
-names: .venv/package.stamp ## set REPOSITORY and IMAGE everywhere (see RELEASING.md)
+names: .venv/package.stamp ## set REPOSITORY, IMAGE and the image's tag everywhere (see RELEASING.md)
 	@$(BIN)/python -m tools.names "$(REPOSITORY)" "$(IMAGE)"
 
 .PHONY: release-dry-run

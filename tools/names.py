@@ -2,7 +2,8 @@
 
     make names REPOSITORY=OWNER/NAME IMAGE=REGISTRY/PATH/service-precheck
 
-You can run this again, also with other names.
+You can run this again, also with other names. The examples and pages get the image with the tag of
+the current version. After the version has changed, `make names` without names moves this tag.
 
 This removes each paragraph that starts with "Nothing is published yet". If the paragraph ends with
 a colon, it also removes the next block of code.
@@ -54,6 +55,9 @@ class Names(NamedTuple):
 
 def main(repository: str, image: str, root: Path = ROOT) -> None:
     """Change the files below `root`. Exit without any change if a name is invalid."""
+    module = runpy.run_path(str(root / MODULE))
+    if module["IS_PUBLISHED"] and not repository and not image:
+        repository, image = module["REPOSITORY"], module["IMAGE"]
     if not re.fullmatch(r"[A-Za-z0-9-]+/[\w.-]+(?<!\.git)", repository, re.ASCII):
         sys.exit(f"{repository!r} is not a repository on GitHub; write REPOSITORY=OWNER/NAME")
     # `lint` and `why` recognise a gate by the last part of this name.
@@ -66,7 +70,7 @@ def main(repository: str, image: str, root: Path = ROOT) -> None:
     for path, text in changed.items():
         path.write_text(text)
     print(f"repository  https://github.com/{repository}")
-    print(f"image       {image}")
+    print(f"image       {image}:{module['VERSION']}")
     print(f"site        {site_of(repository)}")
     print(f"Changed files: {len(changed)}. Commit them, and continue with RELEASING.md.")
 
@@ -77,9 +81,10 @@ def changes(root: Path, new: Names) -> dict[Path, str]:
     old = Names(module["REPOSITORY"], module["IMAGE"])
     readme = root / "README.md"
     texts = {}
-    for path in (readme, *root.glob("docs/**/*"), *root.glob("examples/**/*")):
+    for path in (readme, root / "Dockerfile", *root.glob("docs/**/*"), *root.glob("examples/**/*")):
         if path.suffix in SUFFIXES or path.name == "Dockerfile":
-            texts[path] = _renamed(path.read_text(), old, new)
+            text = _renamed(path.read_text(), old, new)
+            texts[path] = _pinned(text, new.image, module["VERSION"])
     texts[readme] = _with_absolute_links(texts[readme], new.repository)
 
     url, site = f"https://github.com/{new.repository}", site_of(new.repository)
@@ -112,6 +117,12 @@ def _renamed(text: str, old: Names, new: Names) -> str:
 def _replace_name(text: str, old: str, new: str) -> str:
     """Replace a name, unless it is only the start of a longer one."""
     return re.sub(rf"{re.escape(old)}(?![\w-])", new, text)
+
+
+def _pinned(text: str, image: str, version: str) -> str:
+    """Give an image the tag `VERSION` or `VERSION-full`. Placeholders such as `:TAG` stay."""
+    pattern = rf"{re.escape(image)}(?::\d[\w.]*\b)?(?P<full>[:-]full)?(?![\w:-])"
+    return re.sub(pattern, lambda old: f"{image}:{version}{'-full' if old['full'] else ''}", text)
 
 
 def _with_absolute_links(readme: str, repository: str) -> str:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.core.project import IMAGE
+from service_precheck.core.project import DEFAULT_IMAGE
 from tests.cluster.helpers import EXAMPLES, Namespace, until
 from tests.cluster.test_basics import OURS
 from tests.cluster.test_manifests import named, program
@@ -22,7 +22,7 @@ def test_helm_waits_for_the_job(namespace: Namespace, tmp_path: Path) -> None:
     """Helm returns only after the target is ready. An upgrade can change the targets."""
     (name,) = re.findall(r"`(name: .+?)`", (FOLDER / "README.md").read_text())
     job = (FOLDER / "gate.yaml").read_text().replace("name: dependencies", name)
-    job = job.replace(f"image: {IMAGE}", f"image: {OURS}")
+    job = job.replace(f"image: {DEFAULT_IMAGE}", f"image: {OURS}")
     # A name is ready without a pod, which saves time.
     job = job.replace("http://cache/ready", "cache")
     (tmp_path / "Chart.yaml").write_text("{apiVersion: v2, name: shop, version: 0.1.0}")

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck.core.project import IMAGE
+from service_precheck.core.project import DEFAULT_IMAGE
 from tests.cluster.helpers import (
     EXAMPLES,
     IMAGES,
@@ -75,7 +75,7 @@ def pod_of(block: str, namespace: Namespace) -> Object:
     Replace the image and the namespace, and add a container for the app, which the block omits.
     """
     spec: Object = yaml.safe_load(
-        block.replace(f"image: {IMAGE}\n", f"image: {OURS}\n").replace(
+        block.replace(f"image: {DEFAULT_IMAGE}\n", f"image: {OURS}\n").replace(
             ".namespace", f".{namespace.name}"
         )
     )
@@ -262,7 +262,7 @@ def test_chart_renders(charts: Path) -> None:
 
     plain = gate()
     assert plain["name"] == "precheck"
-    assert plain["image"] == IMAGE
+    assert plain["image"] == DEFAULT_IMAGE
     assert plain["args"] == ["http://cache.there.svc/ready"]
     (block,) = blocks("posture:restricted")
     (documented,) = yaml.safe_load(block)["initContainers"]

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from image.variants import Variant
-from service_precheck.core.project import IMAGE
+from service_precheck.core.project import DEFAULT_IMAGE
 from tests.docker.engine import Engine, Result, running_engine
 from tests.helpers.guides import blocks, commands, guide
 from tests.helpers.tls import Authority
@@ -32,7 +32,7 @@ APPLICATION = "COPY --from=alpine /bin/busybox /busybox\n"
 def engine(dist: Path, authority: Authority) -> Iterator[Engine]:
     """Return an engine with an image `in-BASE` for each base, PostgreSQL, and Redis with TLS."""
     with running_engine() as engine:
-        engine.load(dist / Variant.DEFAULT.archive, IMAGE)
+        engine.load(dist / Variant.DEFAULT.archive, DEFAULT_IMAGE)
         engine.import_root(chroot.OLDER)
         engine.import_root(chroot.NEWER)
         engine.build_stand_ins("alpine", "older", "newer", "postgres")
@@ -42,7 +42,7 @@ def engine(dist: Path, authority: Authority) -> Iterator[Engine]:
             folder = engine.folder()
             (folder / "Dockerfile").write_text(f"FROM {base}\n{APPLICATION}{lines}")
             engine.docker("build", f"--tag=in-{base}", folder)
-        engine.docker("run", "--network=shop", IMAGE, "-t60", DATABASE, "cache:6379")
+        engine.docker("run", "--network=shop", DEFAULT_IMAGE, "-t60", DATABASE, "cache:6379")
         yield engine
 
 
@@ -197,9 +197,9 @@ def test_a_volume_of_another_user(engine: Engine) -> None:
 
 def test_advice_fits_docker(engine: Engine) -> None:
     """A subcommand is not taken for a host, and no remedy speaks of Kubernetes."""
-    done = engine.run("docker", "run", "--rm", IMAGE, "check", "db:5432")
+    done = engine.run("docker", "run", "--rm", DEFAULT_IMAGE, "check", "db:5432")
     assert (done.returncode, "--entrypoint precheck" in done.stdout) == (2, True), done.stdout
-    done = engine.run("docker", "run", "--rm", "--network=shop", IMAGE, "-t3", "dbb")
+    done = engine.run("docker", "run", "--rm", "--network=shop", DEFAULT_IMAGE, "-t3", "dbb")
     assert done.returncode == 124
     assert re.search("container|Docker", done.stdout)
     assert not re.search("CoreDNS|kubectl|pod", done.stdout)

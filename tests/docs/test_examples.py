@@ -17,7 +17,7 @@ import yaml
 from service_precheck.cli import monitor
 from service_precheck.cli.gate import understand
 from service_precheck.cli.sources import Request
-from service_precheck.core.project import IMAGE
+from service_precheck.core.project import DEFAULT_IMAGE
 from service_precheck.targets.groups import leaves
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
@@ -31,7 +31,7 @@ MANIFESTS = sorted(
     path
     for pattern in ("*.yaml", "*/*.yaml")
     for path in (EXAMPLES / "kubernetes").glob(pattern)
-    if f"image: {IMAGE}\n" in path.read_text()
+    if f"image: {DEFAULT_IMAGE}\n" in path.read_text()
     # Other tests check the manifests with monitors, and the one with the annotation.
     and path.parent.name != "monitor"
     and path.stem != "annotated"
@@ -57,7 +57,7 @@ def gates(path: Path) -> list[dict[str, Any]]:
         containers = pod.get("initContainers", [])
         if resource["kind"] == "Job":
             containers += pod["containers"]
-        found += [c for c in containers if c["image"] == IMAGE and "restartPolicy" not in c]
+        found += [c for c in containers if c["image"] == DEFAULT_IMAGE and "restartPolicy" not in c]
     return found
 
 
@@ -123,8 +123,8 @@ def test_you_can_use_another_image(folder: Path) -> None:
     (command,) = re.findall(r"^(sed '.*image: .*' \*\.yaml) \|", page, re.MULTILINE)
     printed = subprocess.run(command, shell=True, cwd=folder, capture_output=True, text=True).stdout
     before = "".join(path.read_text() for path in sorted(folder.glob("*.yaml")))
-    assert f"image: {IMAGE}\n" in before
-    assert printed == before.replace(f"image: {IMAGE}\n", f"image: {OTHER_IMAGE}\n")
+    assert f"image: {DEFAULT_IMAGE}\n" in before
+    assert printed == before.replace(f"image: {DEFAULT_IMAGE}\n", f"image: {OTHER_IMAGE}\n")
 
 
 def test_sed_cannot_join_two_objects() -> None:
@@ -165,7 +165,7 @@ def test_hardened_examples_are_restricted(name: str) -> None:
         context = container["securityContext"]
         assert context["allowPrivilegeEscalation"] is False
         assert context["capabilities"] == {"drop": ["ALL"]}
-        if container["image"] == IMAGE:
+        if container["image"] == DEFAULT_IMAGE:
             assert context["readOnlyRootFilesystem"] is True
 
 

@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 from service_precheck.cli.gate import understand
-from service_precheck.core.project import IMAGE
+from service_precheck.core.project import DEFAULT_IMAGE
 from tests.helpers.guides import DOCS, ROOT, blocks, commands, guide
 from tests.helpers.ports import free_port
 from tests.helpers.process import CLI, Gate, need_cached, run
@@ -91,7 +91,7 @@ def test_repository_for_flux(tmp_path: Path) -> None:
     assert done.status == 0, done.stdout
     text = "".join(path.read_text() for path in (tmp_path / "shop").glob("*.yaml"))
     assert set(re.findall(r"\.(\w+)\.svc", text)) == {namespace}
-    assert set(re.findall(r"image: (.*precheck.*)", text)) == set(pushed or [IMAGE])
+    assert set(re.findall(r"image: (.*precheck.*)", text)) == set(pushed or [DEFAULT_IMAGE])
 
 
 @pytest.mark.system

@@ -34,7 +34,7 @@ def copy(tmp_path_factory: pytest.TempPathFactory) -> Path:
     root = tmp_path_factory.mktemp("names")
     for folder in ("docs", "examples", "src"):
         shutil.copytree(ROOT / folder, root / folder, ignore=shutil.ignore_patterns("__pycache__"))
-    for file in ("README.md", "pyproject.toml", "zensical.toml"):
+    for file in ("Dockerfile", "README.md", "pyproject.toml", "zensical.toml"):
         shutil.copy(ROOT / file, root)
     names.main("first-owner/service-precheck", "first-owner.example:5000/service-precheck", root)
     names.main(REPOSITORY, IMAGE, root)
@@ -60,9 +60,38 @@ def test_no_old_name_remains(copy: Path) -> None:
     """No page or example keeps a placeholder, an earlier name, or a notice about publishing."""
     assert lines_with(OUTDATED, copy / "README.md", copy / "docs", copy / "examples") == []
     assert lines_with(re.compile("first-owner"), copy) == []
-    assert f"image: {IMAGE}\n" in (copy / "examples/kubernetes/first.yaml").read_text()
+    assert f"image: {IMAGE}:{VERSION}\n" in (copy / "examples/kubernetes/first.yaml").read_text()
     assert f"uses: {REPOSITORY}@" in (copy / "examples/ci/github.yml").read_text()
     assert f"(https://github.com/{REPOSITORY})" in (copy / "docs/guides/helm.md").read_text()
+
+
+def tags(root: Path) -> set[str]:
+    """Return the tags of the image in the pages and examples. A missing tag is an empty text."""
+    places = (root / name for name in ("Dockerfile", "README.md", "docs", "examples"))
+    pattern = re.compile(rf"{re.escape(IMAGE)}:?([\w.-]*)")
+    return set(pattern.findall("\n".join(lines_with(pattern, *places))))
+
+
+def test_the_image_is_pinned(copy: Path) -> None:
+    """Each page and example names the current version. Only cosign's command has a placeholder."""
+    assert tags(copy) == {VERSION, f"{VERSION}-full", "VERSION"}
+
+
+def test_the_next_release_moves_the_tag(copy: Path, tmp_path: Path) -> None:
+    """After each change of the version, `make names` without names changes only the tag."""
+    root = shutil.copytree(copy, tmp_path / "next")
+    module = (copy / names.MODULE).read_text()
+    for version in ("10.0.0rc1", "10.0.0", VERSION):
+        (root / names.MODULE).write_text(module.replace(f'"{VERSION}"', f'"{version}"'))
+        names.main("", "", root)
+        assert tags(root) == {version, f"{version}-full", "VERSION"}
+    assert subprocess.run(["diff", "--recursive", copy, root]).returncode == 0
+
+
+def test_the_dockerfile_names_its_source(copy: Path) -> None:
+    """The label that links the image to its repository follows the name."""
+    label = f'org.opencontainers.image.source="https://github.com/{REPOSITORY}"'
+    assert label in (copy / "Dockerfile").read_text()
 
 
 def test_links_work_on_the_package_index(copy: Path) -> None:
@@ -106,7 +135,7 @@ def test_hints_follow(copy: Path, target: str, hint: str) -> None:
 @pytest.mark.parametrize(
     ("repository", "image"),
     [
-        ("", ""),
+        ("", IMAGE),
         ("https://github.com/a/b", ""),
         ("a/b.git", ""),
         ("a/b", ""),

@@ -12,7 +12,7 @@ import sys
 import time
 from pathlib import Path
 
-from service_precheck.core.project import IMAGE, IS_PUBLISHED
+from service_precheck.core.project import DEFAULT_IMAGE, IMAGE, IS_PUBLISHED
 from tools import cgroups
 
 from . import images
@@ -29,7 +29,7 @@ from .settings import (
 )
 
 # The full name of the image in the manifests under `examples/`.
-FULL_NAME = f"{IMAGE}:latest" if IS_PUBLISHED else f"docker.io/library/{IMAGE}:latest"
+FULL_NAME = DEFAULT_IMAGE if IS_PUBLISHED else f"docker.io/library/{IMAGE}:latest"
 UNSHARE = "unshare --pid --fork --kill-child --mount --mount-proc --net --propagation private"
 PROGRAMS = (
     *("etcd", "coredns", "kube-apiserver", "kube-controller-manager", "kube-scheduler"),
@@ -127,7 +127,7 @@ def prepare_for_users() -> None:
     inside = ["env", *settings, "nsenter", network, str(BIN / "kubectl")]
     program.write_text(f'#!/bin/sh\nexec {shlex.join(inside)} "$@"\n')
     program.chmod(0o755)
-    print(f"The nodes have the image {IMAGE}. To use kubectl, run this command:")
+    print(f"The nodes have the image {DEFAULT_IMAGE}. To use kubectl, run this command:")
     print(f"export PATH={program.parent}:$PATH")
 
 

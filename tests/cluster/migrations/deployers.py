@@ -10,7 +10,7 @@ from typing import Protocol
 
 import yaml
 
-from service_precheck.core.project import IMAGE
+from service_precheck.core.project import DEFAULT_IMAGE
 from tests.cluster.helpers import EXAMPLES, IMAGES, TIMEOUT_SECONDS, Namespace, until
 from tests.cluster.migrations.versions import EXAMPLE
 from tests.helpers.fixtures import Enter
@@ -39,7 +39,7 @@ class Deployer(Protocol):
 def with_test_image(manifest: Path) -> str:
     """Return the text of a manifest, with the name that the gate's image has in the tests."""
     text = manifest.read_text()
-    return text.replace(f"image: {IMAGE}", f"image: {IMAGES['service-precheck']}")
+    return text.replace(f"image: {DEFAULT_IMAGE}", f"image: {IMAGES['service-precheck']}")
 
 
 class HelmDeployer:
