@@ -245,6 +245,9 @@ def replay(
     piece, and may make this data shorter or longer. If `every` is set, the server sends one byte
     every `every` seconds. Wherever the recorded client sent data, the server waits for data from
     the new client. If none arrives for `patience` seconds, the server closes the connection.
+
+    The server cannot know where a request ends, because its size may differ from the recording. So
+    it reads once, and replies. If a request arrives in several pieces, later replies come early.
     """
     data = change(recording.server_bytes())
     turns = iter(_steps_with(recording, data))
@@ -264,7 +267,7 @@ def replay(
                 if not _wait_for_data(connection, patience) or not tls.accept(connection):
                     return
             elif sender == "client":
-                if not _receive(connection, len(part), patience):
+                if not _wait_for_data(connection, patience) or not connection.read(len(part)):
                     return
             elif every:
                 for byte in part:
@@ -272,12 +275,14 @@ def replay(
                         return
             elif not connection.write(part):
                 return
+        # If the client had the last word, let it close first. The server may be ahead of it, and a
+        # proxy ends both directions as soon as one side closes.
+        if not steps or steps[-1][0] != "client":
+            with contextlib.suppress(OSError):
+                connection.socket.shutdown(socket.SHUT_WR)
         # Read the rest of the client's data. Otherwise the kernel would reset the connection
         # instead of closing it.
-        with contextlib.suppress(OSError):
-            connection.socket.shutdown(socket.SHUT_WR)
-        connection.socket.settimeout(0.05)
-        while connection.read():
+        while _wait_for_data(connection, patience) and connection.read():
             pass
 
     return behave
@@ -299,27 +304,6 @@ def _steps_with(recording: Recording, data: bytes) -> Iterator[list[Step]]:
             if sender == "server" and not data and (index < server_steps[-1] or short):
                 break
         yield result
-
-
-def _receive(connection: Connection, size: int, patience: float | None) -> bool:
-    """Wait until the client has sent `size` bytes or stops sending.
-
-    Return False if it sends nothing at all.
-    """
-    received = 0
-    while received < size:
-        # The first byte may take a while. The rest of the message follows at once.
-        wait = 0.05 if received else patience
-        if received and size - received == 1:
-            # HTTP/2 compresses the server's port, so a request may be one byte shorter.
-            wait = 0
-        if not _wait_for_data(connection, wait):
-            return bool(received)
-        got = connection.read(size - received)
-        if not got:
-            return False
-        received += len(got)
-    return True
 
 
 def _wait_for_data(connection: Connection, wait: float | None) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -10,7 +11,8 @@ import pytest
 
 from tests.helpers import recording
 from tests.helpers.ports import free_port
-from tests.helpers.recording import BEGIN_TLS, Recording, all_recordings
+from tests.helpers.recording import BEGIN_TLS, Recording, Step, all_recordings, replay
+from tests.helpers.sockets import Server
 
 pytestmark = pytest.mark.slow
 
@@ -61,3 +63,18 @@ def test_a_missing_entry_in_the_facts_is_explained() -> None:
     """The message names the recording and the field."""
     with pytest.raises(AssertionError, match="add redis-new to `mutated_replies`"):
         Recording("redis-new", "redis://{place}", []).mutated_replies()
+
+
+def test_the_replay_waits_for_a_slow_client() -> None:
+    """If a client sends its requests in pieces, the server does not close before the client."""
+    steps: list[Step] = [("client", b"ask"), ("server", b"1"), ("client", b"bye")]
+    with (
+        Server(replay(Recording("redis", "redis://{place}", [steps]))) as server,
+        socket.create_connection(("127.0.0.1", server.port)) as client,
+    ):
+        client.sendall(b"a")
+        assert client.recv(1) == b"1"
+        # This exceeds the kernel's buffers, so it returns only after the server's last step.
+        client.sendall(b"skbye" + bytes(16 << 20))
+        with pytest.raises(BlockingIOError):
+            client.recv(1, socket.MSG_DONTWAIT)
