@@ -232,7 +232,7 @@ class _Reader:
         if shown != mistakes:
             return GateCall(options, (), tuple(shown), unknown, ())
         if rejections:
-            targets = _valid(known, self._values)
+            targets = _valid(known, self._values, allows_exec=allows_exec)
         urls = tuple(self._hidden_urls(unknown, made_up))
         return GateCall(options, targets, tuple(mistakes), unknown, tuple(partial), skipped, urls)
 
@@ -337,11 +337,13 @@ def _parse(
     return root.members, ()
 
 
-def _valid(entries: list[_Entry], values: dict[str, str]) -> tuple[Node, ...]:
+def _valid(
+    entries: list[_Entry], values: dict[str, str], *, allows_exec: bool = True
+) -> tuple[Node, ...]:
     """Return the targets that are valid on their own."""
     found: list[Node] = []
     for entry in entries:
-        nodes, _ = _parse([entry], values)
+        nodes, _ = _parse([entry], values, allows_exec=allows_exec)
         found += nodes
     return tuple(found)
 
