@@ -35,7 +35,7 @@ from service_precheck.targets.target import Target
 from service_precheck.targets.values import Wrong, read_duration, write_duration
 from tests.fuzz import readers
 from tests.fuzz.exchanges import ANSWERS, ERRORS, EXCHANGES, KUBECONFIGS
-from tests.fuzz.trees import change_text, change_tree, seed
+from tests.fuzz.trees import change_text, change_tree, change_yaml, seed
 from tests.helpers.facts import protocol_of
 from tests.helpers.memory import CLOSE, HANG, NEXT_CONNECTION, NEXT_REPLY, ask_in_memory, script_of
 from tests.helpers.mutation import mutate
@@ -230,6 +230,30 @@ def _dotnet(raw: bytes) -> None:
         assert "s3cret" not in _targets(start + raw), "a secret is in the output"
 
 
+# `readers` replaces the word DATABASE with a URL that contains a password.
+ANNOTATIONS = (
+    b"# a comment\ndb:5432 # another\r\nenv(URL)#migration=42#timeout=1m#on-timeout=start\n",
+    b"any(DATABASE/shop#role=primary, redis://env(HOST):env(PORT)#password-env=PASSWORD)",
+    b"env(SECRET_URL)#table=a\nhttp://a/$(HOST)$$#header=A: env(PASSWORD)\nkube://job/b#optional",
+    b"exec:///bin/true#arg=a",
+    b"not(env(PROGRAM))\nenv(SCHEME):///bin/true#timeout=1#on-timeout=start\n--\n-t5",
+)
+SETTINGS = (
+    b"""
+image: registry.example/service-precheck:1
+charts: {a/b: {values: [../prod.yaml], release: prod}, c: null}
+workloads:
+  shop/deployment/api: &api
+    require: [db, "cache-[0-9]*"]
+    ignore: [kafka]
+    wait-for:
+      - postgresql://app@db/shop#password-env=PASSWORD#migration=42
+      - any(env(URL), env(HOST):5432)#timeout=1m#on-timeout=start
+  "*/*/w?b": *api
+""",
+    b'workloads: {a/job/b: {wait-for: ["db:1", "DATABASE/shop"], require: [DATABASE]}}',
+)
+
 PARSERS = (
     Harness(
         "repository",
@@ -241,6 +265,9 @@ PARSERS = (
         change_tree,
         tries=50,
     ),
+    Harness("settings", readers.settings, SETTINGS, change_yaml),
+    Harness("annotation", readers.annotation, ANNOTATIONS, change_text),
+    Harness("annotated-pod", readers.annotated_pod, ANNOTATIONS, change_text, tries=50),
     Harness("migrations", readers.migrations, (seed("migrations"),), tries=50),
     Harness(
         "editing",

@@ -1,9 +1,10 @@
-"""Run the readers of repositories and of migrations on any input."""
+"""Run the readers of repositories, settings, annotations and migrations on any input."""
 
 from __future__ import annotations
 
 import contextlib
 import io
+import json
 import math
 import re
 import tarfile
@@ -12,6 +13,8 @@ from pathlib import Path, PurePosixPath
 from unittest import mock
 
 from service_precheck.cli import graph, lint, stacks, suggest
+from service_precheck.cli.sources import read_request
+from service_precheck.command_line import ANNOTATION_PREFIX, GATE, WAIT_FOR, read_gate_arguments
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.kubernetes.objects import part
 from service_precheck.net.attempt import Attempt, Shared
@@ -19,11 +22,19 @@ from service_precheck.probing.migrations.check import check_migrations
 from service_precheck.probing.migrations.tools import BY_NAME
 from service_precheck.stack.inputs import editing
 from service_precheck.stack.inputs.argo_cd.patterns import matches_file, matches_folder
+from service_precheck.stack.inputs.boundary import Boundary
 from service_precheck.stack.inputs.documents import InvalidYaml, listed, load_first, load_values
 from service_precheck.stack.inputs.helm import versions
 from service_precheck.stack.inputs.helm.cleaning import repeatable
 from service_precheck.stack.inputs.helm.ignore import IgnoreRules
+from service_precheck.stack.inputs.settings import FILE_NAME, read_settings
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.needs.waits import waits
+from service_precheck.stack.model.objects.parsing import parse_object
+from service_precheck.stack.model.objects.stack import Stack
+from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.system import programs
+from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 from tests.fuzz.trees import files_in, unpacked
@@ -34,6 +45,15 @@ _PLANTED = {
     ".env": b"PASSWORD=s3cret\nURL=postgres://app:s3cret@db/s3cret\n",
     "app/secret.yaml": b"""{apiVersion: v1, kind: Secret, metadata: {name: login}, stringData: {
         PASSWORD: s3cret, URL: "postgres://app:s3cret@db/s3cret", values.yaml: "a: s3cret"}}""",
+}
+# The variables of the application whose pod has the annotation.
+_VARIABLES = {
+    "HOST": "db",
+    "PORT": "5432",
+    "PASSWORD": "s3cret",
+    "URL": "postgres://app:s3cret@db/shop",
+    "PROGRAM": "exec:///bin/true",
+    "SCHEME": "exec",
 }
 _COMMANDS = (
     *((lint.run, [f"--output={name}"]) for name in lint.FORMATS),
@@ -62,10 +82,68 @@ def repository(tree: bytes, step: int = 3) -> str:
                     run([*options, "."], {})
                 except UsageError as error:
                     print(error)
-    text = output.getvalue()
+    return _safe(output.getvalue())
+
+
+def _safe(text: str) -> str:
+    """Return an output. Fail if it contains a secret, or a character that controls a terminal."""
     assert "s3cret" not in text, "a secret is in the output"
     assert not re.search("[\0\x1b\u202e\ud800-\udfff]", text), "the output is not escaped"
     return text
+
+
+def _with_password(data: bytes) -> bytes:
+    """Expand the word DATABASE. The fuzzer can move this URL, but cannot take its password out."""
+    return data.replace(b"s3cret", b"other").replace(b"DATABASE", b"postgres://app:s3cret@db")
+
+
+def settings(data: bytes) -> str:
+    """Read `.precheck.yaml`. Return the error, or the warnings and targets."""
+    with unpacked({FILE_NAME: _with_password(data)}):
+        try:
+            found = read_settings(Boundary(["."]))
+        except UsageError as error:
+            return _safe(str(error))
+    texts = list(found.unmatched([], set()))
+    for entry in found.workloads:
+        for pattern in (entry.workloads, *entry.require, *entry.ignore):
+            pattern.matches("shop/deployment/api")
+        # `suggest` writes these into manifests.
+        texts += (target.text for target in entry.wait_for)
+    return _safe("\n".join(texts))
+
+
+def annotation(data: bytes) -> str:
+    """Read an annotation as the gate does. Return the error or the targets."""
+    arguments = [ANNOTATION_PREFIX + _with_password(data).decode(errors="surrogateescape")]
+    parsed = read_gate_arguments(arguments, {})
+    try:
+        request = read_request(
+            GATE, arguments, parsed, _VARIABLES, probed=True, allows_skipping=True
+        )
+    except UsageError as error:
+        return _safe(str(error))
+    assert not request.command
+    assert all(leaf.scheme.name != "exec" for leaf in leaves(request.root))
+    return _safe(str(request.root))
+
+
+def annotated_pod(data: bytes) -> str:
+    """Read an annotation as lint, graph and suggest do. Return their output."""
+    text = _with_password(data).decode(errors="replace")
+    variables = [{"name": name, "value": value} for name, value in _VARIABLES.items()]
+    secret = {"name": "SECRET_URL", "valueFrom": {"secretKeyRef": {"name": "login", "key": "URL"}}}
+    pod: dict[str, object] = {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": "web", "annotations": {WAIT_FOR: text}},
+        "spec": {"containers": [{"name": "web", "image": "web", "env": [*variables, secret]}]},
+    }
+    workload = parse_object(Document(pod, "default"))
+    assert isinstance(workload, Workload)
+    for wait in waits(workload, Stack([workload])):
+        assert all(leaf.scheme.name != "exec" for leaf in leaves(wait.node))
+    return repository(b"==> app/pod.yaml <==\n" + json.dumps(pod).encode())
 
 
 def _echo(words: Sequence[str], variables: dict[str, str], _limits: object) -> programs.Completed:

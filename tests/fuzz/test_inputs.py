@@ -17,7 +17,7 @@ from service_precheck.stack.inputs.argo_cd.patterns import matches_file
 from service_precheck.stack.inputs.helm.ignore import IgnoreRules
 from service_precheck.stack.shell.suggestions import suggest
 from tests.fuzz import readers
-from tests.fuzz.harnesses import HARNESSES, PARSERS
+from tests.fuzz.harnesses import ANNOTATIONS, HARNESSES, PARSERS, SETTINGS
 from tests.helpers.facts import MutatedReply
 from tests.helpers.memory import CLOSE, NEXT_CONNECTION, NEXT_REPLY
 from tests.helpers.recording import Recording, all_recordings
@@ -98,6 +98,14 @@ def test_seeds_reach_the_model() -> None:
     """In each kind of repository, the commands find the workload and its database."""
     for seed in HARNESSES["repository"].seeds:
         assert "db:5432 (database" in readers.repository(seed, step=1)
+
+
+@pytest.mark.slow
+def test_seeds_of_settings_and_annotations_are_valid() -> None:
+    """The first seed of each reader gets past all of its checks."""
+    assert "migration=42" in readers.settings(SETTINGS[0])
+    assert "db:5432/shop" in readers.annotation(ANNOTATIONS[0])
+    assert "db:5432" in readers.annotated_pod(ANNOTATIONS[0])
 
 
 def test_long_patterns() -> None:

@@ -59,7 +59,7 @@ def change_tree(tree: bytes, random: Random) -> bytes:
         return mutate(tree, random)
     (name,) = random.choices(list(files), [len(data) + 50 for data in files.values()])
     if name.endswith(".yaml") and random.random() < 0.95:
-        files[name] = _change_yaml(files[name], random)
+        files[name] = change_yaml(files[name], random)
     else:
         files[name] = mutate(files[name], random) + b"\n"
     return b"".join(b"==> %b <==\n%b" % (name.encode(), data) for name, data in files.items())
@@ -72,7 +72,8 @@ def change_text(data: bytes, random: Random) -> bytes:
     return _with_trouble(data.decode(errors="replace"), random).encode()
 
 
-def _change_yaml(data: bytes, random: Random) -> bytes:
+def change_yaml(data: bytes, random: Random) -> bytes:
+    """Change the values or the structure of some YAML, and keep its syntax valid."""
     try:
         documents = load_values(data.decode(errors="replace"))
     except InvalidYaml:
