@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from image.variants import Variant
-from service_precheck.core.project import IMAGE
+from service_precheck.core.project import DEFAULT_IMAGE
 from tests.docker.engine import Engine, Result, running_engine
-from tests.helpers.guides import blocks, guide
+from tests.helpers.guides import blocks, commands, guide
 from tests.helpers.tls import Authority
 from tests.image.containers import Image
 from tools.servers import chroot
@@ -30,7 +32,7 @@ APPLICATION = "COPY --from=alpine /bin/busybox /busybox\n"
 def engine(dist: Path, authority: Authority) -> Iterator[Engine]:
     """Return an engine with an image `in-BASE` for each base, PostgreSQL, and Redis with TLS."""
     with running_engine() as engine:
-        engine.load(dist / Variant.DEFAULT.archive, IMAGE)
+        engine.load(dist / Variant.DEFAULT.archive, DEFAULT_IMAGE)
         engine.import_root(chroot.OLDER)
         engine.import_root(chroot.NEWER)
         engine.build_stand_ins("alpine", "older", "newer", "postgres")
@@ -40,7 +42,7 @@ def engine(dist: Path, authority: Authority) -> Iterator[Engine]:
             folder = engine.folder()
             (folder / "Dockerfile").write_text(f"FROM {base}\n{APPLICATION}{lines}")
             engine.docker("build", f"--tag=in-{base}", folder)
-        engine.docker("run", "--network=shop", IMAGE, "-t60", DATABASE, "cache:6379")
+        engine.docker("run", "--network=shop", DEFAULT_IMAGE, "-t60", DATABASE, "cache:6379")
         yield engine
 
 
@@ -134,6 +136,26 @@ def test_docker_stop(engine: Engine, base: str) -> None:
     assert engine.docker("wait", container) == "143"
 
 
+def test_get_a_shell(engine: Engine) -> None:
+    """Each command in the guide opens a shell without a database. A plain `docker run` waits."""
+    engine.docker("tag", "in-alpine", "my-image")
+    engine.docker("run", "--detach", "--name=my-container", "my-image", "sh")
+    engine.until(lambda: "db:5432" in engine.docker("logs", "my-container"))
+    folder = engine.folder()
+    (folder / "compose.yaml").write_text("{name: shell, services: {app: {image: my-image}}}")
+    lines = commands(guide("own-image"))
+    assert lines
+    for words in lines:
+        keyboard, terminal = os.openpty()
+        os.write(keyboard, b"exit 42\n")
+        command = engine.command("env", f"--chdir={folder}", *words)
+        done = subprocess.run(command, stdin=terminal, stdout=terminal, stderr=subprocess.PIPE)
+        os.close(keyboard)
+        os.close(terminal)
+        assert done.returncode == 42, done
+    engine.docker("rm", "--force", "my-container")
+
+
 @pytest.mark.parametrize("base", BASES)
 def test_migrations_and_health(engine: Engine, base: str) -> None:
     """The application becomes PID 1 after its migration. Only then does HEALTHCHECK pass."""
@@ -175,9 +197,9 @@ def test_a_volume_of_another_user(engine: Engine) -> None:
 
 def test_advice_fits_docker(engine: Engine) -> None:
     """A subcommand is not taken for a host, and no remedy speaks of Kubernetes."""
-    done = engine.run("docker", "run", "--rm", IMAGE, "check", "db:5432")
+    done = engine.run("docker", "run", "--rm", DEFAULT_IMAGE, "check", "db:5432")
     assert (done.returncode, "--entrypoint precheck" in done.stdout) == (2, True), done.stdout
-    done = engine.run("docker", "run", "--rm", "--network=shop", IMAGE, "-t3", "dbb")
+    done = engine.run("docker", "run", "--rm", "--network=shop", DEFAULT_IMAGE, "-t3", "dbb")
     assert done.returncode == 124
     assert re.search("container|Docker", done.stdout)
     assert not re.search("CoreDNS|kubectl|pod", done.stdout)
