@@ -14,7 +14,19 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 # These members have no underscore, because other packages use them. Applications do not.
-INTERNAL = {"health", "recorder", "replace", "request_recorder", "targets", "urgent_hint"}
+INTERNAL = {
+    "health",
+    "recorder",
+    "replace",
+    "request_recorder",
+    "targets",
+    "urgent_hint",
+    "kind",
+    "part",
+    "member",
+    "corrected",
+    "remark",
+}
 # Applications create these classes. They only read the attributes of the others.
 CONSTRUCTED = {"CallLimits", "Monitor"}
 MAX_LINE_LENGTH = 72
@@ -29,7 +41,7 @@ def describe(name: str) -> str:
     elif issubclass(value, Exception):
         parts.append(f"Inherits from {listed([base.__name__ for base in value.__bases__])}.")
     elif not issubclass(value, Enum):
-        parts.append(f"Attributes: {listed(list(inspect.signature(value).parameters))}.")
+        parts.append(f"Attributes: {listed(attributes(value))}.")
     parts.append(docstring(value))
     members = vars(value) if inspect.isclass(value) else {}
     for key, member in members.items():
@@ -40,6 +52,10 @@ def describe(name: str) -> str:
         elif inspect.isfunction(member):
             parts += [f"#### `{name}.{key}`", signature(key, member), docstring(member)]
     return "\n\n".join(parts) + "\n"
+
+
+def attributes(kind: type) -> list[str]:
+    return [name for name in inspect.signature(kind).parameters if name not in INTERNAL]
 
 
 def listed(names: list[str]) -> str:
