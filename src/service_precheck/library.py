@@ -77,7 +77,7 @@ def wait(
 ) -> Outcome:
     """Block until all targets are ready, and return the outcome.
 
-    `timeout` is the time limit in seconds (default: none). `interval` is the longest pause between
+    `timeout` is the longest wait in seconds (default: none). `interval` is the longest pause between
     two attempts, in seconds. With `keep_waiting`, the call keeps waiting after a dependency has
     failed. If `#on-timeout=start` has skipped a target, the call logs a warning, and lists the
     target in `outcome.started_without`.
@@ -118,7 +118,7 @@ def look(root: Group, on_defect: Callable[[BaseException], None] | None = None) 
 
 async def wait_async(
     *targets: str,
-    timeout: float | None = None,  # noqa: ASYNC109 the gate's own time limit reports what blocked
+    timeout: float | None = None,  # noqa: ASYNC109 the gate's own timeout reports what blocked
     interval: float | None = None,
     keep_waiting: bool = False,
 ) -> Outcome:

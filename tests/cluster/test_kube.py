@@ -329,7 +329,7 @@ def test_gates_wait_for_each_kind(account: Account, tmp_path: Path) -> None:
         for name, gate in gates.items():
             done = gate.wait(60)
             assert done.status == 0, (name, done.stderr)
-            # kubectl must agree at once. A short time limit would only measure the machine.
+            # kubectl must agree at once. A short timeout would only measure the machine.
             match OBJECTS[name][2]:
                 case ("rollout", "status", resource):
                     assert rolled_out(namespace, resource)
@@ -362,12 +362,12 @@ def test_documented_commands_match_their_targets(account: Account) -> None:
     targets = {target: target for target in commands}
 
     def succeeds(command: str) -> bool:
-        """Let kubectl check once. A short time limit would only measure the machine."""
+        """Let kubectl check once. A short timeout would only measure the machine."""
         _, verb, *arguments = shlex.split(command)
         if verb == "rollout":
             return rolled_out(namespace, *arguments[1:])
         if "--for=create" in arguments:
-            # With this condition, `wait` requires a time limit.
+            # With this condition, `wait` requires a timeout.
             arguments.remove("--for=create")
             verb = "get"
         else:

@@ -255,7 +255,7 @@ def test_names_manifests_run(story: str, enter: Enter) -> None:
 
 
 def test_gitlab_example() -> None:
-    """The example for GitLab runs the gate with valid arguments and a time limit."""
+    """The example for GitLab runs the gate with valid arguments and a timeout."""
     _, line = yaml.safe_load((EXAMPLES / "ci/gitlab.yml").read_text())["integration"]["script"]
     command = understand(shlex.split(line)[1:], {})
     assert command.options["timeout"] == 120.0

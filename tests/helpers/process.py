@@ -72,7 +72,7 @@ GATE = shlex.split(os.environ.get("PRECHECK_TEST_GATE", "")) or [
     "-c",
     START.format(path=str(SOURCE), name="service-precheck", module="cli.start"),
 ]
-# At its time limit, a gate waits only a moment for a first verdict. A busy machine needs longer.
+# At its timeout, a gate waits only a moment for a first verdict. A busy machine needs longer.
 MORE_GRACE = "import service_precheck.engine.gate as gate; gate.GRACE_SECONDS = 5"
 PATIENT_GATE = [word.replace("sys.exit(", f"{MORE_GRACE}; sys.exit(") for word in GATE]
 CLI = [

@@ -11,7 +11,7 @@ from tests.helpers.ports import free_port
 from tests.helpers.process import CLI, Gate
 from tests.helpers.sockets import Server, hang
 
-# This is longer than the waits inside the programs, so their time limits pass during the pause.
+# This is longer than the waits inside the programs, so their timeouts pass during the pause.
 PAUSE_SECONDS = 0.25
 # A program that has not reacted after this long hangs.
 TIMEOUT_SECONDS = 30.0

@@ -216,7 +216,7 @@ def test_slow_plugin_continues_between_attempts(api: ApiServer, tmp_path: Path) 
     assert len(program.pids()) == 1
 
 
-def test_plugin_has_a_time_limit(tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_plugin_has_a_timeout(tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
     """If the plugin takes too long, the client kills it, even if the attempt has time left."""
     monkeypatch.setattr(plugin, "RUN_TIMEOUT_SECONDS", 0.2)
     program = FakePlugin(tmp_path, "exec sleep 1000")

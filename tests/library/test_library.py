@@ -117,7 +117,7 @@ def test_failed_dependency_ends_the_wait(
 ) -> None:
     """If a dependency can never become ready, `wait` raises an error at once.
 
-    With `keep_waiting`, only the time limit ends the wait.
+    With `keep_waiting`, only the timeout ends the wait.
     """
 
     def probe(_target: Target, _attempt: Attempt) -> Verdict:
@@ -364,7 +364,7 @@ def test_wait_async_does_not_block_the_event_loop(enter: Enter) -> None:
 
 @pytest.mark.slow
 def test_wait_async_raises_the_same_errors_as_wait(enter: Enter) -> None:
-    """`wait_async` raises UsageError for an error, and WaitTimeout after the time limit."""
+    """`wait_async` raises UsageError for an error, and WaitTimeout after the timeout."""
     closed = enter(Server(hang, opened=False))
 
     async def main() -> None:

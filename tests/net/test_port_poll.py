@@ -28,7 +28,7 @@ pytestmark = pytest.mark.slow
 def long_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make each pause an hour long, so that only a poll can end it."""
     monkeypatch.setattr(schedule, "next_wait", lambda *_: 3600.0)
-    # The last attempt before a time limit would end the pause, too.
+    # The last attempt before a timeout would end the pause, too.
     monkeypatch.setattr("service_precheck.engine.gate.LAST_ATTEMPT_SECONDS", 3600.0)
 
 

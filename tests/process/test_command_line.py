@@ -99,8 +99,8 @@ def test_a_note_about_a_command_without_dashes(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_time_limit_exits_with_124(closed: str) -> None:
-    """When the time limit passes, the exit status is 124.
+def test_a_timeout_exits_with_124(closed: str) -> None:
+    """When the timeout passes, the exit status is 124.
 
     The output names the dependency that is not ready, and the cause.
     """
@@ -112,8 +112,8 @@ def test_a_time_limit_exits_with_124(closed: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("limit", ["--timeout=1s", "#timeout=1s"])
-def test_a_time_limit_during_the_first_attempt(limit: str) -> None:
-    """The output says how far the first attempt got before the time limit."""
+def test_a_timeout_during_the_first_attempt(limit: str) -> None:
+    """The output says how far the first attempt got before the timeout."""
     with Server(hang) as server:
         target = f"http://{server.address}/"
         words = (target, limit) if limit.startswith("--") else (target + limit,)
@@ -162,7 +162,7 @@ def test_all_errors_are_reported_together() -> None:
     "arguments", [("--",), ("--timeout",), ("--timeout=0", READY), ("-x", READY)]
 )
 def test_errors_on_the_command_line(arguments: tuple[str, ...]) -> None:
-    """The exit status is 2 if a command or a value is missing, if the time limit is zero, or if an
+    """The exit status is 2 if a command or a value is missing, if the timeout is zero, or if an
     option does not exist."""
     assert run(*arguments).status == 2
 

@@ -1,4 +1,4 @@
-"""The gate reacts to signals, to its time limit and to all other targets while a file system
+"""The gate reacts to signals, to its timeout and to all other targets while a file system
 hangs."""
 
 from __future__ import annotations
@@ -49,8 +49,8 @@ def test_a_signal_while_a_file_hangs(words: list[str]) -> None:
 
 
 @pytest.mark.parametrize("words", WORDS.values(), ids=WORDS)
-def test_the_time_limit_while_a_file_hangs(words: list[str]) -> None:
-    """The time limit ends the gate although it waits for a file."""
+def test_the_timeout_while_a_file_hangs(words: list[str]) -> None:
+    """The timeout ends the gate although it waits for a file."""
     assert run(*words, "--timeout=1s", inside=[HUNG], timeout=1 + SOON).status == 124
 
 
@@ -68,7 +68,7 @@ def test_other_targets_while_files_hang() -> None:
 
 
 def test_the_log_says_that_an_attempt_hangs() -> None:
-    """A few seconds after the time limit of an attempt that hangs, the cause is `local`."""
+    """A few seconds after the timeout of an attempt that hangs, the cause is `local`."""
     with Gate(f"{TARGETS[0]}#attempt-timeout=100ms", inside=[HUNG]) as gate:
         gate.wait_output("the attempt is still running after its timeout [local]")
         gate.wait_output("check that the volumes or mounts that contain the target's files")

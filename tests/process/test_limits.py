@@ -308,7 +308,7 @@ def test_threads_start_on_demand(closed: str) -> None:
 
 
 def test_changes_of_the_wall_clock() -> None:
-    """A time limit of one second lasts one second, even if the system's clock jumps by hours."""
+    """A timeout of one second lasts one second, even if the system's clock jumps by hours."""
     jumping = (
         "import time, itertools; jumps = itertools.count(1); real = time.time; "
         "time.time = lambda: real() + 3600 * next(jumps); "
@@ -476,13 +476,13 @@ def test_the_number_of_requests() -> None:
         paths = [request.target for request in web.requests]
     lines = [line for line in done.stderr.splitlines() if "(attempt " in line]
     down = sum("waiting: down" in line for line in lines)
-    # When the time limit passes, one more attempt may be running. The gate does not report it.
+    # When the timeout passes, one more attempt may be running. The gate does not report it.
     assert down <= paths.count("/") <= down + 1
     assert (sum("ready: up" in line for line in lines), paths.count("/ready")) == (1, 1)
 
 
 def test_a_file_that_is_a_pipe(tmp_path: Path) -> None:
-    """The time limit works even if a certificate's file is a pipe without a writer."""
+    """The timeout works even if a certificate's file is a pipe without a writer."""
     pipe = tmp_path / "ca"
     os.mkfifo(pipe)
     with Server(hang) as server:

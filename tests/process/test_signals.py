@@ -373,7 +373,7 @@ def test_a_suspended_monitor_continues() -> None:
 
 
 def test_a_paused_gate_that_can_open() -> None:
-    """If the time limit passes while the gate is suspended, the gate probes once more when it
+    """If the timeout passes while the gate is suspended, the gate probes once more when it
     continues. It opens if the server has started in the meantime."""
     with Server(hang, opened=False) as server:
         with Gate(f"127.0.0.1:{server.port}", "--timeout=1s") as gate:
@@ -386,7 +386,7 @@ def test_a_paused_gate_that_can_open() -> None:
 
 
 def test_a_paused_gate_that_gives_up() -> None:
-    """If the time limit passes while the gate is suspended, the gate makes one more attempt before
+    """If the timeout passes while the gate is suspended, the gate makes one more attempt before
     it gives up."""
     with Server(hang, opened=False) as server:
         with Gate(f"{server.address}#attempt-timeout=500ms", "-v", "--timeout=1s") as gate:

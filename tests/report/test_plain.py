@@ -400,7 +400,7 @@ def test_time_runs_out_during_the_last_check() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("more", [[], ["-v"]])
-def test_time_limit_of_a_target_is_named(more: list[str]) -> None:
+def test_timeout_of_a_target_is_named(more: list[str]) -> None:
     """If a target fails because of its own timeout, the line with the last reason also mentions
     the limit."""
     with Server(hang, opened=False, host=REMOTE) as server:

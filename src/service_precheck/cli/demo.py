@@ -56,7 +56,7 @@ def _show(
     services: Services, duration: float, environment: Mapping[str, str], signals: Sequence[int]
 ) -> int:
     """Start the services and the gate, and wait until it exits or `signals` has an item."""
-    # If the demo is killed, this time limit ends the gate.
+    # If the demo is killed, this timeout ends the gate.
     arguments = [f"--timeout={duration + 60:.0f}s", *services.targets()]
     shown = " \\\n    ".join(map(shlex.quote, arguments))
     output.write(

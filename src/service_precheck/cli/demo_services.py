@@ -1,7 +1,7 @@
 """The services of `precheck demo`: a DNS, a TCP, a TLS and an HTTP server on 127.0.0.1.
 
 They become ready in turn: the DNS server learns a name, the port opens, the TLS server gets the
-right certificate, and the page returns 200 instead of 503. They run until the process ends.
+right certificate, and the endpoint returns 200 instead of 503. They run until the process ends.
 """
 
 from __future__ import annotations

@@ -20,11 +20,11 @@ _OPTIONS = (Option("settle", DURATION, "how long a new connection must stay open
 
 
 def check(target: Target) -> Iterable[InvalidInput]:
-    """Reject a path like `/run/docker.sock:/info`, with which other tools request a page."""
-    socket, colon, page = target.path.partition(":/")
+    """Reject a path like `/run/docker.sock:/info`, with which other tools send a request."""
+    socket, colon, path = target.path.partition(":/")
     if not colon:
         return ()
-    right = f"http://localhost/{page}#unix-socket={socket}"
+    right = f"http://localhost/{path}#unix-socket={socket}"
     return (InvalidInput("unix:// takes no HTTP path after the socket", suggestion(right)),)
 
 

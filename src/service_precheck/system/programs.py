@@ -102,7 +102,7 @@ def run(
         raise InterruptedError
     done = Completed(process.returncode, output.text(), errors.text())
     if done.status and "fatal error:" in done.errors and " memory" in done.errors:
-        # These are the last words of Go's runtime.
+        # Go's runtime prints this before it exits.
         raise LimitExceeded(f"it needs more than {limits.memory_bytes // MIB} MiB of memory")
     return done
 

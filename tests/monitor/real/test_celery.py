@@ -98,7 +98,7 @@ def send(**_):
 
 
 def test_a_single_stalled_task(tmp_path: Path) -> None:
-    """A task stalls at its time limit, which this pool does not even enforce."""
+    """A task stalls at its timeout, which this pool does not even enforce."""
     with solo_worker(tmp_path, HANGS) as worker:
         worker.wait_for("/healthz", "1 of 1 request stalled")
         os.kill(worker.pid, signal.SIGKILL)
