@@ -77,7 +77,7 @@ def wait(
 ) -> Outcome:
     """Block until all targets are ready, and return the outcome.
 
-    `timeout` is the longest wait in seconds (default: none). `interval` is the longest pause between
+    `timeout` limits the wait, in seconds (default: none). `interval` is the longest pause between
     two attempts, in seconds. With `keep_waiting`, the call keeps waiting after a dependency has
     failed. If `#on-timeout=start` has skipped a target, the call logs a warning, and lists the
     target in `outcome.started_without`.

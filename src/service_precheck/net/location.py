@@ -36,7 +36,7 @@ def follow(base: Location, reference: str) -> Location | None:
     if scheme not in PORTS or not is_valid or port == 0:
         return None
     if base.host.lower() in (host, f"{host}."):
-        # Keep the operator's spelling, because a final dot changes the look-up.
+        # Keep the user's spelling, because a final dot changes the look-up.
         host = base.host
     query = f"?{url.query}" if url.query else ""
     return Location(scheme, host, port or PORTS[scheme], (url.path or "/") + query)

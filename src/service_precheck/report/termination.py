@@ -20,7 +20,7 @@ from .words import reasons, sentence
 
 MAX_LOG_BYTES = 1024
 UPDATE_SECONDS = 10.0
-# Wait at most this many seconds for the file system of a file that the operator names.
+# Wait at most this many seconds for the file system of a file that the user names.
 WRITE_TIMEOUT_SECONDS = 1.0
 
 

@@ -101,7 +101,7 @@ class Mailbox(Generic[T]):
 def call(function: Callable[[], T], name: str, timeout: float | None = None) -> T:
     """Call a function in another thread, and return its result or raise its exception.
 
-    The main thread must use this for each file that the operator names, so that it handles signals
+    The main thread must use this for each file that the user names, so that it handles signals
     while a file system hangs. Raises TimeoutError after `timeout` seconds, but the function keeps
     running. If no thread can be started, the function runs in the calling thread.
     """
