@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Final
 
 from .causes import Cause
+from .immutable import Immutable
 from .text import escaped
 
 # The sentence about a dependency that has no verdict.
 NO_ANSWER = "no answer yet"
 
 
-class Verdict:
+class Verdict(Immutable):
     """The result of one probe.
 
     cause: None if the dependency is ready. An unknown cause raises ValueError.
@@ -47,9 +48,9 @@ class Verdict:
     ) -> None:
         # A scheme from another package may pass a plain string, or another kind of number.
         self.cause: Final = None if cause is None else Cause(cause)
-        self.retry_after: Final = None if retry_after is None else float(retry_after)
         self.seen: Final = escaped(seen)
         self.hint: Final = escaped(hint)
+        self.retry_after: Final = None if retry_after is None else float(retry_after)
         self.final: Final = final
         self.inconclusive: Final = inconclusive
         self.age: Final = age
@@ -58,15 +59,6 @@ class Verdict:
         self.absence: Final = absence
         self.summary: Final = summary
         self.read_only: Final = read_only
-
-    def __eq__(self, other: object) -> bool:
-        return isinstance(other, Verdict) and vars(self) == vars(other)
-
-    def __hash__(self) -> int:
-        return hash((self.cause, self.seen))
-
-    def __repr__(self) -> str:
-        return f"Verdict(cause={self.cause!r}, seen={self.seen!r}, hint={self.hint!r})"
 
     @property
     def ready(self) -> bool:
@@ -77,10 +69,6 @@ class Verdict:
     def urgent_hint(self) -> str:
         """The hint if the verdict is urgent, or else ""."""
         return self.hint if self.urgent else ""
-
-    def replace(self, **changes: Any) -> Verdict:  # noqa: ANN401 the types of the fields
-        """Return a copy with some fields changed."""
-        return Verdict(**(vars(self) | changes))
 
 
 def ready(seen: str) -> Verdict:

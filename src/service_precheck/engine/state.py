@@ -5,9 +5,10 @@ objects.
 """
 
 from enum import IntEnum
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from service_precheck.core.causes import Cause
+from service_precheck.core.immutable import Immutable
 from service_precheck.core.project import documentation
 from service_precheck.core.verdict import NO_ANSWER, Verdict
 from service_precheck.targets.groups import Group, GroupKind
@@ -42,7 +43,7 @@ class Settings(NamedTuple):
     once: bool = False
 
 
-class State(NamedTuple):
+class State(Immutable):
     """The state of a dependency, or of a group of them.
 
     `name` is the `name` option, or else the target without its options. `target` is the whole
@@ -55,19 +56,36 @@ class State(NamedTuple):
     the last attempt has resolved the first host in order to connect. Both may be empty.
     """
 
-    name: str
-    target: str
-    ready: bool
-    optional: bool = False
-    failed: bool = False
-    skipped: bool = False
-    verdict: Verdict | None = None
-    waited: float = 0.0
-    attempts: int = 0
-    retry_in: float | None = None
-    members: tuple["State", ...] = ()
-    host: str = ""
-    ip: str = ""
+    def __init__(
+        self,
+        name: str,
+        target: str,
+        *,
+        ready: bool,
+        optional: bool = False,
+        failed: bool = False,
+        skipped: bool = False,
+        verdict: Verdict | None = None,
+        waited: float = 0.0,
+        attempts: int = 0,
+        retry_in: float | None = None,
+        members: tuple["State", ...] = (),
+        host: str = "",
+        ip: str = "",
+    ) -> None:
+        self.name: Final = name
+        self.target: Final = target
+        self.ready: Final = ready
+        self.optional: Final = optional
+        self.failed: Final = failed
+        self.skipped: Final = skipped
+        self.verdict: Final = verdict
+        self.waited: Final = waited
+        self.attempts: Final = attempts
+        self.retry_in: Final = retry_in
+        self.members: Final = members
+        self.host: Final = host
+        self.ip: Final = ip
 
     @property
     def cause(self) -> Cause | None:
@@ -80,12 +98,13 @@ class State(NamedTuple):
         return self.ready
 
 
-class Outcome(NamedTuple):
+class Outcome(Immutable):
     """The end of a wait: its exit status, its seconds, and the state of each dependency."""
 
-    status: ExitStatus
-    waited: float
-    states: tuple[State, ...]
+    def __init__(self, status: ExitStatus, waited: float, states: tuple[State, ...]) -> None:
+        self.status: Final = status
+        self.waited: Final = waited
+        self.states: Final = states
 
     @property
     def ready(self) -> bool:

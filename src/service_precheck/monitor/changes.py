@@ -112,7 +112,7 @@ def state_of(dependency: Dependency) -> State:
     """Return the state for the application. A degraded dependency is ready, with its reason."""
     if not dependency.degradation:
         return dependency.state
-    return dependency.state._replace(ready=True, verdict=ready(dependency.message))
+    return dependency.state.replace(ready=True, verdict=ready(dependency.message))
 
 
 def described(dependency: Dependency) -> list[str]:

@@ -14,6 +14,7 @@ from urllib.parse import quote
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput
+from service_precheck.core.immutable import Immutable
 from service_precheck.core.text import escaped, percent_decoded
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.addresses import host_port
@@ -250,7 +251,7 @@ class Scheme(NamedTuple):
 MAX_UNMASKED_LENGTH = 5
 
 
-class Target:
+class Target(Immutable):
     """A dependency as the user described it.
 
     host: a name, or an IP address without brackets.
@@ -299,10 +300,6 @@ class Target:
         if len(user) > MAX_UNMASKED_LENGTH and self.user_may_be_token():
             found.add(user)
         self.secrets: Final = tuple(found - {""})
-
-    def replace(self, **changes: Any) -> Target:  # noqa: ANN401 the types of the fields
-        """Return a copy with some fields changed."""
-        return Target(**(vars(self) | changes))
 
     def __eq__(self, other: object) -> bool:
         """Return True if both targets mean the same, whatever their `apart`, secrets and notes."""

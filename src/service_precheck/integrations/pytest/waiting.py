@@ -95,7 +95,7 @@ def _wait(nodes: dict[str, Node], seconds: float) -> dict[str, str]:
     blocked = blocking(outcome.states)
     failed = [state for state in blocked if state.failed] or blocked or outcome.states
     return {
-        key: _explain(outcome._replace(states=(state,))) if state in failed else ""
+        key: _explain(outcome.replace(states=(state,))) if state in failed else ""
         for key, state in zip(nodes, outcome.states, strict=True)
         if state in failed or state not in blocked
     }

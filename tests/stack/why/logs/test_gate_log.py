@@ -76,7 +76,7 @@ def test_formats(tmp_path: Path, option: str, program: str) -> None:
 def test_names_and_servers_forge_nothing(name: str, seen: str, host: str) -> None:
     """A change, a reminder, a hint and a note report only the true facts."""
     down = states.leaf(name, Cause.REFUSED, seen, hint=seen, host=host)
-    down = down._replace(target=f"x://{host}#name=...")
+    down = down.replace(target=f"x://{host}#name=...")
 
     def use(report: Plain) -> None:
         report.changed(down)
