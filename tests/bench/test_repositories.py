@@ -28,7 +28,9 @@ SHOP = Application(
         ("tcp://cache.db:6000", "", [Count.NONE]),
     ],
 )
-def test_which_target_covers_a_store(target: str, scheme: str, expected: list[Count]) -> None:
+def test_which_target_covers_a_backing_service(
+    target: str, scheme: str, expected: list[Count]
+) -> None:
     """The scheme decides. Only without one does a labelled name count."""
     gate = {
         "workload": "shop/deployment/web",

@@ -8,7 +8,7 @@
 
 | argument of `Gate`         | effect                                                              |
 |----------------------------|---------------------------------------------------------------------|
-| `command=PIP`, `TOOLBOX`   | run pip's script, or `precheck`, instead of the fast start (`GATE`) |
+| `command=PIP`, `CLI`   | run pip's script, or `precheck`, instead of the fast start (`GATE`) |
 | `command=[...]`            | run any program                                                     |
 | `inside=[netns, cgroup]`   | run it in a namespace, with an `Etc`, in a `Cgroup`, or as `PID1`   |
 | `env={...}`                | add variables; by default there are only PATH and LANG              |
@@ -222,7 +222,6 @@ class Gate:
         self._written = {"stdout": bytearray(), "stderr": bytearray()}
         self._changed = threading.Condition()
         self._readers: list[threading.Thread] = []
-        self._ended_at = 0.0
         self.pid = 0
 
     def __enter__(self) -> Self:

@@ -10,12 +10,12 @@ _LABEL = re.compile(r"[A-Za-z0-9_-]{1,63}")
 
 
 class Proxy:
-    """An HTTP proxy. `login` is the value of the header Proxy-Authorization, or empty."""
+    """An HTTP proxy. `authorization` is the value of the header Proxy-Authorization, or empty."""
 
-    def __init__(self, host: str, port: int, login: str) -> None:
+    def __init__(self, host: str, port: int, authorization: str) -> None:
         self.host = host
         self.port = port
-        self.login = login
+        self.authorization = authorization
 
 
 def family_of(address: str) -> int | None:

@@ -190,14 +190,14 @@ def request(
     """
     if stream.origin:
         headers = (*headers, ("Cache-Control", "no-cache"))
-    if stream.proxy and stream.proxy.login:
-        headers = (*headers, ("Proxy-Authorization", stream.proxy.login))
+    if stream.proxy and stream.proxy.authorization:
+        headers = (*headers, ("Proxy-Authorization", stream.proxy.authorization))
     exchange = _Exchange(stream)
     exchange.send(method, stream.origin + target, headers, body)
     exchange.check_protocol("use the proxy's port for plain HTTP" if stream.proxy else tls_hint)
     response = Response(exchange.read_head(), exchange)
     if stream.proxy and response.status == 407:
-        cause = Cause.AUTH_REFUSED if stream.proxy.login else Cause.AUTH_REQUIRED
+        cause = Cause.AUTH_REFUSED if stream.proxy.authorization else Cause.AUTH_REQUIRED
         hint = "write the proxy's URL with its credentials: http://USER:PASSWORD@HOST:PORT"
         raise blocked(cause, f"the proxy returned {response}", hint)
     if stream.proxy and (response.status >= 300 if method == "CONNECT" else _is_by_proxy(response)):
@@ -221,7 +221,7 @@ def connect_through(proxy: Proxy, server: Location, attempt: Attempt) -> Stream:
 
     Plain HTTP/1.1 uses no tunnel, because many proxies allow tunnels only to port 443.
     """
-    if proxy.login:
+    if proxy.authorization:
         attempt.sends_credentials = lambda: True
     try:
         stream = connect(proxy.host, proxy.port, attempt)

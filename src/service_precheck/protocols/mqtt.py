@@ -69,7 +69,9 @@ def _connect_packet(user: str, password: str) -> bytes:
 def _string(text: str) -> bytes:
     encoded = text.encode()
     if len(encoded) > _MAX_STRING_BYTES:
-        raise blocked(Cause.LOCAL, f"the login is longer than MQTT's {_MAX_STRING_BYTES} bytes")
+        raise blocked(
+            Cause.LOCAL, f"the credentials are longer than MQTT's {_MAX_STRING_BYTES} bytes"
+        )
     return len(encoded).to_bytes(2) + encoded
 
 

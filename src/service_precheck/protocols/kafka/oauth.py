@@ -31,10 +31,10 @@ _HINTS: dict[Cause | None, str] = {
 
 @dataclass(repr=False)
 class Token:
-    """An access token for the client with this `login`. The times are monotonic."""
+    """An access token for the client with this `authorization`. The times are monotonic."""
 
     value: str
-    login: str
+    authorization: str
     renewal: float
     expiry: float
 
@@ -47,11 +47,11 @@ def endpoint(text: str) -> http1.Location:
     return url
 
 
-def access_token(target: Target, attempt: Attempt, login: tuple[str, str]) -> str:
+def access_token(target: Target, attempt: Attempt, client: tuple[str, str]) -> str:
     """Return the cached token for a client's ID and secret, or a new one. Raises NotReady."""
-    basic = credentials.basic(*map(quote_plus, login))
+    basic = credentials.basic(*map(quote_plus, client))
     token: Token | None = attempt.memory.get("token")
-    if token is None or token.login != basic or clock.monotonic() >= token.expiry:
+    if token is None or token.authorization != basic or clock.monotonic() >= token.expiry:
         token = _request(target, attempt, basic)
     elif clock.monotonic() >= token.renewal:
         # The old token still works. So leave time for the brokers, and retry only rarely.
@@ -63,13 +63,13 @@ def access_token(target: Target, attempt: Attempt, login: tuple[str, str]) -> st
     return keep_secret(token.value)
 
 
-def _request(target: Target, attempt: Attempt, login: str) -> Token:
-    """Get a new token. `login` is the header Authorization. Raises NotReady."""
+def _request(target: Target, attempt: Attempt, authorization: str) -> Token:
+    """Get a new token. `authorization` is the header Authorization. Raises NotReady."""
     url = endpoint(target.text("token-url"))
     scope, audience = " ".join(target.texts("scope")), target.text("audience")
     form = {"grant_type": "client_credentials", "scope": scope, "audience": audience}
     body = urlencode({name: value for name, value in form.items() if value}).encode()
-    headers = [*url.headers, ("Authorization", login), ("Content-Type", _FORM_TYPE)]
+    headers = [*url.headers, ("Authorization", authorization), ("Content-Type", _FORM_TYPE)]
     # This connection must not count as a sign that a broker exists.
     attempt = copy(attempt)
     attempt.started, attempt.accepted = clock.monotonic(), []
@@ -86,7 +86,9 @@ def _request(target: Target, attempt: Attempt, login: str) -> Token:
         seen = f"no token from {url}: {verdict.seen}"
         hint = _HINTS.get(verdict.cause, verdict.hint) or "check #token-url= and its server"
         raise NotReady(verdict.replace(seen=seen, hint=hint, inconclusive=True)) from error
-    return Token(value, login, attempt.started + RENEW_AFTER * lifetime, attempt.started + lifetime)
+    return Token(
+        value, authorization, attempt.started + RENEW_AFTER * lifetime, attempt.started + lifetime
+    )
 
 
 def _read(response: http1.Response) -> tuple[str, float]:

@@ -195,7 +195,7 @@ def waits_of(command: Command) -> list[Wait]:
             program = "k8s-wait-for"
         case ["getent", database, *_] if "hosts" not in database:
             return []
-        case ["precheck", verb, *_] if verb in NON_BLOCKING_SUBCOMMANDS:
+        case ["precheck", subcommand, *_] if subcommand in NON_BLOCKING_SUBCOMMANDS:
             return []
     tool = tool_named(program)
     if tool is None:
