@@ -103,18 +103,18 @@ def read_project(*, allows_skipping: bool = False) -> Project:
     project.targets += own.members
     if not project.targets:
         problem = ". ".join(("the settings contain nothing to check", *project.notes))
-        raise _error(problem, 'add a database, or PRECHECK["targets"]', "")
+        raise invalid(problem, 'add a database, or PRECHECK["targets"]', "")
     return project
 
 
 def _read_config() -> dict[str, Any]:
     config = getattr(settings, "PRECHECK", {})
     if not isinstance(config, dict):
-        raise _error("the setting is not a dict", f"its keys are {', '.join(KEYS)}", "PRECHECK")
+        raise invalid("the setting is not a dict", f"its keys are {', '.join(KEYS)}", "PRECHECK")
     require_known(config, KEYS, "PRECHECK")
     for key, (is_valid, example) in KEYS.items():
         if key in config and not is_valid(config[key]):
-            raise _error("the value is not valid", f"use one like {example}", f'PRECHECK["{key}"]')
+            raise invalid("the value is not valid", f"use one like {example}", f'PRECHECK["{key}"]')
     return config
 
 
@@ -136,11 +136,11 @@ def _add(project: Project, backend: Backend) -> None:
     name, place, read = backend
     options, advice = project.config.get("options", {}).get(name, {}), ADVICE.format(name)
     if "name" in options:
-        raise _error("a backend cannot be renamed", 'remove "name"', 'PRECHECK["options"]')
+        raise invalid("a backend cannot be renamed", 'remove "name"', 'PRECHECK["options"]')
     try:
         target = read({**options, "name": name})
     except UnsupportedDemand as error:
-        raise _error(str(error), advice, place) from None
+        raise invalid(str(error), advice, place) from None
     except Unsupported as error:
         project.unwatched[name] = None
         project.notes.append(f"{place} is not checked, because {error}; {advice}")
@@ -152,7 +152,7 @@ def _add(project: Project, backend: Backend) -> None:
     except Exception as error:
         # This runs the code of other packages. Their messages may contain a password.
         problem = f"reading the setting raised {type(error).__name__}"
-        raise _error(problem, f"correct it, or {advice}", place) from None
+        raise invalid(problem, f"correct it, or {advice}", place) from None
     else:
         if target is None:
             project.unwatched[name] = True
@@ -212,8 +212,4 @@ def require_known(names: Iterable[object], choices: Collection[str], place: str)
     for name in names:
         if name not in choices:
             advice = f"use one of {', '.join(choices)}"
-            raise _error(f"{mask(str(name))!r} is unknown", advice, place)
-
-
-def _error(problem: str, advice: str, place: str) -> UsageError:
-    return invalid(problem, advice, place)
+            raise invalid(f"{mask(str(name))!r} is unknown", advice, place)

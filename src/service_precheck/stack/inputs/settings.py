@@ -107,14 +107,10 @@ def read_settings(operands: Boundary) -> Settings:
     try:
         data = boundary.read(file)
     except OSError as error:
-        raise _error(f"cannot read the file: {error.strerror}", "replace it", name) from None
+        raise invalid(f"cannot read the file: {error.strerror}", "replace it", name) from None
     if len(data) > MAX_FILE_BYTES:
-        raise _error(f"the file exceeds {MAX_FILE_BYTES >> 10} KiB", "use wildcards", name)
+        raise invalid(f"the file exceeds {MAX_FILE_BYTES >> 10} KiB", "use wildcards", name)
     return _Reader(name, root).settings(decoded(data))
-
-
-def _error(problem: str, advice: str, source: str) -> UsageError:
-    return invalid(problem, advice, source)
 
 
 class _Reader:
@@ -130,9 +126,9 @@ class _Reader:
             load_values(text)
             document = yaml.compose(text, yaml.SafeLoader)
         except InvalidYaml as error:
-            raise _error(str(error), "correct it", f"{self._name}:{error.line}") from None
+            raise invalid(str(error), "correct it", f"{self._name}:{error.line}") from None
         except yaml.YAMLError:
-            raise _error("this is not a single YAML document", "correct it", self._name) from None
+            raise invalid("this is not a single YAML document", "correct it", self._name) from None
         fields = self._fields(document, "image", "charts", "workloads")
         return Settings(
             self._text(fields["image"]) if "image" in fields else "",
@@ -233,4 +229,4 @@ class _Reader:
         return f"{self._name}:{node.start_mark.line + 1}"
 
     def _error(self, problem: str, advice: str, node: yaml.Node) -> UsageError:
-        return _error(problem, advice, self._source(node))
+        return invalid(problem, advice, self._source(node))
