@@ -11,6 +11,9 @@ class Immutable:
             raise AttributeError(f"cannot change {type(self).__name__}.{name}; use replace()")
         vars(self)[name] = value
 
+    def __delattr__(self, name: str) -> None:
+        raise AttributeError(f"cannot delete {type(self).__name__}.{name}")
+
     def __eq__(self, other: object) -> bool:
         return type(other) is type(self) and vars(other) == vars(self)
 
