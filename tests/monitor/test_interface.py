@@ -44,7 +44,7 @@ TARGET = "file:///etc/hostname#name=db"
         ),
         (
             lambda: Monitor(TARGET, every=0),
-            "must be greater than zero ('every=0'); use every=30 for 30 seconds",
+            "the value must be greater than zero ('every=0'); use every=30 for 30 seconds",
         ),
         (
             lambda: Monitor(TARGET).check(name="db")(print),

@@ -517,7 +517,7 @@ def test_hints_for_tls_at_an_advertised_broker(authority: Authority, ask: Ask) -
     others = {
         "tls-expired": (
             Broker(tls=TLS(authority.issue(days=4))),
-            "the certificates of its issuers",
+            "#min-days= also applies",
         ),
         "tls-name": (
             Broker(tls=TLS(authority.issue("other"))),

@@ -29,11 +29,10 @@ GATE = "import runpy; runpy.run_module('service_precheck', run_name='__main__')"
 REWORDED_GATE = f"""
 from service_precheck.core.verdict import Verdict
 
-def reword(verdict):
-    for field in ("seen", "hint"):
-        object.__setattr__(verdict, field, {FORGED!r})
+def reword(verdict, cause, seen, hint="", retry_after=None, *, init=Verdict.__init__, **more):
+    init(verdict, cause, {FORGED!r}, {FORGED!r}, retry_after, **more)
 
-Verdict.__post_init__ = reword
+Verdict.__init__ = reword
 {GATE}
 """
 
