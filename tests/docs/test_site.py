@@ -125,8 +125,8 @@ def choose(browser: Chrome, section: str, entry: str) -> str:
 @pytest.mark.smoke
 def test_navigation(browser: Chrome) -> None:
     """The navigation leads to a guide, and a link leads to an anchor."""
-    assert choose(browser, "Guides", "Kubernetes").startswith("Kubernetes")
-    browser.find_element(By.LINK_TEXT, "push it to your registry").click()
+    assert choose(browser, "Platforms", "Kubernetes").startswith("Kubernetes")
+    browser.find_element(By.LINK_TEXT, "push the image to your registry").click()
     target = WebDriverWait(browser, TIMEOUT_SECONDS).until(
         lambda _: browser.find_element(By.CSS_SELECTOR, ":target")
     )
@@ -139,7 +139,7 @@ def test_navigation_on_a_phone(browser: Chrome) -> None:
     browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", screen)
     browser.refresh()
     click(browser, "//header//label[@for='__drawer']")
-    assert choose(browser, "Reference", "Commands").startswith("Commands")
+    assert choose(browser, "Reference", "Output").startswith("Output")
     assert browser.execute_script("return document.documentElement.scrollWidth") <= 375
 
 

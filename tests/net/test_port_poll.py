@@ -27,7 +27,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def long_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make each pause an hour long, so that only a poll can end it."""
-    monkeypatch.setattr(schedule, "next_wait", lambda *_: 3600.0)
+    monkeypatch.setattr(schedule, "next_wait", lambda *_, **__: 3600.0)
     # The last attempt before a timeout would end the pause, too.
     monkeypatch.setattr("service_precheck.engine.gate.LAST_ATTEMPT_SECONDS", 3600.0)
 
@@ -59,7 +59,7 @@ def test_polls_replace_short_pauses(
     enter: Enter, dialled: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A closed port gets polls instead of whole attempts, unless `#interval` demands them."""
-    monkeypatch.setattr(schedule, "next_wait", lambda *_: 0.025)
+    monkeypatch.setattr(schedule, "next_wait", lambda *_, **__: 0.025)
     monkeypatch.setattr(schedule, "POLLING_SECONDS", 3600.0)
     polled, probed = (enter(Server(hang, opened=False)) for _ in range(2))
     with ThreadPoolExecutor() as pool:
@@ -174,7 +174,7 @@ def test_a_port_that_falls_silent(
     network: Mesh, enter: Enter, monkeypatch: pytest.MonkeyPatch, remembered: float, cause: str
 ) -> None:
     """Silence counts as a refusal only for a while."""
-    monkeypatch.setattr(schedule, "next_wait", lambda *_: 0.2)
+    monkeypatch.setattr(schedule, "next_wait", lambda *_, **__: 0.2)
     monkeypatch.setattr(schedule, "POLLING_SECONDS", 0.2)
     monkeypatch.setattr(port_poll, "ANSWER_SECONDS", 0.2)
     monkeypatch.setattr(port_poll, "SILENCE_SECONDS", remembered)
