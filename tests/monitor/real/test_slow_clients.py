@@ -43,7 +43,7 @@ import flask
 app = health.wrap(flask.Flask(__name__))
 
 @app.route("/<path>", methods=["GET", "POST"])
-def view(path):
+def route(path):
     return view(f"/{path}", flask.request.get_data)
 """
 FASTAPI = """
@@ -52,7 +52,7 @@ import anyio, fastapi
 app = health.wrap(fastapi.FastAPI())
 
 @app.api_route("/{path}", methods=["GET", "POST"])
-def view(path: str, request: fastapi.Request):
+def route(path: str, request: fastapi.Request):
     return fastapi.Response(view(f"/{path}", lambda: anyio.from_thread.run(request.body)))
 """
 DJANGO = """
