@@ -65,7 +65,7 @@ def lateness(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     draw = random.Random()
     short = [draw.uniform(2, 8) for _ in range(10 if quick else 40)]
     middle = [] if quick else [draw.uniform(8, 60) for _ in range(16)]
-    long = [] if quick else [draw.uniform(60, 299) for _ in range(6)]
+    long = [] if quick else [draw.uniform(60, 299) for _ in range(24)]
     kinds = {NAME: installed.of(NAME, *NAMED), PORT: installed.of(PORT, *PORTED)}
     found: dict[str, list[Moment]] = {NAME: [], PORT: []}
     with contextlib.ExitStack() as stack:
