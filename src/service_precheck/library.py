@@ -8,6 +8,10 @@ attempt. Errors in the input raise `UsageError` before the first probe.
 from __future__ import annotations
 
 import atexit
+
+# In Python 3.15, `ExitStack` imports this at its first use, which may be in a probing thread. If
+# the application forked at that moment, the child could never import it.
+import inspect  # noqa: F401
 import logging
 import math
 import os

@@ -46,6 +46,17 @@ assert connection.recv(1) == b""
 """)
 
 
+def test_a_command_imports_nothing_in_its_thread() -> None:
+    """A child would inherit the lock of a module that another thread is importing."""
+    run_application("""
+import sys
+imports = []
+sys.addaudithook(lambda event, _: event == "import" and imports.append(threading.current_thread()))
+assert check("exec:///bin/true")
+assert set(imports) == {threading.main_thread()}
+""")
+
+
 def test_a_fork_during_the_start_of_a_command() -> None:
     """`subprocess` waits for the end of a pipe, which the child must not inherit."""
     run_application("""
