@@ -302,9 +302,12 @@ class Target(Immutable):
         self.secrets: Final = tuple(found - {""})
 
     def __eq__(self, other: object) -> bool:
-        """Return True if both targets mean the same, whatever their `apart`, secrets and notes."""
-        ignored = dict.fromkeys(("apart", "secrets", "notes"))
-        return isinstance(other, Target) and vars(self) | ignored == vars(other) | ignored
+        return isinstance(other, Target) and self._meaning() == other._meaning()
+
+    def _meaning(self) -> dict[str, object]:
+        """Return all fields except those that affect only the output."""
+        for_output = ("apart", "secrets", "notes")
+        return {name: value for name, value in vars(self).items() if name not in for_output}
 
     def __hash__(self) -> int:
         return hash((self.host, self.port, self.path, self.given))
