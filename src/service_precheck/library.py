@@ -8,10 +8,6 @@ attempt. Errors in the input raise `UsageError` before the first probe.
 from __future__ import annotations
 
 import atexit
-
-# In Python 3.15, `ExitStack` imports this at its first use, which may be in a probing thread. If
-# the application forked at that moment, the child could never import it.
-import inspect  # noqa: F401
 import logging
 import math
 import os
@@ -26,7 +22,7 @@ from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import ExitStatus, Outcome, Settings, State
 from service_precheck.engine.workers import Workers
 from service_precheck.report.words import reason, reasons, sentence
-from service_precheck.system import cleanup, prefork, threads
+from service_precheck.system import cleanup, forks, prefork, threads
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.parsing.grammar import parse_all
 
@@ -47,6 +43,8 @@ __all__ = [
 
 # When the program exits, wait at most this many seconds for threads that are about to end.
 EXIT_TIMEOUT_SECONDS = 0.2
+
+forks.register()
 
 
 class DependencyError(PrecheckError):

@@ -46,14 +46,54 @@ assert connection.recv(1) == b""
 """)
 
 
-def test_a_command_imports_nothing_in_its_thread() -> None:
-    """A child would inherit the lock of a module that another thread is importing."""
-    run_application("""
+@pytest.mark.parametrize("module", ["service_precheck.net.tls", "ssl"])
+def test_a_fork_during_an_import(module: str) -> None:
+    """The child would inherit the lock of a module that a probe is importing, ours or not."""
+    run_application(f"""
 import sys
-imports = []
-sys.addaudithook(lambda event, _: event == "import" and imports.append(threading.current_thread()))
-assert check("exec:///bin/true")
-assert set(imports) == {threading.main_thread()}
+
+class SlowDisk:
+    reading = threading.Event()
+
+    def find_spec(self, name, *_):
+        if name == "{module}" and not self.reading.is_set():
+            assert threading.current_thread().name.startswith("precheck-")
+            self.reading.set()
+            time.sleep(0.3)
+
+sys.meta_path.insert(0, SlowDisk())
+server = socket.create_server(("127.0.0.1", 0))
+ThreadPoolExecutor().submit(check, f"tls://127.0.0.1:{{server.getsockname()[1]}}#attempt-timeout=1s")
+SlowDisk.reading.wait()
+if not os.fork():
+    signal.alarm(5)
+    import {module}
+    os._exit(0)
+assert os.wait()[1] == 0
+""")
+
+
+@pytest.mark.parametrize("function", ["SSLContext.set_alpn_protocols", "SSLObject.do_handshake"])
+def test_a_fork_during_a_call_of_openssl(function: str) -> None:
+    """OpenSSL holds its own locks too briefly for a test, so the call gets one more."""
+    run_application(f"""
+import ssl
+
+original, lock, entered = ssl.{function}, threading.Lock(), threading.Event()
+
+def slow(*arguments):
+    with lock:
+        entered.set()
+        time.sleep(0.3)
+    return original(*arguments)
+
+ssl.{function} = slow
+server = socket.create_server(("127.0.0.1", 0))
+ThreadPoolExecutor().submit(check, f"grpcs://127.0.0.1:{{server.getsockname()[1]}}#attempt-timeout=1s")
+entered.wait()
+if not os.fork():
+    os._exit(lock.locked())
+assert os.wait()[1] == 0
 """)
 
 

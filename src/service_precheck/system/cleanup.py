@@ -43,11 +43,6 @@ class Registry:
 
 
 registry = Registry()
-if sys.platform != "win32":
-    # If a forked child inherited the pipe on which `Popen` waits, the start would never end.
-    os.register_at_fork(
-        before=registry.pause, after_in_parent=registry.resume, after_in_child=registry.reset
-    )
 
 
 def remove_file(path: str) -> None:

@@ -65,6 +65,11 @@ def spawn(function: Callable[[], object], name: str) -> threading.Thread:
     return thread
 
 
+def running() -> list[threading.Thread]:
+    """Return the threads that `spawn` has started, and that have not ended."""
+    return [t for t in threading.enumerate() if t.name.startswith(NAME_PREFIX) and t.is_alive()]
+
+
 class Mailbox(Generic[T]):
     """A queue with one reader, who waits with a timeout.
 
@@ -130,9 +135,8 @@ def call(function: Callable[[], T], name: str, timeout: float | None = None) -> 
 def join_all(timeout: float) -> None:
     """Wait at most `timeout` seconds until all threads that `spawn` has started are gone."""
     deadline = clock.monotonic() + timeout
-    for thread in threading.enumerate():
-        if thread.name.startswith(NAME_PREFIX) and thread.is_alive():
-            thread.join(max(0.0, deadline - clock.monotonic()))
+    for thread in running():
+        thread.join(max(0.0, deadline - clock.monotonic()))
     # C libraries clean up after a thread when Python already considers it ended. Linux shows when
     # they are done. Elsewhere, one short pause has to do.
     tasks = [f"/proc/self/task/{task}" for task in set(_ended) - {threading.get_native_id()}]
