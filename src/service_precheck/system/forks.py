@@ -24,7 +24,7 @@ from .cleanup import registry
 
 # A thread that runs one of these modules may hold such a lock. Neither waits for the network.
 LOCKING_MODULES = ("importlib._bootstrap", "service_precheck.net.tls")
-# An import can take longer than this if it needs a module that the forking thread is importing.
+# The wait needs a limit, because our thread may need a module that the forking thread is importing.
 TIMEOUT_SECONDS = 5.0
 
 
@@ -48,16 +48,16 @@ def _before_fork() -> None:
 
 def _may_hold_lock() -> bool:
     """Return True if one of our threads, except the current one, is in `LOCKING_MODULES`."""
-    others = set(threads.running()) - {threading.current_thread()}
+    others = {thread.ident for thread in threads.running()} - {threading.get_ident()}
     if not others:
         return False
-    idents = {thread.ident for thread in others}
-    return any(
-        frame.f_globals.get("__name__") in LOCKING_MODULES
-        for ident, innermost in _innermost_frames().items()
-        if ident in idents
-        for frame, _ in traceback.walk_stack(innermost)
-    )
+    frames = (frame for ident, frame in _innermost_frames().items() if ident in others)
+    return any(map(_is_in_locking_module, frames))
+
+
+def _is_in_locking_module(innermost: FrameType) -> bool:
+    modules = (frame.f_globals.get("__name__") for frame, _ in traceback.walk_stack(innermost))
+    return any(module in LOCKING_MODULES for module in modules)
 
 
 def _innermost_frames() -> dict[int, FrameType]:
