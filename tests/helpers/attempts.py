@@ -7,6 +7,7 @@ from typing import Protocol
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import Secrets
 from service_precheck.core.verdict import Verdict
+from service_precheck.engine import login_fallback
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.system import clock
 from service_precheck.targets.parsing import grammar
@@ -32,7 +33,7 @@ def verdict_on(leaf: Target, attempt: Attempt) -> Verdict:
     attempt.sends_credentials = leaf.has_credentials
     try:
         with Secrets(leaf.secrets, str(leaf)):
-            return leaf.scheme.probe(leaf, attempt)
+            return login_fallback.probe(leaf, attempt)
     except NotReady as error:
         return error.verdict
     finally:

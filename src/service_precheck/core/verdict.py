@@ -28,6 +28,8 @@ class Verdict(Immutable):
     absence: replaces `seen` if the verdict makes `not(...)` ready, where "yet" would be wrong.
     summary: for a group that is not ready, `seen` without the reasons of its members.
     read_only: True if the server is ready, but rejects writes. The monitor shows it as degraded.
+    login_unchecked: True if the target has credentials, but the gate cannot or will not log in
+        with them. If the verdict is ready, the server has passed the check without credentials.
     """
 
     def __init__(
@@ -45,6 +47,7 @@ class Verdict(Immutable):
         absence: str = "",
         summary: str = "",
         read_only: bool = False,
+        login_unchecked: bool = False,
     ) -> None:
         # A scheme from another package may pass a plain string, or another kind of number.
         self.cause: Final = None if cause is None else Cause(cause)
@@ -59,6 +62,7 @@ class Verdict(Immutable):
         self.absence: Final = absence
         self.summary: Final = summary
         self.read_only: Final = read_only
+        self.login_unchecked: Final = login_unchecked
 
     @property
     def ready(self) -> bool:

@@ -64,7 +64,7 @@ class LeafPlan(NodePlan):
         # The timeout does not include the time in `settle`.
         self.longest_attempt: Final = self.attempt_timeout + _settle_seconds(target)
         # Under `not`, a target that refuses the login may still go.
-        self.refusal_is_final: Final = self.must_be_ready and _fails_at_refusal(target)
+        self.refusal_is_final: Final = self.must_be_ready and target.fails_at_refusal
         self.credential_files: Final = _credential_files(target)
         self.gone_causes: Final = target.gone
 
@@ -89,9 +89,3 @@ def _settle_seconds(target: Target) -> float:
     if target.scheme.option("settle") is None:
         return 0.0
     return target.number("settle") or 0.0
-
-
-def _fails_at_refusal(target: Target) -> bool:
-    if target.scheme.option("on-auth-refused") is None:
-        return False
-    return target.text("on-auth-refused") == "fail"

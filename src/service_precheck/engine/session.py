@@ -22,6 +22,7 @@ from service_precheck.targets import schemes
 from service_precheck.targets.handshakes import aborted_handshake_hint
 from service_precheck.targets.target import NOBODY
 
+from . import login_fallback
 from .plan import LeafPlan
 
 # The result of an attempt that made no probe, for example because it is too early to retry a
@@ -99,7 +100,7 @@ class ProbeSession:
 
         def probe_once(attempt: Attempt) -> Verdict:
             attempt.deadline = min(attempt.deadline, order.deadline)
-            return target.scheme.probe(target, attempt)
+            return login_fallback.probe(target, attempt)
 
         if order.polls is None:
             return self._attempt(order, probe_once)

@@ -94,6 +94,13 @@ class State(Immutable):
             return None
         return self.verdict.cause
 
+    @property
+    def login_unchecked(self) -> bool:
+        """True if the gate could not or would not log in, here or at a member of this group."""
+        if self.members:
+            return any(member.login_unchecked for member in self.members)
+        return self.verdict is not None and self.verdict.login_unchecked
+
     def __bool__(self) -> bool:
         return self.ready
 

@@ -106,6 +106,7 @@ def _check(dependency: Dependency) -> dict[str, object]:
         "time": None if dependency.checked is None else rfc3339(dependency.checked),
         **_reason(state),
         **({"output": dependency.message} if dependency.degradation else {}),
+        "login_unchecked": state.login_unchecked or None,
         "condition": dependency.condition,
         "since": None if dependency.since is None else rfc3339(dependency.since),
         "optional": state.optional,

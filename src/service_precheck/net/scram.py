@@ -17,6 +17,8 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 
+from .failures import cannot_log_in
+
 _DIGESTS = {"SCRAM-SHA-1": "sha1", "SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
 # The most iterations to accept. RFC 7677 section 4 requires at least 4,096, and today's servers use
 # 4,096 to 15,000 by default. OWASP recommends 600,000 for SHA-256. Neither a deadline nor a signal
@@ -80,13 +82,13 @@ class Scram:
             seen = f"{self.peer} requires {more}{iterations} iterations in the SCRAM login"
             seen += f", but the gate allows at most {MAX_ITERATIONS}"
             hint = "lower the server's iteration count, then set the account's password again"
-            raise blocked(Cause.UNSUPPORTED, seen, hint)
+            raise cannot_log_in(seen, hint)
         try:
             salted = _salted_password(self._digest, self._password, salt, iterations)
         except ValueError as error:
             # In FIPS mode, OpenSSL refuses short salts and low iteration counts.
             seen = f"this Python's OpenSSL refuses the SCRAM parameters of {self.peer}"
-            raise blocked(Cause.UNSUPPORTED, seen, "check its rules for FIPS mode") from error
+            raise cannot_log_in(seen, "use parameters that FIPS mode allows") from error
         client_key = hmac.digest(salted, b"Client Key", self._digest)
         without_proof = b"c=%b,r=%b" % (b64encode(self._header + self._binding), nonce)
         signed = b",".join((self._bare, server_first, without_proof))

@@ -74,6 +74,8 @@ def combine(
         is_gone = verdict.cause in NOBODY and not verdict.inconclusive
         return priority.index(str(verdict.cause)) if known else len(priority), is_gone
 
-    decisive = min(obstacles, key=rank)
+    # If only a limit of the gate stands in the way at one host, the target may be ready.
+    unchecked = [verdict for verdict in obstacles if verdict.login_unchecked]
+    decisive = min(unchecked or obstacles, key=rank)
     seen = "; ".join(dict.fromkeys(verdict.seen for verdict in (decisive, *obstacles, *beside)))
     return NotReady(decisive.replace(seen=seen))

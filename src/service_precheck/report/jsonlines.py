@@ -144,6 +144,7 @@ def _dependency(state: State) -> dict[str, object]:
     fields = _brief(state) | {
         "target": state.target,
         "hint": state.verdict and (state.verdict.hint or None),
+        "login_unchecked": state.login_unchecked,
         "attempts": state.attempts,
         "waited": round(state.waited, 3),
         "retry_in": None if state.retry_in is None else round(state.retry_in, 3),

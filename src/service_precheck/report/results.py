@@ -58,5 +58,6 @@ def _dependency(state: State) -> dict[str, object]:
         "cause": state.cause,
         "seen": None if verdict is None else verdict.seen,
         "hint": (verdict.hint or None) if verdict is not None else None,
+        "login_unchecked": state.login_unchecked,
         "members": [_dependency(member) for member in state.members],
     }

@@ -159,6 +159,7 @@ class Scheme(NamedTuple):
     port: the default port. Without one, a target must have a port. With 0, a driver finds the
         server: the port and the host are optional, and the host may name an instance.
     logins: the supported login methods, by the protocol's own names.
+    needs_login: the options that the probe cannot check without a login, if the server has users.
     causes: the causes that the probe can report, in addition to those of a connection.
     gone: the causes that prove that the target is gone, which `not(...)` waits for. For a scheme
         with a host, the default is NOBODY. For others, the default is empty, and the parser rejects
@@ -208,6 +209,7 @@ class Scheme(NamedTuple):
     not_implies: str = ""
     objects: tuple[str, ...] = ()
     looks_inside: Callable[[Target], bool] = lambda _: False
+    needs_login: tuple[str, ...] = ()
 
     @property
     def has_driver(self) -> bool:
@@ -372,6 +374,15 @@ class Target(Immutable):
     def flag(self, name: str) -> bool:
         """Return True if a flag is set."""
         return self.option(name) is True
+
+    def is_set(self, name: str) -> bool:
+        """Return True if the target was written with an option, unless it turns a flag off."""
+        return any(option == name and value is not False for option, value in self.given)
+
+    @property
+    def fails_at_refusal(self) -> bool:
+        """True with `#on-auth-refused=fail`."""
+        return ("on-auth-refused", "fail") in self.given
 
     @property
     def parameters(self) -> tuple[tuple[str, str], ...]:

@@ -5,6 +5,9 @@ Such a backend is still ready, because a worker may have to drain a full queue.
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
+
 from service_precheck.core.causes import NOT_REACHED, Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict
@@ -32,24 +35,23 @@ def noticing_writes(node: Node) -> Node:
     protocol = node.scheme.plain or node.scheme.name
     if protocol not in SCHEMES or CHOICES & dict(node.given).keys():
         return node
-    strict = node.replace(given=(*node.given, ("role", "primary")))
+    return node.replace(scheme=node.scheme._replace(probe=partial(_probe, node.scheme.probe)))
+
+
+def _probe(probe: Callable[[Target, Attempt], Verdict], plain: Target, attempt: Attempt) -> Verdict:
+    strict = plain.replace(given=(*plain.given, ("role", "primary")))
     if strict.scheme.errors(strict):
-        return node
-    scheme = node.scheme._replace(probe=lambda _, attempt: _probe(node, strict, attempt))
-    return node.replace(scheme=scheme)
-
-
-def _probe(plain: Target, strict: Target, attempt: Attempt) -> Verdict:
+        return probe(plain, attempt)
     try:
-        writes = strict.scheme.probe(strict, attempt)
+        writes = probe(strict, attempt)
     except NotReady as error:
-        if error.verdict.cause in CONCLUSIVE:
+        if error.verdict.cause in CONCLUSIVE or error.verdict.login_unchecked:
             raise
         writes = error.verdict
     if writes.ready:
         return writes
     # Only the plain probe decides on readiness. The user may lack a permission for the other.
-    verdict = plain.scheme.probe(plain, attempt)
+    verdict = probe(plain, attempt)
     if verdict.ready and writes.cause in REJECTIONS:
         return verdict.replace(seen=writes.seen, read_only=True)
     return verdict

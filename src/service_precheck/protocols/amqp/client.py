@@ -6,6 +6,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked, port_only
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
+from service_precheck.net.failures import cannot_log_in
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 
@@ -63,6 +64,9 @@ class Client:
         if mechanism not in broker.mechanisms:
             accepted = printable(", ".join(broker.mechanisms), 100)
             seen = f"{self.peer} accepts logins by {accepted}, not by {mechanism}"
+            if mechanism == "PLAIN":
+                # Unlike EXTERNAL, this was the gate's own choice.
+                raise cannot_log_in(seen, "add PLAIN to the broker's auth_mechanisms")
             raise blocked(Cause.UNSUPPORTED, seen)
         extensions = (messages.REPORTS_REFUSAL, messages.REPORTS_ALARMS)
         capabilities = messages.nested(dict.fromkeys(extensions, messages.flag(True)))

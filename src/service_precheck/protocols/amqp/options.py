@@ -29,7 +29,7 @@ TLS_ONLY = (
 # RabbitMQ's own clients accept this parameter in the URL of a broker.
 QUERY = ("auth_mechanism",)
 # A broker does not show queues, exchanges and alarms without credentials.
-_NEED_LOGIN = ("queue", "exchange", "alarms")
+NEED_LOGIN = ("queue", "exchange", "alarms")
 
 
 def vhost(target: Target) -> str:
@@ -52,7 +52,7 @@ def check(target: Target) -> Iterator[InvalidInput]:
     external, path = is_external(target), target.path[1:]
     yield from security.check_credentials(target, user_alone=external)
     named = "a vhost" if vhost(target) != "/" else ""
-    yield from security.check_needs_credentials(target, _NEED_LOGIN, named, certificate=external)
+    yield from security.check_needs_credentials(target, NEED_LOGIN, named, certificate=external)
     if _in_url(target) and _in_url(target).isdisjoint(("plain", "amqplain")) and not external:
         yield InvalidInput(
             "the gate does not support this ?auth_mechanism=",

@@ -39,7 +39,7 @@ from . import messages
 from .client import CHANNEL, Client, ServerError
 from .errors import explain, explain_channel
 from .messages import Broker
-from .options import OPTIONS, QUERY, TLS_ONLY, check, is_external, vhost
+from .options import NEED_LOGIN, OPTIONS, QUERY, TLS_ONLY, check, is_external, vhost
 
 CONNECTION_CLOSE = messages.method(
     0, messages.CLOSE, messages.number(200, 2), messages.short("done"), bytes(4)
@@ -181,7 +181,7 @@ _AMQP = Scheme(
     Form.URL,
     probe,
     proves=(
-        "a broker answers; with a user, it accepts the login, opens the vhost, "
+        "a broker answers; if the gate can log in, it accepts the credentials, opens the vhost, "
         "and has the queues and exchanges that you name"
     ),
     not_proves="that the user may publish or consume",
@@ -200,6 +200,7 @@ _AMQP = Scheme(
     gone=(*NOBODY, Cause.MISSING_OBJECT),
     objects=("queue", "exchange"),
     options=OPTIONS,
+    needs_login=NEED_LOGIN,
     query=QUERY,
     port=default_port("amqp"),
     min_interval=0.1,

@@ -22,7 +22,7 @@ from service_precheck.core.errors import InvalidInput, NotReady, blocked, invali
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.failures import amending
+from service_precheck.net.failures import amending, cannot_log_in
 from service_precheck.probing import connections, hosts
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
@@ -84,8 +84,10 @@ def _check_node(target: Target, client: Client) -> str:
     authenticator = client.start()
     if authenticator and not user:
         seen = f"{client.peer} requires authentication"
-        if keyspace:
+        if target.text("table"):
             raise blocked(Cause.AUTH_REQUIRED, seen, "log in with #user= and #password-file=")
+        if keyspace:
+            seen += ", so the keyspace was not checked"
         return f"{seen} ({security.NO_LOGIN})"
     proven = [_log_in(target, client, authenticator)] if user else []
     description, tokens = _describe(client)
@@ -105,9 +107,7 @@ def _log_in(target: Target, client: Client, authenticator: str) -> str:
         return "requires no authentication"
     if not client.log_in(target.login_user, password):
         reason = f"{printable(authenticator, 100)} checks the logins"
-        raise blocked(
-            Cause.UNSUPPORTED, f"{client.peer} does not accept a password alone: {reason}"
-        )
+        raise cannot_log_in(f"{client.peer} does not accept a password alone: {reason}")
     return f"accepts the login of {printable(target.login_user, 60)}"
 
 
@@ -260,9 +260,9 @@ SCHEMES = (
         Form.HOSTS,
         probe,
         proves=(
-            "a node answers queries, or requires authentication; with a user, it accepts the "
-            "login; with `table`, enough replicas are up to read the table at the level in "
-            "`consistency`"
+            "a node answers queries, or requires authentication; if the gate can log in, it "
+            "accepts the credentials; with `table`, enough replicas are up to read the table at "
+            "the level in `consistency`"
         ),
         not_proves="that the user may write",
         example=(
@@ -286,6 +286,7 @@ SCHEMES = (
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("table",),
         options=_OPTIONS,
+        needs_login=("table",),
         port=default_port("cassandra"),
         databases=True,
         min_interval=0.25,

@@ -45,6 +45,12 @@ def explain(error: ServerError, *, logged_in: bool, has_path: bool = False) -> N
     return blocked(Cause.PROTOCOL, f"{seen}, which is not a reply of Elasticsearch")
 
 
+def lacks_privilege(error: ServerError) -> bool:
+    """Return True if the server itself, and not a proxy, forbids a request to a known user."""
+    kind, _ = _message(error)
+    return error.response.status == 403 and kind == "security_exception"
+
+
 def _grant(path: str, message: str) -> str:
     """Return the hint for a request that the user may not send."""
     if path.endswith("/_alias"):

@@ -29,10 +29,12 @@ from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import health
 from .client import MAX_STATE_BYTES, Client, ServerError, quoted
-from .errors import explain
+from .errors import explain, lacks_privilege
 from .options import OPTIONS, check, is_pattern
 
 _FIELDS = "blocks.global,metadata.indices.*.state,metadata.indices.*.settings.index.blocks"
+# These options need the privilege to monitor the cluster, which few applications have.
+_NEED_HEALTH = ("status", "nodes", "index", "writable")
 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
@@ -44,6 +46,9 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     try:
         return ready(_check(target, client))
     except ServerError as error:
+        has_login = client.login or target.text("cert")
+        if has_login and lacks_privilege(error) and not any(map(target.is_set, _NEED_HEALTH)):
+            return ready(f"{client.peer} accepts the login, but hides the cluster's health")
         raise explain(error, logged_in=bool(client.login), has_path=target.path != "/") from error
 
 
@@ -79,7 +84,10 @@ SCHEMES = (
         "elasticsearch",
         Form.URL,
         probe,
-        proves="the cluster has a master, and as many active shards as `status` requires",
+        proves=(
+            "the cluster has a master, and as many active shards as `status` requires; if the user "
+            "may not see that, and no option asks for it, the server only has to accept the login"
+        ),
         not_proves="that a search or a write succeeds",
         example="elasticsearch://search.logs.svc#index=orders#status=green#nodes=3",
         cost=(

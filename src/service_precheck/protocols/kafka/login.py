@@ -14,6 +14,7 @@ from service_precheck.core.secrets import printable
 from service_precheck.net import fields
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
+from service_precheck.net.failures import cannot_log_in
 from service_precheck.net.scram import Scram
 from service_precheck.probing import hosts
 from service_precheck.probing.connections import connect
@@ -160,7 +161,7 @@ class Connector:
         hint = f"use a listener that accepts one of {', '.join(MECHANISMS)}, or a token ({BEARER})"
         if common:
             hint = "add #tls, or #mechanism=PLAIN to send the password unencrypted"
-        raise blocked(Cause.UNSUPPORTED, f"{client.peer} accepts logins by {listed} only", hint)
+        raise cannot_log_in(f"{client.peer} accepts logins by {listed} only", hint)
 
 
 def _authenticate(client: Client, refusal_hint: str, token: bytes) -> bytes:

@@ -235,7 +235,8 @@ SCHEMES = (
         probe,
         proves=(
             "at least one broker answers at the address that it advertises to clients; "
-            "with `topic`, so does the leader of each partition"
+            "with `topic`, so does the leader of each partition; if the gate cannot log in, a "
+            "broker only has to ask for credentials"
         ),
         not_proves="that the user may write or read, or that the controllers have a quorum",
         example="kafka://kafka-0.kafka.shop.svc,kafka-1.kafka.shop.svc#topic=orders#min-isr=2",
@@ -256,6 +257,7 @@ SCHEMES = (
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("topic",),
         options=OPTIONS,
+        needs_login=("topic", "brokers"),
         port=default_port("kafka"),
         min_interval=0.1,
         check=check,

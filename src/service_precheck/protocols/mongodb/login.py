@@ -13,6 +13,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.net import saslprep
+from service_precheck.net.failures import cannot_log_in
 from service_precheck.net.scram import Scram
 
 from .client import Client
@@ -26,6 +27,10 @@ _MAX_FINAL_STEPS = 3
 def log_in(client: Client, spec: Spec, password: str, member: Member) -> str:
     """Log in, and return the name of the login mechanism. Raises ServerError, NotReady."""
     mechanism = spec.mechanism or _choose_mechanism(member)
+    if mechanism not in MECHANISMS:
+        raise cannot_log_in(f"the gate does not support the login mechanism {mechanism}")
+    if mechanism == "PLAIN" and not spec.tls:
+        raise cannot_log_in("the mechanism PLAIN would send the password unencrypted", "add #tls")
 
     def start(payload: bytes) -> dict[str, object]:
         command = {"saslStart": 1, "mechanism": mechanism, "payload": payload}
@@ -64,7 +69,7 @@ def _digest(client: Client, user: str, password: str) -> str:
         digest = hashlib.md5(f"{user}:mongo:{password}".encode())  # noqa: S324
     except ValueError as error:
         seen = f"SCRAM-SHA-1 at {client.peer} needs MD5, which this Python does not allow"
-        raise blocked(Cause.UNSUPPORTED, seen, "use a user with SCRAM-SHA-256") from error
+        raise cannot_log_in(seen, "use a user with SCRAM-SHA-256") from error
     return keep_secret(digest.hexdigest())
 
 
@@ -78,7 +83,7 @@ def _choose_mechanism(member: Member) -> str:
     seen = f"{member.peer} offers this user no login with SCRAM"
     if member.mechanisms:
         seen += f", only with {printable(', '.join(member.mechanisms), 100)}"
-    raise blocked(Cause.UNSUPPORTED, seen, f"allow {MECHANISMS[0]} for this user")
+    raise cannot_log_in(seen, f"allow {MECHANISMS[0]} for this user")
 
 
 def _payload(reply: dict[str, object]) -> bytes:

@@ -11,6 +11,8 @@ from service_precheck.targets.options.security import USER_ALONE
 from .client import ServerError
 
 NEEDS_TLS = 3159
+# The firewalls of MySQL Enterprise, MaxScale and ProxySQL block a statement with these codes.
+BLOCKED_BY_FIREWALL = (1045, 1141, 1148)
 _CODES = (
     # The server has run out of connections, threads or memory, or the account has reached a limit.
     (Cause.OVERLOADED, (1037, 1038, 1040, 1041, 1135, 1203, 1226)),

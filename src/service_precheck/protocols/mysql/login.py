@@ -19,6 +19,7 @@ from hashlib import sha1, sha256
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.net.failures import cannot_log_in
 from service_precheck.system import extras
 
 from .client import MORE_DATA, OK, Capability, Client, ServerError, login_header, until_nul
@@ -43,6 +44,9 @@ _EMPTY_PROOFS = {"client_ed25519": bytes(64), CLEAR: b"\0", CACHING: b"\0", SHA2
 # After an unsupported login, wait this many seconds before the next attempt. The server refuses a
 # login in each attempt.
 _UNSUPPORTED_RETRY_SECONDS = 30.0
+# The errors with which a server refuses an empty proof. Others, such as that for a locked account,
+# would stop the application, too.
+_ACCESS_DENIED = (1045, 1698)
 # A login takes at most five messages.
 _MAX_MESSAGES = 8
 
@@ -80,7 +84,7 @@ class Login:
     `private` means that nobody else can read the connection, because it uses TLS or a Unix socket.
     `trusted` means that the server has also proven its identity, by a trusted certificate or a Unix
     socket. `any_key` allows the client to encrypt the password with any RSA key that the server
-    sends.
+    sends. With `forbids_key`, the target itself rules that out, so the application would fail, too.
     """
 
     def __init__(
@@ -92,13 +96,15 @@ class Login:
         private: bool = False,
         trusted: bool = False,
         any_key: bool = False,
+        forbids_key: bool = False,
     ) -> None:
         self._server = server
         self._user = user
         self._password = password.encode("utf-8", "replace")
         self._private = private
         self._trusted = trusted
-        self._any_key = any_key
+        self._any_key = any_key and not forbids_key
+        self._forbids_key = forbids_key
         self._nonce = server.greeting.nonce
         has_plugins = server.greeting.capabilities & Capability.PLUGIN_AUTH
         self._plugin = CACHING if has_plugins and server.greeting.plugin != NATIVE else NATIVE
@@ -121,7 +127,7 @@ class Login:
             try:
                 message = self._server.receive(65_536)
             except ServerError as refusal:
-                if self._obstacle is not None:
+                if self._obstacle is not None and refusal.code in _ACCESS_DENIED:
                     raise self._obstacle from refusal
                 raise
             if message[0] == OK:
@@ -187,11 +193,15 @@ class Login:
             return self._password + b"\0"
         if self._any_key or not self._password:
             return _KEY_REQUEST[self._plugin]
-        return self._give_up(
+        what = (
             "requires the password to be encrypted with a key that the gate cannot verify "
-            f"({self._name})",
-            "enable TLS on the server and use #tls=require, or trust any key with #tls=off",
+            f"({self._name})"
         )
+        if self._forbids_key:
+            hint = "use TLS, or allow the retrieval of the server's key"
+            return self._give_up(what, hint, is_own_limit=False)
+        hint = "enable TLS on the server and use #tls=require, or trust any key with #tls=off"
+        return self._give_up(what, hint)
 
     def _proof(self) -> bytes:
         """Return a proof that the client knows the password, which does not reveal it."""
@@ -208,10 +218,13 @@ class Login:
         """The login method, as messages show it."""
         return printable(self._plugin, 80)
 
-    def _give_up(self, what: str, hint: str) -> bytes:
+    def _give_up(self, what: str, hint: str, *, is_own_limit: bool = True) -> bytes:
         """Store the reason why this login method is not possible, and return an empty proof."""
         seen = f"{self._server.peer} {what}"
-        self._obstacle = blocked(Cause.UNSUPPORTED, seen, hint, _UNSUPPORTED_RETRY_SECONDS)
+        error = (
+            cannot_log_in(seen, hint) if is_own_limit else blocked(Cause.UNSUPPORTED, seen, hint)
+        )
+        self._obstacle = NotReady(error.verdict.replace(retry_after=_UNSUPPORTED_RETRY_SECONDS))
         return _EMPTY_PROOFS.get(self._plugin, b"")
 
 

@@ -42,7 +42,7 @@ from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from . import errors, schema, state, tls
 from .client import Client, ServerError
 from .login import LOGINS, UNKNOWN_USER, Login, log_in_as_unknown_user
-from .options import OPTIONS, READ_SCHEMA, Spec, check
+from .options import NEED_LOGIN, OPTIONS, READ_SCHEMA, Spec, check
 from .session import MySqlSession
 
 # For each server, the number of successive logins that ended without a result.
@@ -134,11 +134,7 @@ def _check_without_login(target: Target, spec: Spec, server: Client) -> Verdict:
         if not errors.refuses_login(refusal):
             raise refusal
         if "ProxySQL Error" in refusal.message:
-            seen = (
-                f"{server.peer} is a proxy, and may refuse logins even if its server is down: "
-                f"{refusal}"
-            )
-            raise blocked(Cause.AUTH_REQUIRED, seen, BEHIND_PROXY)
+            return ready(f"{server.peer} is a proxy that handles logins; {BEHIND_PROXY}")
     return ready(f"{server.peer} handles logins ({server.greeting.product}; {NO_LOGIN})")
 
 
@@ -164,7 +160,8 @@ def _log_in(target: Target, spec: Spec, server: Client, password: str) -> None:
         password,
         private=encrypted or local,
         trusted=local or (spec.tls == "require" and not target.flag("insecure")),
-        any_key=spec.tls == "off" and not target.flag("no-key-retrieval"),
+        any_key=spec.tls == "off",
+        forbids_key=target.flag("no-key-retrieval"),
     ).run()
 
 
@@ -185,13 +182,29 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> str:
         proven.append(state.check_replication(server, spec.max_lag))
     if any(map(target.option, READ_SCHEMA)):
         proven += _check_schema(target, MySqlSession(server, spec.database, attempt), attempt)
-    # A server may accept a login and then refuse every statement, for example if the password has
-    # expired. A proxy may accept the login and the name of the database without asking a server.
-    if not proven and [[*row.values()] for row in server.query("SELECT 1")] != [["1"]]:
-        raise blocked(Cause.PROTOCOL, f"{server.peer} does not return 1 for SELECT 1")
+    if not proven and not _allows_test_query(server):
+        proven.append("accepts the login, but does not allow SELECT 1")
     if spec.database:
         proven.insert(0, f"has the database {printable(spec.database)}")
     return ", ".join(proven) or "accepts the login and answers a query"
+
+
+def _allows_test_query(server: Client) -> bool:
+    """Run SELECT 1, and return False if a firewall blocks it. Raises ServerError, NotReady.
+
+    A server may accept a login and then refuse every statement, for example if the password has
+    expired. A proxy may accept the login and the name of the database without asking a server.
+    """
+    try:
+        rows = server.all_rows("SELECT 1", 2)
+    except ServerError as error:
+        # ProxySQL passes on "Access denied", also with 1045, if its own login to a server fails.
+        if error.code in errors.BLOCKED_BY_FIREWALL and "using password" not in error.message:
+            return False
+        raise
+    if rows != [("1",)]:
+        raise blocked(Cause.PROTOCOL, f"{server.peer} does not return 1 for SELECT 1")
+    return True
 
 
 def _check_schema(target: Target, session: MySqlSession, attempt: Attempt) -> Iterator[str]:
@@ -231,8 +244,8 @@ SCHEMES = (
         Form.URL,
         probe,
         proves=(
-            "the server handles logins; with a user, it also accepts the login and passes the "
-            "checks that the options add"
+            "the server or its proxy handles logins; if the gate can log in, it also accepts the "
+            "credentials and passes the checks that the options add"
         ),
         not_proves="that the server takes writes, unless you set `role=primary`",
         example="mysql://app@db.shop.svc/orders#password-file=/run/secrets/db#role=primary",
@@ -240,7 +253,6 @@ SCHEMES = (
         logins=(*LOGINS, "auth_socket", "unix_socket"),
         causes=(
             Cause.AUTH_REFUSED,
-            Cause.AUTH_REQUIRED,
             Cause.FAILED,
             Cause.FORBIDDEN,
             Cause.MISSING_OBJECT,
@@ -258,6 +270,7 @@ SCHEMES = (
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("table", "column", "query"),
         options=OPTIONS,
+        needs_login=NEED_LOGIN,
         query=(
             *("host", "port", "dbname", "socket", "unix_socket", "localSocket"),
             *("allowReplicaDownConnections", "allowSourceDownConnections"),

@@ -141,13 +141,13 @@ class Client:
                 kind, body = self.receive()
             except ServerError as error:
                 if error.fatal:
-                    raise
+                    raise first_error or error from None
                 error.after_parse = parsed
                 first_error = first_error or error
                 continue
-            # ParseComplete.
-            if kind == b"1":
-                parsed = True
+            # ParseComplete begins a statement, and CommandComplete ends it.
+            if kind in b"1C":
+                parsed = kind == b"1"
             if kind == b"D" and len(rows) < max_rows:
                 # These rows have their own limits.
                 self._messages_left += 1
@@ -179,29 +179,22 @@ class Client:
 
         The statement runs in a read-only transaction, for at most `timeout` seconds. In the
         extended query protocol, the server accepts only one statement, and stops it after its first
-        row. The statements in `setup` run before it, and each ends with a semicolon.
+        row. `setup` is a statement without rows that runs before it, or "".
+
+        The whole transaction is one request, because a pooler in statement mode refuses a
+        transaction that stays open between two requests.
         """
-        milliseconds = max(1, int(timeout * 1000))
-        self.query(f"BEGIN READ ONLY; {setup}SET LOCAL statement_timeout = {milliseconds}")
-        max_rows = (1).to_bytes(4, "big")
-        # Parse, Bind, Execute for one row, and Sync.
-        messages = (
-            (b"P", b"\0" + text.encode() + b"\0" + bytes(2)),
-            (b"B", bytes(8)),
-            (b"E", b"\0" + max_rows),
-            (b"S", b""),
-            # End the transaction, because a pooler reuses its connection to the server for other
-            # clients.
-            (b"Q", b"ROLLBACK\0"),
-        )
-        self._stream.write(b"".join(kind + _with_length(body) for kind, body in messages))
+        limit = f"SET LOCAL statement_timeout = {max(1, int(timeout * 1000))}"
+        statements = filter(None, ("BEGIN READ ONLY", setup, limit, text, "ROLLBACK"))
+        sync = b"S" + _with_length(b"")
+        self._stream.write(b"".join(map(_execute_for_one_row, statements)) + sync)
         try:
             found = self.rows()
-        except ServerError as error:
-            if not error.fatal:
-                self.rows()
+        except ServerError:
+            # The server has skipped the ROLLBACK, and a pooler reuses only a clean connection.
+            with suppress(ServerError, NotReady):
+                self.query("ROLLBACK")
             raise
-        self.rows()
         return found[0] if found else None
 
     def end(self) -> None:
@@ -244,6 +237,14 @@ class Client:
 
     def _other_protocol(self, first: bytes) -> NotReady:
         return unexpected.explain(self._stream, first, "PostgreSQL")
+
+
+def _execute_for_one_row(statement: str) -> bytes:
+    """Return the messages Parse, Bind and Execute for a statement without parameters."""
+    parse = b"P" + _with_length(b"\0" + statement.encode() + b"\0" + bytes(2))
+    bind = b"B" + _with_length(bytes(8))
+    execute = b"E" + _with_length(b"\0" + (1).to_bytes(4, "big"))
+    return parse + bind + execute
 
 
 def _with_length(body: bytes) -> bytes:

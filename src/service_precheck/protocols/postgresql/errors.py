@@ -6,6 +6,8 @@ several meanings, pgbouncer before 1.20 uses 08P01 for all its errors, and Pgpoo
 most of its own.
 """
 
+import re
+
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import printable
@@ -39,7 +41,6 @@ _POOLER_MESSAGES = (
     ("does not exist", Cause.NO_SUCH_DATABASE),
     ("no such user", Cause.AUTH_REFUSED),
     ("authentication failed", Cause.AUTH_REFUSED),
-    ("transaction blocks not allowed", Cause.UNSUPPORTED),
     ("too many", Cause.OVERLOADED),
     ("no more connections", Cause.OVERLOADED),
 )
@@ -55,6 +56,29 @@ _PGPOOL_REFUSALS = (
 # The messages of these codes and classes describe the server or the statement. Others may quote a
 # row.
 _WITHOUT_VALUES = ("08", "21", "25", "40", "42501", "53", "55", "57")
+
+# A working server may reply with one of these causes to a user that it does not know.
+_REFUSALS = (Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.NO_SUCH_DATABASE, Cause.TLS_CLIENT_CERT)
+# Poolers use these codes both for a refused client and for an outage.
+_GENERAL_CODES = ("08P01", "58000", "XX000")
+# Each pooler words its refusals differently. But a message about an outage has one of these words.
+_OUTAGE = re.compile(r"(?i)backend|server|timeout|connect|disabled|shut|\bkind\b|unable to")
+
+
+def refuses_client(error: ServerError) -> bool:
+    """Return True if an error rejects only this user or database, so that others may work."""
+    cause, _ = _cause_and_hint(error, tls_off=False)
+    if cause == Cause.NOT_READY and error.from_pooler and error.code in _GENERAL_CODES:
+        return not _OUTAGE.search(error.fields["M"])
+    return cause in _REFUSALS
+
+
+def forbids_query(error: ServerError) -> bool:
+    """Return True if a working session does not allow a query, as in PgBouncer's console."""
+    if error.fatal:
+        return False
+    cause, _ = _cause_and_hint(error, tls_off=False)
+    return cause == Cause.FORBIDDEN or error.fields["M"].startswith("invalid command")
 
 
 def explain(error: ServerError, *, tls_off: bool, of_query: bool = False) -> NotReady:
@@ -83,11 +107,12 @@ def _cause_and_hint(error: ServerError, tls_off: bool) -> tuple[Cause, str]:
         return Cause.OVERLOADED, ""
     if code == "08P01":
         cause = next((cause for text, cause in _POOLER_MESSAGES if text in message), cause)
-        hint = (
-            "#query= needs a read-only transaction; connect to the server itself, "
-            "or use #table=, which does not check any rows"
-        )
-        return cause, hint if cause == Cause.UNSUPPORTED else ""
+        if "transaction blocks not allowed" in message:
+            return (
+                cause,
+                "the query failed, and the pooler hides the reason; run the query yourself",
+            )
+        return cause, ""
     if code == "XX000" and error.from_pooler and message in _PGPOOL_REFUSALS:
         return Cause.AUTH_REFUSED, ""
     if _is_about_a_file(error):

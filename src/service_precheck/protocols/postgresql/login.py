@@ -14,6 +14,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net import saslprep, scram
+from service_precheck.net.failures import cannot_log_in
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.security import USER_ALONE
 from service_precheck.targets.target import Target
@@ -80,27 +81,39 @@ def log_in(server: Client, target: Target, *, private: bool) -> None:
 
 def _check_method(server: Client, target: Target, method: int, data: bytes) -> None:
     """Raise NotReady unless both the gate and the target allow the server's login method."""
-    if method not in _OPTION_VALUES:
-        raise _unsupported(server, METHODS.get(method, f"method {method}"))
-    name, allowed = _OPTION_VALUES[method], target.texts("require-auth")
+    name = _method_name(method, data)
+    allowed = target.texts("require-auth")
     offers_binding = method == Authentication.SASL and _SCRAM_PLUS.encode() in data.split(b"\0")
     if target.flag("channel-binding") and not offers_binding:
-        demand = "channel binding"
-    elif allowed and name not in allowed:
-        demand = " or ".join(allowed)
-    else:
-        return
+        raise _unmet_demand(server, name, "channel binding")
+    if allowed and name not in allowed:
+        raise _unmet_demand(server, name, " or ".join(allowed))
+    if name not in _OPTION_VALUES.values():
+        raise cannot_log_in(
+            f"{server.peer} requires the login method {name}, which is not supported",
+            "change this user's rule in pg_hba.conf to scram-sha-256 or cert",
+        )
+
+
+def _method_name(method: int, data: bytes) -> str:
+    """Return a login method's name. For a supported one, it is the value of `#require-auth=`."""
+    if method == Authentication.SASL and _SCRAM.encode() not in data:
+        offered = data.rstrip(b"\0").replace(b"\0", b", ").decode("utf-8", "replace")
+        return f"SASL ({printable(offered, 200)})"
+    return _OPTION_VALUES.get(method) or METHODS.get(method, f"method {method}")
+
+
+def _unmet_demand(server: Client, name: str, demand: str) -> NotReady:
     seen = f"{server.peer} chose the login method '{name}', but the target requires {demand}"
     hint = "the gate sent no password; check that this is the right server, and its pg_hba.conf"
-    raise blocked(Cause.UNSUPPORTED, seen, hint)
+    return blocked(Cause.UNSUPPORTED, seen, hint)
 
 
 def _send_password(server: Client, target: Target, method: int, data: bytes, private: bool) -> None:
     user, name = target.login_user, METHODS[method]
     mechanism = _SCRAM_PLUS if target.flag("channel-binding") else _SCRAM
     if method == Authentication.SASL and mechanism.encode() not in data.split(b"\0"):
-        offered = data.rstrip(b"\0").replace(b"\0", b", ").decode("utf-8", "replace")
-        raise _unsupported(server, offered)
+        raise cannot_log_in(f"{server.peer} requires channel binding", "add #channel-binding")
     password = credentials.password(target)
     if not password:
         name = _SCRAM if method == Authentication.SASL else name
@@ -113,7 +126,7 @@ def _send_password(server: Client, target: Target, method: int, data: bytes, pri
     if method == Authentication.PASSWORD and not private:
         hint = "enable TLS on the server, or allow clear text with #tls=off"
         seen = f"{server.peer} requires the password in clear text, without TLS"
-        raise blocked(Cause.UNSUPPORTED, seen, hint)
+        raise cannot_log_in(seen, hint)
     if method == Authentication.SASL:
         _run_scram(server, mechanism, password)
         return
@@ -148,7 +161,7 @@ def _md5(server: Client, password: str, user: str, salt: bytes) -> str:
     except ValueError as error:
         seen = f"{server.peer} requires the login method md5, but this Python does not allow MD5"
         hint = "set password_encryption to scram-sha-256, then set this user's password again"
-        raise blocked(Cause.UNSUPPORTED, seen, hint) from error
+        raise cannot_log_in(seen, hint) from error
 
 
 def _expect(server: Client, number: int) -> bytes:
@@ -157,9 +170,3 @@ def _expect(server: Client, number: int) -> bytes:
     if received != number:
         raise server.invalid(f"authentication message {received} instead of {number}")
     return data
-
-
-def _unsupported(server: Client, method: str) -> NotReady:
-    seen = f"{server.peer} requires the login method {printable(method, 200)}"
-    hint = "change this user's rule in pg_hba.conf to scram-sha-256 or cert"
-    return blocked(Cause.UNSUPPORTED, f"{seen}, which is not supported", hint)

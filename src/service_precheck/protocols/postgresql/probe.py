@@ -38,7 +38,7 @@ from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 from . import errors, login, schema, state
 from .client import Client, ServerError
 from .login import Authentication
-from .options import OPTIONS, Spec, check
+from .options import NEED_LOGIN, OPTIONS, Spec, check
 from .session import PostgresSession
 
 NAME = "service-precheck"
@@ -47,8 +47,6 @@ NAME = "service-precheck"
 QUERY_SHARE = 0.8
 # Give up a kept connection at this age, in seconds, because another server may have taken over.
 MAX_KEPT_SECONDS = 60.0
-# A working server may reply with one of these causes to a user that it does not know.
-UNKNOWN_USER = (Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.NO_SUCH_DATABASE, Cause.TLS_CLIENT_CERT)
 NO_REPLY_HINT = (
     "the server may be frozen or overloaded, may wait for a lock, or may not be PostgreSQL; with a "
     "pooler such as pgbouncer, check the server behind it, and whether the pool is full or paused"
@@ -123,16 +121,10 @@ def _check_without_login(spec: Spec, server: Client) -> Verdict:
             server.end()
             return ready(f"{server.peer} accepts logins without a password ({security.NO_LOGIN})")
     except ServerError as error:
-        # With `auth_type = any`, pgbouncer returns this error for a database that it does not know.
-        is_unknown = error.from_pooler and error.fields.get("M") == "bouncer config error"
-        if not is_unknown and _explain(spec, error).verdict.cause not in UNKNOWN_USER:
+        if not errors.refuses_client(error):
             raise
         if error.from_pooler:
-            seen = (
-                f"{server.peer} is a pooler, and may refuse logins even if its server is down: "
-                f"{error}"
-            )
-            raise blocked(Cause.AUTH_REQUIRED, seen, security.BEHIND_PROXY) from error
+            return ready(f"{server.peer} is a pooler that handles logins; {security.BEHIND_PROXY}")
         return ready(f"{server.peer} handles logins ({security.NO_LOGIN})")
     name = login.METHODS.get(method, f"method {method}")
     return ready(f"{server.peer} requires authentication by {name} ({security.NO_LOGIN})")
@@ -150,7 +142,7 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
     login.log_in(server, target, private=bool(server.tls) or spec.tls == "off")
     session = PostgresSession(server, spec, attempt.deadline)
     try:
-        proven = [state.check(spec, server.peer, server.only_row(state.query(spec)))]
+        proven = [_check_state(spec, server)]
         proven += _check_schema(target, session, attempt)
         if spec.query:
             _check_query(spec, server, session.set_path, attempt)
@@ -160,6 +152,20 @@ def _check(target: Target, spec: Spec, server: Client, attempt: Attempt) -> Verd
     details = [f"database {printable(spec.database, 80)}", f"PostgreSQL {server.version}".rstrip()]
     details += [server.tls] if server.tls else []
     return ready(f"{server.peer} {', '.join(proven)} ({', '.join(details)})")
+
+
+def _check_state(spec: Spec, server: Client) -> str:
+    """Check the role and the lag, or else that a server answers. Describe the result."""
+    if spec.role or spec.max_lag is not None:
+        return state.check(spec, server.peer, server.only_row(state.query(spec)))
+    try:
+        # Other databases that speak this protocol lack the functions in `state.query`.
+        server.only_row("SELECT 1")
+    except ServerError as error:
+        if not errors.forbids_query(error):
+            raise
+        return "accepts the login, but does not allow SELECT 1"
+    return "answers queries"
 
 
 def _check_schema(target: Target, session: PostgresSession, attempt: Attempt) -> Iterator[str]:
@@ -202,7 +208,8 @@ SCHEMES = (
         Form.URL,
         probe,
         proves=(
-            "the server handles logins; with a user, it also accepts the login, "
+            "the server or its pooler handles logins; if the gate can log in, it also accepts the "
+            "credentials, "
             "answers queries in the database, and passes the checks that the options add"
         ),
         not_proves=(
@@ -219,7 +226,6 @@ SCHEMES = (
             Cause.READ_ONLY,
             Cause.REPLICA_LAG,
             Cause.OVERLOADED,
-            Cause.AUTH_REQUIRED,
             Cause.AUTH_REFUSED,
             Cause.NO_SUCH_DATABASE,
             Cause.MISSING_OBJECT,
@@ -233,6 +239,7 @@ SCHEMES = (
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("table", "column", "extension", "query"),
         options=OPTIONS,
+        needs_login=(*NEED_LOGIN, "channel-binding"),
         query=(
             *("host", "hostaddr", "port", "dbname", "database"),
             *("target_session_attrs", "targetServerType", "currentSchema", "schema", "search_path"),

@@ -38,6 +38,8 @@ class ServerError(Exception):
         self.message = message
         self.code = message.partition(" ")[0]
         self.command = command
+        # An ACL denies the command to this user, or the server has disabled it for everybody.
+        self.forbids_command = self.code == "NOPERM" or "unknown command" in message.lower()
 
 
 class Client:

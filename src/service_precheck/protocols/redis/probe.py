@@ -8,6 +8,9 @@ A server refuses PING in four cases: while it loads its data, while a script blo
 failed save (MISCONF), and if it is a replica that must not serve old data. A failed save prevents
 only writes, so the probe ignores it unless the target requires a primary. The probe closes the
 connection without sending QUIT, because this command is deprecated.
+
+A server checks permissions first, so a forbidden PING does not show whether it has loaded its data.
+The probe then sends DBSIZE, which needs no key, and which most users with read access may run.
 """
 
 from service_precheck.catalogue.lookup import default_port
@@ -53,7 +56,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     except NotReady as error:
         source = f"{sentinel} names {printable(host_port(host, port))} as {role}"
         raise NotReady(error.verdict.replace(seen=f"{error.verdict.seen}; {source}")) from error
-    return ready(f"{proof}; {sentinel} has a quorum and names it as {role}")
+    return ready(f"{proof}; {sentinel} names it as {role}")
 
 
 def _has_login(target: Target) -> bool:
@@ -102,15 +105,9 @@ def _prove(target: Target, client: Client, host: str) -> list[str]:
     if number := database(target):
         client.call("SELECT", str(number))
         proofs.append(f"has database {number}")
-    try:
-        if (reply := client.call("PING")) != "PONG":
-            raise client.unexpected("PING", reply)
-    except ServerError as error:
-        if error.code != "MISCONF" or role == "primary":
-            raise
-        proofs.append(f"rejects writes for now ({printable(error.message, 100)})")
+    proofs += _ping(target, client, must_write=role == "primary")
     if role == "primary":
-        proofs.append(state.check_primary(client))
+        proofs.append(_check_primary(target, client))
     elif role or target.flag("link"):
         proofs.append(state.check_replica(client, link=target.flag("link")))
     if target.flag("cluster"):
@@ -122,6 +119,49 @@ def _prove(target: Target, client: Client, host: str) -> list[str]:
     elif role != "primary" and not target.flag("cluster"):
         state.check_not_down(client)
     return proofs
+
+
+def _ping(target: Target, client: Client, *, must_write: bool) -> list[str]:
+    """Check that the server runs commands. Describe the result, unless it is the usual PONG."""
+    try:
+        reply = client.call("PING")
+    except ServerError as error:
+        if error.code == "MISCONF" and not must_write:
+            return [f"rejects writes for now ({printable(error.message, 100)})"]
+        # `#role=primary` needs PING, because no other harmless command reports a failed save.
+        if not error.forbids_command or target.text("role") == "primary":
+            raise
+        if _answers_read(client):
+            return ["answers reads"]
+        if _has_login(target):
+            return ["allows neither PING nor DBSIZE, so its state was not checked"]
+        raise
+    if reply != "PONG":
+        raise client.unexpected("PING", reply)
+    return []
+
+
+def _answers_read(client: Client) -> bool:
+    """Send DBSIZE, and return False if the server forbids it."""
+    try:
+        reply = client.call("DBSIZE")
+    except ServerError as error:
+        if error.forbids_command:
+            return False
+        raise
+    if not isinstance(reply, int):
+        raise client.unexpected("DBSIZE", reply)
+    return True
+
+
+def _check_primary(target: Target, client: Client) -> str:
+    """Check that the server takes writes. Without `#role=`, the sentinel's reply can be enough."""
+    try:
+        return state.check_primary(client)
+    except ServerError as error:
+        if not error.forbids_command or target.text("role"):
+            raise
+        return f"does not allow {error.command[0]}, so writes were not checked"
 
 
 def _find_key(target: Target, client: Client, host: str, redirections: int = 0) -> Client:
@@ -160,7 +200,10 @@ _REDIS = Scheme(
     "redis",
     Form.URL,
     probe,
-    proves="the server answers commands and passes the checks that the options add",
+    proves=(
+        "the server answers commands and passes the checks that the options add; if the user may "
+        "run neither PING nor DBSIZE, the server only has to accept the login"
+    ),
     not_proves="that the server takes writes, unless you set `role=primary` or `sentinel`",
     example="redis://cache.shop.svc#role=primary",
     cost="one connection (two with a sentinel), and a few read-only commands",

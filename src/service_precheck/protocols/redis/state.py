@@ -197,7 +197,12 @@ def find_primary(client: Client, name: str) -> tuple[str, int]:
         primary = f"{printable(host_port(host, port))}, the primary of {printable(name, 60)}"
         seen = f"{client.peer} reports that {primary}, is down (flags {printable(flags, 80)})"
         raise blocked(Cause.NO_LEADER, seen)
-    client.call("SENTINEL", "CKQUORUM", name)
+    try:
+        client.call("SENTINEL", "CKQUORUM", name)
+    except ServerError as error:
+        # Clients do not need this command, so their users often lack it.
+        if not error.forbids_command:
+            raise
     return host, port
 
 

@@ -150,7 +150,13 @@ def _check(client: Client, spec: Spec) -> str:
 
 def _check_server(client: Client) -> tuple[Response, str]:
     if client.keys:
-        return client.get("/")[0], "the server accepts the login"
+        try:
+            return client.get("/")[0], "the server accepts the login"
+        except ServerError as error:
+            # A wrong key or signature has another code.
+            if error.code != "AccessDenied" or not is_s3(error.response):
+                raise
+            return error.response, "the server accepts the login, but does not list its buckets"
     response, body = client.send("GET", "/")
     # AWS redirects this request to its website. Most other servers refuse it.
     if response.status not in (200, 307, 403) or not is_s3(response):

@@ -21,7 +21,7 @@ from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.addresses import is_address
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.failures import amending
+from service_precheck.net.failures import amending, cannot_log_in
 from service_precheck.probing import connections, hosts
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
@@ -159,11 +159,8 @@ def _explain(error: ServerError, peer: str, path: str, user: str) -> NotReady:
             return blocked(Cause.AUTH_REFUSED, seen, hint)
         case ErrorCode.SessionClosedRequireSaslAuth:
             seen = f"{peer} requires a login method other than digest: {error}"
-            hint = (
-                "the gate does not support SASL; if you remove the user and the path, "
-                "it checks the server, but no longer the credentials or the znode"
-            )
-            return blocked(Cause.UNSUPPORTED, seen, hint)
+            hint = "the gate does not support SASL; remove the path to check only the server"
+            return cannot_log_in(seen, hint if path else "")
     request = f"the request for {path}" if path else "the login"
     return blocked(Cause.PROTOCOL, f"{peer} answered {request} with {error}")
 

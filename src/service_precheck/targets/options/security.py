@@ -116,16 +116,14 @@ TOKEN_FILE = Option("token-file", SECRET_PATH, "a file with a bearer token to lo
 ON_AUTH_REFUSED = Option(
     "on-auth-refused",
     choice("wait", "fail"),
-    "wait: keep retrying, with increasing delays; fail: stop at the first refused login",
+    "wait: keep retrying, with increasing delays; fail: stop at the first refused login, "
+    "and never skip the login",
     "wait",
 )
 # Ready verdicts contain this text if the target has no credentials.
 NO_LOGIN = "no credentials given"
-# The hint if a proxy has refused the gate, and the target has no credentials.
-BEHIND_PROXY = (
-    "add a user and a database to check the server behind it; "
-    "the proxy's port is open even without that server"
-)
+# Ends the ready verdict if a pooler or a proxy has refused the user that the gate has invented.
+BEHIND_PROXY = f"the server behind it was not checked ({NO_LOGIN})"
 # In `app:p@ss/word@db`, the host would be `ss`.
 SLASH_IN_PASSWORD = InvalidInput("the password contains a / that is not encoded", "write %2F")
 UNENCODED_CREDENTIALS = InvalidInput(

@@ -1,0 +1,50 @@
+"""If the gate cannot or will not log in, it checks the server without credentials.
+
+The application's driver may support more login methods than the gate, or take more risks with the
+password. Such a limit of ours must not keep the application down. A probe reports it by raising
+`net.failures.cannot_log_in`. It never does so for rejected credentials, or for a server that fails
+a security demand of the target.
+"""
+
+from service_precheck.core.errors import NotReady
+from service_precheck.core.verdict import Verdict
+from service_precheck.net.attempt import Attempt
+from service_precheck.targets.target import Target
+
+# The options that make a probe log in. A client certificate belongs to TLS, so it stays.
+_LOGIN_OPTIONS = ("user", "password-file", "password-env", "mechanism")
+# The key in `Attempt.memory` for the verdict on a login that the gate must not repeat.
+_ABANDONED_LOGIN = "abandoned-login"
+
+
+def probe(target: Target, attempt: Attempt) -> Verdict:
+    """Run the probe of a target's scheme, if necessary without credentials. Raises NotReady."""
+    if _ABANDONED_LOGIN in attempt.memory:
+        return _probe_without_login(target, attempt, attempt.memory[_ABANDONED_LOGIN])
+    try:
+        return target.scheme.probe(target, attempt)
+    except NotReady as error:
+        if not error.verdict.login_unchecked or _needs_login(target):
+            raise
+        obstacle = error.verdict
+    if obstacle.retry_after is not None:
+        # The server has counted a failed login. More of them could lock the application's account.
+        attempt.memory[_ABANDONED_LOGIN] = obstacle
+    advice = f"; to check it, {obstacle.hint}" if obstacle.hint else ""
+    attempt.note(f"the gate continues without checking the login{advice}")
+    return _probe_without_login(target, attempt, obstacle)
+
+
+def _needs_login(target: Target) -> bool:
+    """Return True if the user has asked for more than a check without credentials can prove."""
+    if target.fails_at_refusal or target.looks_inside:
+        return True
+    return any(target.is_set(name) for name in target.scheme.needs_login)
+
+
+def _probe_without_login(target: Target, attempt: Attempt, obstacle: Verdict) -> Verdict:
+    options = tuple((name, value) for name, value in target.given if name not in _LOGIN_OPTIONS)
+    anonymous = target.replace(user="", password="", given=options)
+    verdict = target.scheme.probe(anonymous, attempt)
+    seen = f"the server answers, but the login was not checked: {obstacle.seen}"
+    return verdict.replace(seen=seen, login_unchecked=True) if verdict.ready else verdict
