@@ -49,5 +49,10 @@ def system_roots() -> Roots:
     return default
 
 
+def is_system_store(path: str) -> bool:
+    """Return True if a path leads to one of the usual places of the public root certificates."""
+    return os.path.realpath(path) in map(os.path.realpath, (*BUNDLES, *FOLDERS))
+
+
 def _has_certificates(folder: str) -> bool:
     return bool(folder) and any(Path(folder).glob("*.0"))

@@ -20,12 +20,15 @@ from service_precheck.core.secrets import printable
 from service_precheck.system.files import file_version
 
 from .addresses import plain_host
-from .roots import default_roots, system_roots
+from .roots import default_roots, is_system_store, system_roots
 from .ssl_internals import ObservedObject, observe
 from .tls_settings import Session, Settings
 
 # A gate keeps at most this many contexts for later connections.
 MAX_CACHED_CONTEXTS = 4
+
+# A message shows at most this many names of a certificate.
+MAX_SHOWN_NAMES = 5
 
 _DAY_SECONDS = 86_400
 # X509_V_ERR_* from openssl/x509_vfy.h.
@@ -137,7 +140,7 @@ class TlsClient:
         return Session(
             version=self._ssl_object.version() or "",
             alpn=chosen,
-            name=self._name,
+            name=self._name if self._ssl_object.context.check_hostname else "",
             days=days,
             chain=tuple(map(ssl.PEM_cert_to_DER_cert, sent)),
             certificate_requested=self._ssl_object.certificate_requested,
@@ -218,12 +221,31 @@ class TlsClient:
             else "#min-days= also applies to the certificates of its issuers",
         )
 
-    def _lacks_alternative_names(self) -> bool:
-        """Return True if the server's certificate is known to have no subject alternative name."""
+    def _name_problem(self, *, is_address: bool) -> tuple[str, str]:
+        """Return a phrase about a certificate for other names, and a hint."""
+        name = printable(self._name)
+        alternative, common = self._certificate_names()
+        names = alternative or common
+        shown = ", ".join(printable(other, 80) for other in names[:MAX_SHOWN_NAMES])
+        if len(names) > MAX_SHOWN_NAMES:
+            shown += f" and {len(names) - MAX_SHOWN_NAMES} more"
+        problem = f"is not for {name}, but for {shown}" if names else f"is not for {name}"
+        hint = "use a name from the certificate as the host, or add #server-name=NAME"
+        # OpenSSL never compares an address with the common name.
+        if common and not alternative and (is_address or not self._settings.common_name):
+            problem = f"has no subject alternative names (SAN), only the common name {shown}"
+            hint = f"issue a certificate with the SAN {name}"
+        return problem, hint
+
+    def _certificate_names(self) -> tuple[list[str], list[str]]:
+        """Return the subject alternative names and the common names of the server's certificate."""
         try:
-            return "subjectAltName" not in self._ssl_object.sent_chain()[0].get_info()
+            fields = self._ssl_object.sent_chain()[0].get_info()
         except (OSError, IndexError, ValueError):
-            return False
+            return [], []
+        alternative = [str(value) for _, value in fields.get("subjectAltName", ())]
+        subject = [attribute for group in fields.get("subject", ()) for attribute in group]
+        return alternative, [value for key, value in subject if key == "commonName"]
 
     def _no_common_protocol(self) -> NotReady:
         offered = ", ".join(self._settings.alpn)
@@ -267,13 +289,7 @@ class TlsClient:
         if code == _NOT_YET_VALID:
             return Cause.TLS_EXPIRED, "is not valid yet", "check the clocks of both machines"
         if code in (_HOST_MISMATCH, _ADDRESS_MISMATCH):
-            # OpenSSL never compares an address with the common name.
-            requires_san = code == _ADDRESS_MISMATCH or not self._settings.common_name
-            if requires_san and self._lacks_alternative_names():
-                hint = f"issue a certificate with the SAN {name}; the common name does not count"
-                return Cause.TLS_NAME, "has no subject alternative names (SAN)", hint
-            hint = "use a name from the certificate as the host, or add #server-name=NAME"
-            return Cause.TLS_NAME, f"is not for {name}", hint
+            return Cause.TLS_NAME, *self._name_problem(is_address=code == _ADDRESS_MISMATCH)
         hint = "if you trust its issuer, add the issuer's certificate with #ca=PATH"
         if code == _INVALID_PURPOSE:
             hint = "issue a certificate with the extended key usage serverAuth"
@@ -303,7 +319,7 @@ class Contexts:
         if not os.path.isfile(roots[0]):
             return _create_context(settings)
         files = (*roots, settings.cert, settings.key)
-        key = (*files, settings.alpn, settings.insecure, settings.common_name)
+        key = (*files, settings.alpn, settings.insecure, settings.verify_ca, settings.common_name)
         with self._lock:
             cached = self._cache[key] = self._cache.pop(key, _CachedContext())
             if len(self._cache) > MAX_CACHED_CONTEXTS:
@@ -359,6 +375,8 @@ def _create_context(settings: Settings) -> ssl.SSLContext:
         # Trust an intermediate authority in `ca` as much as a root.
         context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
         _load_authorities(context, settings.ca)
+        # Anybody can get a certificate from a public authority, so there, only the name counts.
+        context.check_hostname = not settings.verify_ca or is_system_store(settings.ca)
     elif (roots := system_roots()) != default_roots():
         _load_authorities(context, roots.file or roots.folder)
     else:

@@ -11,7 +11,8 @@ class Settings:
     `ca`, `cert` and `key` are paths. The server must select one of the protocols in `alpn`, unless
     `alpn_optional` is set. With `common_name`, a certificate without a subject alternative name
     (SAN) may contain the server's name as its common name (CN). `key_option` is the name of the
-    scheme's option for `key`, which hints show.
+    scheme's option for `key`, which hints show. With `verify_ca`, a certificate from `ca` may be
+    for any name.
     """
 
     ca: str = ""
@@ -21,6 +22,7 @@ class Settings:
     cert: str = ""
     key: str = ""
     insecure: bool = False
+    verify_ca: bool = False
     alpn_optional: bool = False
     common_name: bool = False
     key_option: str = "key"
@@ -31,7 +33,7 @@ class Session(NamedTuple):
 
     version: a text like "TLSv1.3".
     alpn: the selected protocol; empty if there is none.
-    name: the name that the certificate was checked for.
+    name: the name that the certificate was checked for; empty if any name was enough.
     days: the number of days until the first certificate of the chain expires; None if unknown.
         With `insecure`, only the server's own certificate counts.
     chain: the certificates that the server sent, in DER, starting with its own.

@@ -11,7 +11,14 @@ from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, TEXT
 
 _REGION = r"[a-z-]+-\d+"
-_CONFLICTS = ("insecure", "unix-socket", "password-file", "password-env", "session-token-env")
+_CONFLICTS = (
+    "insecure",
+    "verify-ca",
+    "unix-socket",
+    "password-file",
+    "password-env",
+    "session-token-env",
+)
 
 
 def _check(target: Target) -> Iterator[InvalidInput]:

@@ -30,6 +30,7 @@ def tls_settings(target: Target, alpn: str = "") -> Settings:
         cert=target.text("cert"),
         key=target.text(cert_key_option(target)),
         insecure=target.flag("insecure"),
+        verify_ca=target.is_set("verify-ca"),
         alpn_optional=not named,
         common_name=target.scheme.common_name,
         key_option=cert_key_option(target),

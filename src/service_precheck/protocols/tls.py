@@ -45,6 +45,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
     if target.flag("insecure"):
         return ready(f"{protocol}; its certificate was not checked")
     days = "1 more day" if session.days == 1 else f"{session.days} more days"
+    if not session.name:
+        return ready(f"{protocol}; its certificate is valid for {days} (name not checked)")
     return ready(f"{protocol}; its certificate for {session.name} is valid for {days}")
 
 

@@ -70,9 +70,8 @@ def _postgresql_url(parameters: Mapping[str, Any]) -> str | None:
         return None
     if "," in given["host"] and "/" in given["host"]:
         return None
-    # We check a certificate either with its name, or not at all.
-    mode = given.get("sslmode")
-    if mode == "verify-ca" or (mode == "verify-full") != ("sslrootcert" in given):
+    # With only one of the two, libpq's rules for certificates differ from ours.
+    if given.get("sslmode", "").startswith("verify") != ("sslrootcert" in given):
         return None
     return f"postgresql://?{urlencode(given, quote_via=quote)}"
 

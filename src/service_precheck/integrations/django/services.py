@@ -139,7 +139,9 @@ def _redis_url(url: str, options: Mapping[str, Any], sentinels: str = "") -> str
         query["ssl_cert_reqs"] = given.get("ssl_cert_reqs", "required") or "none"
         verifies = not str(query["ssl_cert_reqs"]).lower().endswith("none")
         if verifies and str(given.get("ssl_check_hostname")).lower() == "false":
-            raise Unsupported("the probe for Redis cannot check a certificate without its name")
+            if "ssl_ca_certs" not in query:
+                raise Unsupported("without ssl_ca_certs, the probe checks the certificate's name")
+            query["ssl_check_hostname"] = "false"
     if sentinels:
         own = given.get("sentinel_kwargs") or {}
         # The probe uses the same TLS settings for the sentinels and the primary.

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 
 from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
-from service_precheck.targets.drivers.demands import ON, Demands, Tls, may_demand, take
+from service_precheck.targets.drivers.demands import OFF, ON, Demands, Tls, may_demand, take
 from service_precheck.targets.drivers.driver_urls import (
     DriverAddress,
     literal,
@@ -25,7 +25,8 @@ _TLS = {
     **dict.fromkeys(("0", "false", "disable", "disabled"), Tls.OFF),
     "preferred": Tls.PREFERRED,
     **dict.fromkeys(("require", "required", "skipverify", "trust"), Tls.ENCRYPTED),
-    **dict.fromkeys(("1", "true", "verifyca", "verifyfull", "verifyidentity"), Tls.VERIFIED),
+    "verifyca": Tls.VERIFIED_CA,
+    **dict.fromkeys(("1", "true", "verifyfull", "verifyidentity"), Tls.VERIFIED),
 }
 _MODES = "DISABLED, PREFERRED, REQUIRED, VERIFY_CA, VERIFY_IDENTITY"
 _KNOWN_SSL_OBJECT = re.compile(r'{(("rejectunauthorized":\w+|"minversion":"tlsv1\.2"),?)*}')
@@ -182,18 +183,21 @@ def _read_demands(driver: str, given: dict[str, str], address: DriverAddress) ->
         ca = ca or take(given, "sslcert")
     cert, key = take(given, "sslcert", "xtlscert"), take(given, "sslkey", "xtlskey")
     tls = _read_mode(driver, given, address, has_ca=bool(ca))
+    if given.get("sslcheckhostname", "").lower() in OFF:
+        del given["sslcheckhostname"]
+        tls = min(tls, Tls.VERIFIED_CA)
     if tls is not Tls.OFF and (cert or key):
         tls = max(tls, Tls.ENCRYPTED)
     problem = "the URL names a Java key store, which the gate cannot read"
-    if take(given, "trustcertificatekeystoreurl", "truststore") and tls is Tls.VERIFIED:
+    if take(given, "trustcertificatekeystoreurl", "truststore") and tls >= Tls.VERIFIED_CA:
         address.needs["ca"] = InvalidInput(problem, "add #ca=PATH with a PEM file")
     if take(given, "clientcertificatekeystoreurl", "keystore") and tls is not Tls.OFF:
         address.needs["cert"] = InvalidInput(problem, "add #cert=PATH with a PEM file")
     versions = take(
         given, "tlsversions", "tlsversion", "enabledtlsprotocols", "enabledsslprotocolsuites"
     )
-    # Only Java's drivers refuse the server's key by default.
-    default = "false" if driver.startswith("jdbc:") else "true"
+    # Only the drivers of Java and .NET refuse the server's key by default.
+    default = "false" if driver.startswith(("jdbc:", "dotnet")) and tls is Tls.OFF else "true"
     return Demands(
         tls,
         ca,
@@ -222,10 +226,12 @@ def _read_mode(driver: str, given: dict[str, str], address: DriverAddress, *, ha
             )
     if of_prisma := given.pop("sslaccept", ""):
         modes.append(Tls.ENCRYPTED if of_prisma == "accept_invalid_certs" else Tls.VERIFIED)
-    # With a CA file, some clients check the certificate even in the mode REQUIRED.
-    uses_ca = mode == "required" or max(modes) in (Tls.UNSPECIFIED, Tls.PREFERRED)
-    if has_ca and uses_ca and driver != "mysqlconnector":
-        return Tls.VERIFIED
+    if has_ca and driver != "mysqlconnector":
+        if mode == "required":
+            # With a CA file, some clients check the chain even in this mode.
+            modes.append(Tls.VERIFIED_CA)
+        elif max(modes) in (Tls.UNSPECIFIED, Tls.PREFERRED):
+            modes.append(Tls.VERIFIED)
     return max(modes)
 
 
@@ -249,6 +255,8 @@ def _older_mode(driver: str, given: dict[str, str]) -> Tls:
     if "trustservercertificate" in on or '"rejectunauthorized":false' in ssl:
         return Tls.ENCRYPTED
     by_driver = driver.startswith("r2dbcs:") or (use and driver == "jdbc:mariadb")
-    if ssl or on - {"requiressl"} or by_driver:
+    if ssl or on & {"sslverify", "sslverifyidentity"} or by_driver:
         return Tls.VERIFIED
+    if on & {"sslverifycert", "verifyservercertificate"}:
+        return Tls.VERIFIED_CA
     return Tls.ENCRYPTED if "requiressl" in on else Tls.UNSPECIFIED

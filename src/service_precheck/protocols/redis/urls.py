@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.errors import invalid
 from service_precheck.targets.drivers.demands import (
+    OFF,
     TLS_SCHEMES,
     Demands,
     Tls,
@@ -92,14 +93,13 @@ def _parameters(url: str) -> dict[str, str]:
 
 def _read_tls(given: dict[str, str]) -> Demands:
     """Remove the parameters for TLS, and return their demands."""
-    checks = given.pop("ssl_cert_reqs", "").lower().removeprefix("cert_") != "none"
-    if given.pop("ssl_check_hostname", "true").lower() == "false" and checks:
-        raise invalid(
-            "the gate always verifies the certificate's host name",
-            "replace ?ssl_check_hostname= with #server-name=NAME",
-        )
+    tls = Tls.VERIFIED
+    if given.pop("ssl_check_hostname", "true").lower() in OFF:
+        tls = Tls.VERIFIED_CA
+    if given.pop("ssl_cert_reqs", "").lower().removeprefix("cert_") == "none":
+        tls = Tls.ENCRYPTED
     return Demands(
-        Tls.VERIFIED if checks else Tls.ENCRYPTED,
+        tls,
         ca=take(given, "ssl_ca_certs", "ssl_ca_path", "ssl[cafile]"),
         cert=take(given, "ssl_certfile"),
         key=take(given, "ssl_keyfile"),

@@ -58,15 +58,16 @@ class Tls(IntEnum):
     OFF = 1
     PREFERRED = 2
     ENCRYPTED = 3  # with any certificate
-    VERIFIED = 4  # with a trusted certificate for the server's name
+    VERIFIED_CA = 4  # with a certificate for any name; without a CA file, the same as VERIFIED
+    VERIFIED = 5  # with a trusted certificate for the server's name
 
 
 @dataclass(frozen=True)
 class Demands:
     """The security settings of a client. `Demands()` demands nothing.
 
-    ca: the path of the certificates to trust instead of the system's. Only for `Tls.VERIFIED`.
-    server_name: the name in the certificate, if it is not the host. Only for `Tls.VERIFIED`.
+    ca: the path of the certificates to trust instead of the system's, if TLS is verified.
+    server_name: the name in the certificate, if it is not the host.
     cert, key: the paths of the client's certificate and key. They need at least `Tls.ENCRYPTED`.
     tls_1_3: True if the client refuses TLS 1.2. Only for PostgreSQL and MySQL.
     channel_binding: True if the login must be bound to the TLS connection. Only for PostgreSQL.
@@ -100,7 +101,7 @@ class Demands:
         if self.unsupported:
             raise ValueError(f"no option honours {self.unsupported[0]}")
         values = {}
-        if self.tls is Tls.VERIFIED:
+        if self.tls >= Tls.VERIFIED_CA:
             values["ca"] = self.ca
             values["server-name"] = self.server_name
         if self.tls >= Tls.ENCRYPTED:
@@ -108,11 +109,13 @@ class Demands:
             values["cert-key" if scheme.option("cert-key") else "key"] = self.key
         options = self._tls_mode(scheme)
         options += [f"{name}={quoted(value)}" for name, value in values.items() if value]
+        if self.tls is Tls.VERIFIED_CA and self.ca:
+            options.append("verify-ca")
         if self.tls_1_3:
             options.append("min-tls=1.3")
         if self.channel_binding:
             options.append("channel-binding")
-        if self.tls is Tls.OFF and not self.key_retrieval:
+        if self.tls < Tls.ENCRYPTED and not self.key_retrieval:
             options.append("no-key-retrieval")
         return options + [f"require-auth={method}" for method in self.login_methods]
 
@@ -124,10 +127,16 @@ class Demands:
             return replace(self, tls=Tls.UNSPECIFIED)
         if "insecure" in given:
             return replace(self, tls=Tls.ENCRYPTED)
-        if names & {"tls", "insecure", "ca", "server-name", "min-days"}:
+        if names & {"tls", "insecure", "server-name"}:
             return replace(self, tls=Tls.VERIFIED)
         if "aws-iam" in given and self.tls > Tls.OFF:
             # A token needs verified TLS, even if the URL asks for less.
+            return replace(self, tls=Tls.VERIFIED)
+        if self.tls is Tls.VERIFIED_CA:
+            own = (option.removeprefix("ca=") for option in options if option.startswith("ca="))
+            ca = next(own, self.ca)
+            return replace(self, ca=ca) if ca else replace(self, tls=Tls.VERIFIED)
+        if names & {"ca", "min-days", "verify-ca"}:
             return replace(self, tls=Tls.VERIFIED)
         return self
 
@@ -160,10 +169,11 @@ class Demands:
             return ["insecure"]
         if self.tls is Tls.UNSPECIFIED or switch is None:
             return []
+        if self.tls >= Tls.VERIFIED_CA:
+            return ["tls" if switch is TLS else "tls=require"]
         if switch is TLS:
-            return ["tls"] if self.tls is Tls.VERIFIED else []
-        modes = {Tls.OFF: "off", Tls.PREFERRED: "prefer", Tls.VERIFIED: "require"}
-        return [f"tls={modes[self.tls]}"]
+            return []
+        return ["tls=off" if self.tls is Tls.OFF else "tls=prefer"]
 
 
 def cannot_honour(setting: str) -> InvalidInput:

@@ -53,6 +53,7 @@ _OF_LIBPQ = (
 _WAIT_FOR_MIGRATIONS = ("migration", "migration-dir")
 # No driver has parameters with the names of these options.
 _WAIT_FOR_SCHEMA = (*_WAIT_FOR_MIGRATIONS, "table", "column", "privilege", "extension")
+_IMPLY_TLS = ("ca=", "cert=", "alpn=", "min-days=")
 # These characters would end the host.
 _ENCODED = {ord(mark): f"%{ord(mark):02X}" for mark in "#/?@"}
 # Starts an escape in a connection string, where a % alone is ordinary text. Users write `%24` for a
@@ -337,7 +338,7 @@ def _security_options(
     demands = address.demands
     if demands is None:
         return []
-    if address.inherits_tls and any(option.startswith(("cert=", "alpn=")) for option in given):
+    if address.inherits_tls and any(option.startswith(_IMPLY_TLS) for option in given):
         # These imply `#tls=require`, which a variable must not weaken.
         demands = demands.overridden_by(["tls=require"])
     if scheme.option("ca"):

@@ -31,9 +31,11 @@ MODES = {
     "prefer": Tls.PREFERRED,
     "require": Tls.ENCRYPTED,
     "no-verify": Tls.ENCRYPTED,  # only in node-postgres
-    "verify-ca": Tls.VERIFIED,
+    "verify-ca": Tls.VERIFIED_CA,
     "verify-full": Tls.VERIFIED,
 }
+# With a CA file, libpq checks the chain in these modes, but not the name.
+_CHAIN_ONLY = ("allow", "prefer", "require", "verify-ca")
 # The methods in `require_auth` with which the gate can log in, and the others.
 LOGIN_METHODS = ("scram-sha-256", "md5", "password", "none")
 _OTHER_METHODS = ("gss", "sspi", "oauth")
@@ -63,9 +65,9 @@ def demands(environment: Mapping[str, str], parameters: Mapping[str, str] | None
     own = dict(parameters or {})
     if own.get("requiressl") == "1":
         own.setdefault("sslmode", "require")
-    if own.get("sslrootcert"):
+    if own.get("sslrootcert") and environment.get("PGSSLMODE") not in _CHAIN_ONLY:
         # A weaker mode in a variable must not turn the check off.
-        own.setdefault("sslmode", "verify-ca")
+        own.setdefault("sslmode", "verify-full")
     given = {name: own.get(name, environment.get(VARIABLES[name], "")) for name in VARIABLES}
     found = _tls_demands(given)
     if found.tls < Tls.ENCRYPTED and not own.get("sslmode"):
@@ -100,7 +102,9 @@ def _tls_demands(given: Mapping[str, str]) -> Demands:
     if tls is Tls.OFF:
         return Demands(tls)
     if ca and mode != "no-verify":
-        return Demands(Tls.VERIFIED, ca, cert=cert, key=key)
+        # Without a mode, some drivers check the name.
+        tls = Tls.VERIFIED_CA if mode in _CHAIN_ONLY else Tls.VERIFIED
+        return Demands(tls, ca, cert=cert, key=key)
     if cert or key or given["channel_binding"].lower() == "require":
         tls = max(tls, Tls.ENCRYPTED)
     return Demands(tls, cert=cert, key=key)

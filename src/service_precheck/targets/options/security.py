@@ -57,6 +57,7 @@ TLS_OPTIONS = (
         "the name that the certificate must contain, instead of the host; also sent to the server "
         "(SNI)",
     ),
+    Option("verify-ca", FLAG, "accept a certificate from #ca= for any name", False),
     Option("min-days", COUNT, "how many more days the certificate must remain valid"),
     Option(
         "alpn",
@@ -254,6 +255,8 @@ def check_tls_choice(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput(f"#{cert_key_option(target)}= needs a certificate", "add #cert=PATH")
     if target.flag("insecure") and target.text("ca"):
         yield InvalidInput("#insecure accepts any certificate, so #ca= has no effect", "remove one")
+    if target.is_set("verify-ca") and not target.text("ca"):
+        yield InvalidInput("#verify-ca needs your own certificate authority", "add #ca=PATH")
     name = target.text("server-name")
     if not (name.isascii() and name.isprintable()) or name.startswith(".") or len(name) > 253:
         yield InvalidInput(

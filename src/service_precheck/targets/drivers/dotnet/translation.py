@@ -104,7 +104,6 @@ def _mysql(given: dict[str, str]) -> str:
         given["sslmode"] = _choose("SSL Mode", mode, _MYSQL_MODES)
     if versions := given.get("tlsversion"):
         given["tlsversion"] = versions.replace("12", "1.2").replace("13", "1.3")
-    given.setdefault("allowpublickeyretrieval", "false")
     hosts = quote(",".join(_hosts(server)), safe=",:[]", errors="surrogateescape")
     return f"mysql+dotnet://{hosts}/?{_query(given)}"
 
