@@ -16,6 +16,10 @@ from .rows import (
 
 # An anonymous login, and the result code 0 (RFC 4511 section 4.2).
 _LDAP_LOGIN = r"#send=0\x0c\x02\x01\x01\x60\x07\x02\x01\x03\x04\0\x80\0#expect=\x0a\x01\0"
+# django-environ adds the major version to the scheme, and an s for TLS.
+_HAYSTACK_SCHEMES = tuple(
+    f"elasticsearch{version}{tls}" for version in ("", "2", "5", "7") for tls in ("", "s")
+)
 
 SERVICES = (
     KnownService("dns", probe="dns", urls_name_servers=False),
@@ -36,7 +40,7 @@ SERVICES = (
         Category.DATABASE,
         probe="mysql.probe",
         url_reader=UrlReader("mysql.urls", ("mysql",)),
-        aliases=("mysql2", "mysqli", "mariadb", "trilogy"),
+        aliases=("mysql2", "mysqli", "mariadb", "trilogy", "mysqlgis", "mysql-connector"),
         ports=(3306,),
         login=LoginRules(is_optional=True, negotiates_tls=True, database_needs_login=True),
         handshake_limit=HandshakeLimit(
@@ -50,9 +54,11 @@ SERVICES = (
         Category.DATABASE,
         probe="postgresql.probe",
         url_reader=UrlReader("postgresql.urls", ("postgresql",)),
-        aliases=("postgres", "ecto", "postgis", "pgx", "pgx5"),
-        products=("cnpg", "pg", "pgbouncer", "pgvector", "timescaledb"),
-        nicknames=("pgsql", "psql"),
+        aliases=(
+            *("postgres", "pg", "pgsql", "psql", "ecto", "postgis", "pgx", "pgx5", "pgmq"),
+            *("timescale", "timescaledb", "timescalegis"),
+        ),
+        products=("cnpg", "pgbouncer", "pgvector"),
         ports=(5432, 6432),
         login=LoginRules(is_optional=True, negotiates_tls=True, database_needs_login=True),
     ),
@@ -63,8 +69,8 @@ SERVICES = (
         Category.CACHE,
         probe="redis.probe",
         tls=TlsScheme("rediss", aliases=("valkeys",)),
-        url_reader=UrlReader("redis.urls", ("redis", "rediss")),
-        aliases=("valkey",),
+        url_reader=UrlReader("redis.urls", ("redis", "rediss", "sentinel")),
+        aliases=("valkey", "rediscache"),
         products=("dragonfly", "keydb"),
         ports=(6379,),
         login=LoginRules(),
@@ -73,7 +79,8 @@ SERVICES = (
         "memcached",
         Category.CACHE,
         probe="memcached",
-        products=("memcache",),
+        url_reader=UrlReader("memcached", ("memcached",)),
+        aliases=("memcache", "pymemcache", "pylibmc"),
         ports=(11211,),
         login=LoginRules(),
     ),
@@ -81,7 +88,7 @@ SERVICES = (
         "mongodb",
         Category.DATABASE,
         probe="mongodb.probe",
-        url_reader=UrlReader("mongodb.urls", ("mongodb+srv",)),
+        url_reader=UrlReader("mongodb.urls", ("mongodb", "mongodb+srv")),
         products=("mongo",),
         ports=(27017,),
         has_quorum=True,
@@ -110,6 +117,7 @@ SERVICES = (
         "kafka",
         Category.QUEUE,
         probe="kafka.probe",
+        aliases=("confluentkafka",),
         products=("redpanda",),
         nicknames=("plaintext",),
         shared_ports=(9092, 29092),
@@ -161,6 +169,7 @@ SERVICES = (
         "elasticsearch",
         Category.DATABASE,
         probe="elasticsearch.probe",
+        url_reader=UrlReader("elasticsearch.urls", _HAYSTACK_SCHEMES),
         aliases=("opensearch",),
         nicknames=("es", "elastic"),
         shared_ports=(9200,),

@@ -37,6 +37,8 @@ class ErrorKind(Enum):
     OTHER = auto()
     # The parser can read each part of a target, but the scheme's check rejects the whole.
     COMBINATION = auto()
+    # An option lacks its #. The error's `corrected` replaces only its `part`.
+    MISPLACED_OPTION = auto()
     # The message quotes no input. A mask in it would reveal a password such as `postgres`.
     OWN_WORDS = auto()
     PATH_WITHOUT_SCHEME = auto()

@@ -24,6 +24,8 @@ KNOWN = {
     )
     for name in names.split()
 } | dict.fromkeys(("sqlite", "sqlite+pysqlite"), SQL)
+# The names of Django's libraries for these dialects.
+ALIASES = {"mssqlms": "mssql", "oraclegis": "oracle", "spatialite": "sqlite"}
 
 
 def example(name: str) -> str:

@@ -44,7 +44,7 @@ def _reader_modules() -> Iterator[tuple[str, str]]:
 # The module under `protocols` for each scheme.
 BUILT_IN = dict(_probe_modules())
 # The scheme for each alias.
-ALIASES = dict(_aliases())
+ALIASES = dict(_aliases()) | dialects.ALIASES
 # The module under `protocols` for each scheme in the URLs of drivers.
 DRIVERS = dict(_reader_modules())
 ENTRY_POINTS = "service_precheck.schemes"
@@ -68,6 +68,7 @@ def load(name: str) -> Scheme | None:
     """Return the scheme with this name, or None if there is none. Raises Unusable."""
     scheme = built_in(name) or _from_entry_points(name)
     if scheme is None and is_dialect(name):
+        name = canonical(name)
         scheme = protocol("sql.probe").SCHEME._replace(name=name, example=dialects.example(name))
     return scheme
 
@@ -76,7 +77,7 @@ def is_dialect(name: str) -> bool:
     """Return True for a well-known or installed dialect of SQLAlchemy without a probe of ours."""
     if canonical(name) in BUILT_IN or canonical(name.partition("+")[0]) in DRIVERS:
         return False
-    if name in dialects.KNOWN:
+    if canonical(name) in dialects.KNOWN:
         return True
     installed = _entry_points("sqlalchemy.dialects")
     return any(entry.name.replace(".", "+") == name for entry in installed)

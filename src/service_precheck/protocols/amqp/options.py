@@ -47,20 +47,24 @@ def _in_url(target: Target) -> set[str]:
     return {value.lower() for name, value in target.parameters if name.lower() in QUERY}
 
 
+def notes(target: Target) -> tuple[str, ...]:
+    """Return a note if the gate cannot check the target's vhost."""
+    return () if is_external(target) else security.note_unchecked_database(target, "vhost")
+
+
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
-    external, path = is_external(target), target.path[1:]
-    yield from security.check_credentials(target, user_alone=external)
-    named = "a vhost" if vhost(target) != "/" else ""
-    yield from security.check_needs_credentials(target, NEED_LOGIN, named, certificate=external)
+    external = is_external(target)
+    # The application may get the password for its URL's user from elsewhere.
+    may_skip_login = bool(target.user) and not any(map(target.is_set, NEED_LOGIN))
+    yield from security.check_credentials(target, user_alone=external or may_skip_login)
+    if not external:
+        yield from security.check_needs_credentials(target, NEED_LOGIN)
     if _in_url(target) and _in_url(target).isdisjoint(("plain", "amqplain")) and not external:
         yield InvalidInput(
             "the gate does not support this ?auth_mechanism=",
             "use plain, or external with amqps://",
         )
-    # Celery writes the default vhost, which is named `/`, with a second slash: `amqp://broker//`.
-    if "/" in path and path != "/":
-        yield InvalidInput("the vhost contains a slash", f"write /{path.replace('/', '%2F')}")
     names = [("the vhost", vhost(target))]
     names += [(f"#{kind}=", name) for kind in ("queue", "exchange") for name in target.texts(kind)]
     for what, name in names:

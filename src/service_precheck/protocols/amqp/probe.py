@@ -27,19 +27,19 @@ from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.failures import amending
+from service_precheck.net.failures import amending, cannot_log_in
 from service_precheck.net.stream import Stream
 from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.system import clock
 from service_precheck.targets.options import credentials
-from service_precheck.targets.options.security import NO_LOGIN
+from service_precheck.targets.options.security import NO_LOGIN, USER_ALONE
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import messages
 from .client import CHANNEL, Client, ServerError
 from .errors import explain, explain_channel
 from .messages import Broker
-from .options import NEED_LOGIN, OPTIONS, QUERY, TLS_ONLY, check, is_external, vhost
+from .options import NEED_LOGIN, OPTIONS, QUERY, TLS_ONLY, check, is_external, notes, vhost
 
 CONNECTION_CLOSE = messages.method(
     0, messages.CLOSE, messages.number(200, 2), messages.short("done"), bytes(4)
@@ -85,6 +85,8 @@ def _check(target: Target, client: Client, password: str) -> Verdict:
         broker = client.start()
     if is_external(target):
         client.log_in(broker, "EXTERNAL", b"")
+    elif user and not password:
+        raise cannot_log_in("the target has no password", USER_ALONE.correction)
     elif user:
         client.log_in(broker, "PLAIN", messages.raw(f"\0{user}\0{password}"))
     else:
@@ -205,6 +207,7 @@ _AMQP = Scheme(
     port=default_port("amqp"),
     min_interval=0.1,
     check=check,
+    notes=notes,
     common_name=True,
     databases=True,
     token_as_user=False,

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from urllib.parse import urlencode
 
 from service_precheck.core.errors import invalid
+from service_precheck.core.text import percent_decoded
 from service_precheck.targets.drivers.demands import Demands, Tls, reject_contradictions, take
 from service_precheck.targets.drivers.driver_urls import DriverAddress, pairs, split
 
@@ -18,7 +19,7 @@ _HARMLESS = ("channel_max", "connection_timeout", "heartbeat", "fail_if_no_peer_
 def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
     """Return what a URL requires. Raises UsageError."""
     address = split(url)
-    address.group = ""
+    address.hosts = [percent_decoded(host) for host in address.hosts]
     if driver == "kombu":
         address.default_credentials = ("guest", "guest")
         address.hosts = address.hosts or ["localhost"]

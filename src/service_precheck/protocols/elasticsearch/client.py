@@ -48,7 +48,7 @@ class Client:
 
     def __init__(self, target: Target, attempt: Attempt) -> None:
         self._fetch = partial(fetch, target, attempt)
-        self._root = target.path.rstrip("/")
+        self._root = quote(f"/{target.text('prefix').strip('/')}").removesuffix("/")
         self.login = _read_login(target)
         self.peer = ""
 

@@ -13,8 +13,8 @@ MAX_SHOWN_CHARACTERS = 200
 RETRY_WITHOUT_LOGIN_SECONDS = 30.0
 
 
-def explain(error: ServerError, *, logged_in: bool, has_path: bool = False) -> NotReady:
-    """Return the exception for an error that the server returned. The target may have a path."""
+def explain(error: ServerError, *, logged_in: bool, has_prefix: bool = False) -> NotReady:
+    """Return the exception for an error that the server returned."""
     kind, message = _message(error)
     seen = f"{error.seen}: {message}" if message else error.seen
     status = error.response.status
@@ -39,8 +39,8 @@ def explain(error: ServerError, *, logged_in: bool, has_path: bool = False) -> N
     if cause or status >= 500:
         hint = "check the service behind the proxy" if status in (502, 504) else ""
         return error.response.blocked(cause or Cause.NOT_READY, seen, hint)
-    if has_path:
-        hint = "the target's path must be the root of the API; for an index, write #index=NAME"
+    if has_prefix:
+        hint = "#prefix= must be the root of the API; for an index, write #index=NAME"
         return blocked(Cause.PROTOCOL, seen, hint)
     return blocked(Cause.PROTOCOL, f"{seen}, which is not a reply of Elasticsearch")
 

@@ -14,6 +14,7 @@ OPTIONS = (
     security.TOKEN_FILE,
     security.ON_AUTH_REFUSED,
     PROXY,
+    Option("prefix", TEXT, "the path under which a reverse proxy serves the API"),
     Option(
         "status",
         choice("yellow", "green"),
@@ -48,9 +49,6 @@ def is_pattern(name: str) -> bool:
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
     yield from security.check_credentials(target)
-    if target.query:
-        advice = "remove them, and write #tls for TLS"
-        yield InvalidInput("an elasticsearch: target has no parameters", advice)
     if ":" in target.login_user:
         yield security.COLON_IN_USER
     logins = (target.login_user, target.text("token-file"), target.text("api-key-file"))
@@ -58,11 +56,6 @@ def check(target: Target) -> Iterator[InvalidInput]:
     if len(given_logins) > 1:
         advice = "keep only the user, #api-key-file= or #token-file="
         yield InvalidInput("the target has more than one kind of credentials", advice)
-    if "/_" in target.path:
-        yield InvalidInput(
-            "the gate chooses the API endpoint itself",
-            "remove the path, or use http:// to check that endpoint",
-        )
     for name in target.texts("index"):
         if "," in name:
             names = name.replace(",", "#index=")

@@ -49,7 +49,9 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         has_login = client.login or target.text("cert")
         if has_login and lacks_privilege(error) and not any(map(target.is_set, _NEED_HEALTH)):
             return ready(f"{client.peer} accepts the login, but hides the cluster's health")
-        raise explain(error, logged_in=bool(client.login), has_path=target.path != "/") from error
+        raise explain(
+            error, logged_in=bool(client.login), has_prefix=target.is_set("prefix")
+        ) from error
 
 
 def _check(target: Target, client: Client) -> str:

@@ -15,6 +15,7 @@ from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.net import saslprep
 from service_precheck.net.failures import cannot_log_in
 from service_precheck.net.scram import Scram
+from service_precheck.targets.options.security import LOGIN, USER_ALONE
 
 from .client import Client
 from .member import Member
@@ -29,6 +30,9 @@ def log_in(client: Client, spec: Spec, password: str, member: Member) -> str:
     mechanism = spec.mechanism or _choose_mechanism(member)
     if mechanism not in MECHANISMS:
         raise cannot_log_in(f"the gate does not support the login mechanism {mechanism}")
+    if not password:
+        hint = USER_ALONE.correction if spec.user else f"add {LOGIN}"
+        raise cannot_log_in("the target has no password", hint)
     if mechanism == "PLAIN" and not spec.tls:
         raise cannot_log_in("the mechanism PLAIN would send the password unencrypted", "add #tls")
 

@@ -9,28 +9,32 @@ from collections.abc import Iterable, Iterator
 
 from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import percent_decoded
-from service_precheck.targets.drivers.demands import Demands, Tls
 from service_precheck.targets.options import security
-from service_precheck.targets.target import Option, Target, second_query, unknown_notes
+from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, choice
 
 from .member import MAX_MEMBERS, Role
 
-# The parameters that the gate uses. Drivers ignore the case of their names, and so does the gate.
-QUERY = (
-    *("authMechanism", "authSource", "directConnection", "readPreference", "replicaSet"),
-    *("ssl", "tls"),
-)
-# These parameters do not change whether a driver can connect, so the gate ignores them.
-_HARMLESS = (
-    *("appName", "compressors", "connectTimeoutMS", "heartbeatFrequencyMS", "journal"),
-    *("maxIdleTimeMS", "maxPoolSize", "minPoolSize", "readConcernLevel", "retryReads"),
-    *("retryWrites", "serverSelectionTimeoutMS", "socketTimeoutMS", "timeoutMS", "w", "wTimeoutMS"),
-)
+# The parameters that stay in the target. The module `urls` turns the others into options.
+QUERY = ("authSource", "directConnection", "readPreference", "replicaSet")
+# The gate can log in with these.
 MECHANISMS = ("SCRAM-SHA-256", "SCRAM-SHA-1", "PLAIN")
+ALL_MECHANISMS = (
+    *MECHANISMS,
+    "GSSAPI",
+    "MONGODB-AWS",
+    "MONGODB-CR",
+    "MONGODB-OIDC",
+    "MONGODB-X509",
+)
 OPTIONS = (
     *security.CREDENTIAL_OPTIONS,
     security.ON_AUTH_REFUSED,
+    Option(
+        "mechanism",
+        choice(*ALL_MECHANISMS),
+        "the login mechanism, as in ?authMechanism=; the gate logs in only with SCRAM and PLAIN",
+    ),
     Option("role", choice("primary", "secondary"), "the role that at least one member must have"),
     Option(
         "replica-set", TEXT, "the name that the replica set must have; ?replicaSet= does the same"
@@ -46,17 +50,6 @@ OPTIONS = (
     security.TLS,
     *security.TLS_OPTIONS,
 )
-# The gate does not support these parameters. Each has an option that replaces it.
-_REPLACED = {
-    "tlsCAFile": "#ca=PATH",
-    "tlsCertificateKeyFile": "#cert=PATH",
-    "ssl_ca_certs": "#ca=PATH",
-    "ssl_certfile": "#cert=PATH",
-    "tlsInsecure": "#insecure",
-    "tlsAllowInvalidCertificates": "#insecure",
-    "tlsAllowInvalidHostnames": "#server-name=NAME",
-}
-_KNOWN = (*QUERY, *_HARMLESS, *_REPLACED)
 
 # The role that each value of `readPreference` requires in a replica set.
 _PREFERENCES = {
@@ -76,27 +69,29 @@ class Spec:
         self.hosts = tuple((host.lower(), port) for host, port in target.hosts)
         self.set_name = target.text("replica-set") or query.get("replicaset", "")
         self.min_members = int(target.number("min-members") or 0)
-        self.tls = security.wants_tls(target) or "true" in (query.get("tls"), query.get("ssl"))
+        self.tls = security.wants_tls(target)
         self.user = target.login_user
-        mechanism = query.get("authmechanism", "").upper()
-        self.mechanism = "" if mechanism == "DEFAULT" else mechanism
+        self.mechanism = target.text("mechanism")
+        # Some mechanisms take the user from a certificate or from the environment.
+        self.has_login = bool(self.user or self.mechanism)
         # Drivers look for the user in authSource, or else in the database in the path, or else in
         # the default of the mechanism. For PyMongo, a dot in the path starts a collection's name.
         database = percent_decoded(target.path.removeprefix("/")).partition(".")[0]
-        default = "$external" if mechanism == "PLAIN" else "admin"
+        default = "$external" if self.mechanism == "PLAIN" else "admin"
         self.source = query.get("authsource") or database or default
         # A direct connection ignores the other members of the set, and has no read preference.
         self.direct = query.get("directconnection") == "true" or bool(target.text("unix-socket"))
         # With credentials, the target requires the same as a driver. Unlike `#role=`, the
         # preference applies only to the members of a replica set.
-        preference = query.get("readpreference", "primary") if self.user and not self.direct else ""
+        has_preference = self.has_login and not self.direct
+        preference = query.get("readpreference", "primary") if has_preference else ""
         self.role = target.text("role") or _PREFERENCES.get(preference, "")
         self.has_role_option = bool(target.text("role"))
         # If true, the probe finds members as drivers do: by their names in the set's configuration.
-        is_demanding = self.user or self.set_name or self.role or self.min_members
+        is_demanding = self.has_login or self.set_name or self.role or self.min_members
         self.uses_discovery = bool(is_demanding) and not self.direct
         # With several hosts, drivers ignore a standalone server.
-        self.accepts_standalone = not self.user or len(self.hosts) == 1
+        self.accepts_standalone = not self.has_login or len(self.hosts) == 1
 
 
 def _parameters(target: Target) -> dict[str, str]:
@@ -104,52 +99,21 @@ def _parameters(target: Target) -> dict[str, str]:
     return {name.lower(): value for name, value in target.parameters}
 
 
-def notes(target: Target) -> tuple[str, ...]:
-    """Return a note about the parameters that the gate ignores."""
-    return unknown_notes(target.unknown_parameters(_KNOWN), target.query)
-
-
 def check(target: Target) -> Iterable[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
-    if error := second_query(target.query):
-        return (error,)
     spec = Spec(target)
     return (*_check_query(target, spec), *_check_hosts(target, spec), *_check_login(target, spec))
 
 
 def _check_query(target: Target, spec: Spec) -> Iterator[InvalidInput]:
     query = _parameters(target)
-    switches = [value for name, value in target.parameters if name.lower() in ("tls", "ssl")]
-    if "false" in switches and (spec.tls or "true" in switches):
-        yield InvalidInput(
-            "?tls=false turns TLS off, but another option requires it", "remove one of them"
-        )
-    demands = Demands(Tls.VERIFIED if spec.tls else Tls.OFF)
-    yield from demands.errors(target.scheme, target.unknown_parameters(_KNOWN), target.query)
-    for name, option in _REPLACED.items():
-        if target.option(option.removeprefix("#").partition("=")[0]):
-            # The URL may be in a Secret, so the parameter can stay.
-            continue
-        value = query.get(name.lower())
-        if value not in (None, "false"):
-            yield InvalidInput(f"?{name}= is not supported", f"use {option}")
-        elif value and not (spec.tls or switches):
-            yield InvalidInput(
-                f"?{name}= turns TLS on in some drivers", "add ?tls=true or ?tls=false"
-            )
-    for name in ("tls", "ssl", "directConnection"):
-        if query.get(name.lower(), "true") not in ("true", "false"):
-            yield InvalidInput(f"the value of ?{name}= is unknown", "use true or false")
+    if query.get("directconnection", "true") not in ("true", "false"):
+        yield InvalidInput("the value of ?directConnection= is unknown", "use true or false")
     for name in ("authSource", "replicaSet"):
         if query.get(name.lower()) == "":
             yield InvalidInput(f"?{name}= is empty", "add a value, or remove the parameter")
     if "%00" in target.path + target.query:
         yield InvalidInput("the database or a parameter contains a NUL character", "remove %00")
-    if ";" in target.query:
-        # PyMongo accepts it between parameters, but other drivers do not.
-        yield InvalidInput(
-            "the URL's query contains a semicolon", "write & between parameters, or %3B in a value"
-        )
     if spec.user and query.get("readpreference", "primary") not in _PREFERENCES:
         yield InvalidInput(
             "the value of ?readPreference= is unknown", f"use one of {', '.join(_PREFERENCES)}"
@@ -173,14 +137,6 @@ def _check_hosts(target: Target, spec: Spec) -> Iterator[InvalidInput]:
 
 
 def _check_login(target: Target, spec: Spec) -> Iterator[InvalidInput]:
-    is_supported = spec.mechanism in ("", *MECHANISMS)
-    # With another login mechanism, the user may not need a password.
-    yield from security.check_credentials(target, user_alone=not is_supported)
-    if not is_supported:
-        others = f"use {', '.join(MECHANISMS[:-1])} or {MECHANISMS[-1]}"
-        advice = f"{others}, or remove the credentials to skip the authentication check"
-        yield InvalidInput(f"?authMechanism={spec.mechanism} is not supported", advice)
-    elif spec.mechanism and not spec.user:
-        yield InvalidInput("?authMechanism= needs a user", "add #user=NAME")
-    if spec.mechanism == "PLAIN" and not spec.tls:
-        yield InvalidInput("?authMechanism=PLAIN sends the password unencrypted", "add #tls")
+    # The application may get the password for its URL's user from elsewhere, or need none.
+    is_optional = bool(target.user) or spec.mechanism not in ("", *MECHANISMS)
+    yield from security.check_credentials(target, user_alone=is_optional)

@@ -24,7 +24,7 @@ from . import errors
 from .client import Client, ServerError
 from .login import log_in
 from .member import PORT, HostPort, Member, Role, serving
-from .options import OPTIONS, QUERY, Spec, check, notes
+from .options import OPTIONS, QUERY, Spec, check
 from .seedlist import resolved
 
 # If the target already seems ready, wait at most this many seconds for each remaining host. Such a
@@ -140,7 +140,7 @@ def _prove(target: Target, spec: Spec, client: Client, member: Member) -> str:
     """Log in if the target has a user, and send `ping`. Return a description of the results."""
     abilities = {"primary": "reports that it takes writes", "secondary": "serves reads"}
     does = abilities.get(_required_role(member, spec), "answers commands")
-    if spec.user:
+    if spec.has_login:
         mechanism = log_in(client, spec, credentials.password(target), member)
         proof = f"{client.peer} is {member}, {does} and accepts the login ({mechanism})"
     else:
@@ -165,8 +165,8 @@ SCHEMES = (
         Form.HOSTS,
         probe,
         proves=(
-            "a server answers commands and accepts the login; its replica set, if any, "
-            "is initiated; with `role`, it is the primary or a secondary"
+            "a server answers commands and, if the gate can log in, accepts the credentials; "
+            "its replica set, if any, is initiated; with `role`, it is the primary or a secondary"
         ),
         not_proves="that a database or collection exists, or that the user may read it",
         example="mongodb://mongo-0.mongo,mongo-1.mongo/?replicaSet=rs0#role=primary",
@@ -192,7 +192,6 @@ SCHEMES = (
         databases=True,
         min_interval=0.1,
         check=check,
-        notes=notes,
         common_name=True,
     ),
 )

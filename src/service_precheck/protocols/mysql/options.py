@@ -85,9 +85,7 @@ def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
     yield from security.check_credentials(target, user_alone=True)
-    yield from security.check_needs_credentials(
-        target, NEED_LOGIN, "a database" if spec.database else ""
-    )
+    yield from security.check_needs_credentials(target, NEED_LOGIN)
     if target.texts("alpn"):
         yield InvalidInput("MySQL does not support ALPN", "remove #alpn=")
     if "\0" in spec.database:

@@ -36,7 +36,11 @@ from service_precheck.probing.migrations.check import check_migrations
 from service_precheck.probing.migrations.needs import waits_for_migrations
 from service_precheck.system import clock
 from service_precheck.targets.options import credentials
-from service_precheck.targets.options.security import BEHIND_PROXY, NO_LOGIN
+from service_precheck.targets.options.security import (
+    BEHIND_PROXY,
+    NO_LOGIN,
+    note_unchecked_database,
+)
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, schema, state, tls
@@ -286,6 +290,7 @@ SCHEMES = (
         token_as_user=False,
         min_interval=0.1,
         check=check,
+        notes=note_unchecked_database,
         requires=aws.requirements,
         common_name=True,
     ),

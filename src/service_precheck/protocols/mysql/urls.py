@@ -96,7 +96,6 @@ def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -
         if given.setdefault(_plain(name), value) != value:
             raise invalid(f"the URL contains ?{name}= twice", "keep one of them")
         written.setdefault(_plain(name), name)
-    address.path_needs_user = True
     address.user = given.pop("user", address.user)
     address.password = given.pop("password", address.password)
     address.path = given.pop("dbname", address.path)

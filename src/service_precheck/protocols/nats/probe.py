@@ -97,8 +97,6 @@ def _check(target: Target) -> Iterator[InvalidInput]:
             "the target has more than one kind of credentials",
             "keep either #token-file= or the user",
         )
-    if target.path != "/" or target.query:
-        yield InvalidInput("NATS has no paths or parameters", "use #stream=NAME to check a stream")
     if any(re.search(r"[\s.*>/\\]", name) for name in target.texts("stream")):
         yield InvalidInput(
             "#stream= contains a space or one of .*>/\\", "write a name, not a subject"

@@ -14,7 +14,9 @@ def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -
             "the gate does not know this variant of NATS", "write nats://, with #tls for TLS"
         )
     servers = [split(part) for part in re.split(", *nats:(?=//)", url)]
-    if "?" in url or any(server.path or not server.hosts for server in servers):
+    if "?" in url or any(server.path for server in servers):
+        raise invalid("NATS has no paths or parameters", "use #stream=NAME to check a stream")
+    if not all(server.hosts for server in servers):
         raise invalid("the list of servers is not valid", "write nats://HOST:PORT,nats://HOST:PORT")
     if len({(server.user, server.password) for server in servers}) > 1:
         raise invalid(

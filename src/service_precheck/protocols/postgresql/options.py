@@ -120,9 +120,8 @@ class Spec:
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
     spec = Spec(target)
-    path = "a database" if target.path not in ("", "/") else ""
     yield from security.check_credentials(target, user_alone=True)
-    yield from security.check_needs_credentials(target, NEED_LOGIN, path)
+    yield from security.check_needs_credentials(target, NEED_LOGIN)
     if spec.role == "primary" and spec.max_lag is not None:
         yield InvalidInput("#max-lag= does not work with #role=primary", "use #role=replica")
     if spec.socket and security.wants_tls(target):

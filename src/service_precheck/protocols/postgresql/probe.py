@@ -252,6 +252,7 @@ SCHEMES = (
         token_as_user=False,
         min_interval=0.05,
         check=check,
+        notes=security.note_unchecked_database,
         requires=_requires,
         common_name=True,
     ),

@@ -56,7 +56,7 @@ HARMLESS = frozenset(
         # Prisma, node-postgres, pgx, Rails, Django and Doctrine
         *("charset", "connection_limit", "conn_max_age", "default_query_exec_mode", "encoding"),
         *("max_conns", "pgbouncer", "pool", "pool_max_conns", "pool_min_conns", "pool_mode"),
-        *("pool_timeout", "prepared_statements", "serverVersion"),
+        *("pool_timeout", "prepared_statements", "serverVersion", "server_side_binding"),
         *("socket_timeout", "statement_timeout", "timezone", "uselibpqcompat"),
         # golang-migrate
         *("x-migrations-table-quoted", "x-multi-statement", "x-statement-timeout"),
@@ -91,7 +91,6 @@ def read(_scheme: str, driver: str, url: str, environment: Mapping[str, str]) ->
     hosts = [value for name, value in given if name == "host" and value]
     settings = {name.lower(): value for name, value in given}
     settings.pop("host", "")
-    address.path_needs_user = True
     address.user = settings.pop("user", settings.pop("username", address.user))
     # As in libpq, even an empty `password=` replaces the variable. Java's drivers never read it.
     reads_variables = not driver.startswith(("jdbc:", "r2dbc:"))

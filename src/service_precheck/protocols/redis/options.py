@@ -23,8 +23,9 @@ OPTIONS = (
     security.ON_AUTH_REFUSED,
     Option(
         "role",
-        choice("primary", "replica"),
-        "primary: the server takes writes; replica: it follows a primary",
+        choice("primary", "replica", "sentinel"),
+        "primary: the server takes writes; replica: it follows a primary; "
+        "sentinel: it is a sentinel, and the gate does not log in",
     ),
     Option(
         "link",
@@ -64,6 +65,18 @@ def sentinel_login(target: Target) -> Target | None:
     return Target(target.scheme, password=password, given=given) if given or password else None
 
 
+def checks_only_sentinel(target: Target) -> bool:
+    """Return True for a sentinel without the name of a primary."""
+    return target.text("role") == "sentinel" and not target.text("sentinel")
+
+
+def notes(target: Target) -> tuple[str, ...]:
+    """Return a note if the gate cannot find the primary behind a sentinel."""
+    if checks_only_sentinel(target):
+        return ("the gate checks only the sentinel; to log in to its primary, add #sentinel=NAME",)
+    return ()
+
+
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
     yield from security.check_credentials(target, user_alone=True, password_alone=True)
@@ -85,6 +98,9 @@ def check(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput(
             "the sentinel's credentials need the primary's name", "add #sentinel=NAME"
         )
+    for name in ("key", "link", "cluster"):
+        if checks_only_sentinel(target) and target.is_set(name):
+            yield InvalidInput(f"#{name} does not apply to a sentinel", "add #sentinel=NAME")
     if sum(1 for name, _ in target.given if name.startswith("sentinel-password")) > 1:
         yield InvalidInput("the sentinel has more than one password", "keep one of them")
     if target.scheme.plain:

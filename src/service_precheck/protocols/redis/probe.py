@@ -28,7 +28,7 @@ from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
 from . import errors, state
 from .client import Client, ServerError
-from .options import OPTIONS, check, database, sentinel_login
+from .options import OPTIONS, check, checks_only_sentinel, database, notes, sentinel_login
 
 # The most redirections to follow for one key. A slot that moves between two nodes needs two.
 MAX_REDIRECTIONS = 3
@@ -100,6 +100,8 @@ def _check_server(target: Target, client: Client, host: str) -> str:
 
 
 def _prove(target: Target, client: Client, host: str) -> list[str]:
+    if checks_only_sentinel(target):
+        return [state.check_sentinel(client)]
     role = "primary" if target.text("sentinel") else target.text("role")
     proofs = [_log_in(target, client)] if _has_login(target) else []
     if number := database(target):
@@ -159,7 +161,7 @@ def _check_primary(target: Target, client: Client) -> str:
     try:
         return state.check_primary(client)
     except ServerError as error:
-        if not error.forbids_command or target.text("role"):
+        if not error.forbids_command or target.text("role") == "primary":
             raise
         return f"does not allow {error.command[0]}, so writes were not checked"
 
@@ -238,6 +240,7 @@ _REDIS = Scheme(
     databases=True,
     min_interval=0.05,
     check=check,
+    notes=notes,
     common_name=True,
 )
 SCHEMES = (

@@ -103,6 +103,19 @@ def check_replica(client: Client, *, link: bool) -> str:
     return f"is a replica of {info.upstream}{up} ({info.version})"
 
 
+def check_sentinel(client: Client) -> str:
+    """Check that a sentinel answers. It has no data to load, so a demand for a login is enough."""
+    try:
+        info = Info(client.text("INFO"))
+    except ServerError as error:
+        if error.code not in ("NOAUTH", "NOPERM"):
+            raise
+        return "requires authentication, so its role was not checked"
+    if info.role != "sentinel":
+        raise blocked(Cause.NOT_READY, f"{client.peer} is a {info.role}, not a sentinel")
+    return "is a sentinel"
+
+
 def check_cluster(client: Client, *, every_slot: bool) -> str:
     """Check that the node's cluster works. With `every_slot`, it must also serve every slot."""
     try:

@@ -16,7 +16,7 @@ from service_precheck.targets.drivers.demands import (
     reject_contradictions,
     take,
 )
-from service_precheck.targets.drivers.driver_urls import DriverAddress, pairs, split
+from service_precheck.targets.drivers.driver_urls import DriverAddress, pairs, split, with_port
 from service_precheck.targets.target import quoted
 
 # These parameters do not change whether a client can use the server, so the gate ignores them.
@@ -32,7 +32,7 @@ _SENTINEL_LOGIN = {"sentinel_username": "sentinel-user", "sentinel_password": "s
 
 
 def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
-    """Return what a URL requires. `scheme` is redis or rediss. Raises UsageError."""
+    """Return what a URL requires. `scheme` is redis, rediss or sentinel. Raises UsageError."""
     address, given = split(url), _parameters(url)
     user, password = given.pop("username", ""), given.pop("password", "")
     address.user = address.user or user
@@ -44,23 +44,17 @@ def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) ->
     elif driver == "sentinel":
         # `redis+sentinel://sentinel-0,sentinel-1:26379/mymaster/3`
         name, _, address.path = address.path.partition("/")
-        name = given.pop("master_name", given.pop("sentinel_service_name", name))
-        if not name:
-            raise invalid(
-                "the name of the primary is missing", "write it after the host: HOST/NAME"
-            )
-        address.options.append(f"sentinel={quoted(name)}")
-        port = default_port("sentinel")
-        address.hosts = [host if ":" in host else f"{host}:{port}" for host in address.hosts]
+        _read_sentinels(address, given, name)
     elif driver:
         raise invalid(f"there is no driver {scheme}+{driver}", f"write {scheme}://HOST")
-    else:
-        # Only sentinels can have several hosts in one URL.
-        address.group = ""
+    elif scheme == "sentinel":
+        # Celery has the name of the primary in another setting: `sentinel://sentinel-0/3`.
+        address.scheme = "redis"
+        _read_sentinels(address, given, "")
     for name, option in _SENTINEL_LOGIN.items():
         if value := given.pop(name, ""):
             address.options.append(f"{option}={quoted(value, b' $')}")
-    address.path = given.pop("db", address.path)
+    address.path = given.pop("db", address.path.strip("/"))
     address.demands = Demands()
     if given.get("scheme", "").lower() in TLS_SCHEMES:
         # Predis and Laravel turn TLS on in this way.
@@ -79,6 +73,13 @@ def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) ->
         if name not in HARMLESS or may_demand(name, value)
     }
     return address
+
+
+def _read_sentinels(address: DriverAddress, given: dict[str, str], name: str) -> None:
+    """Treat the hosts as sentinels. A parameter may replace the `name` of their primary."""
+    name = take(given, "master_name", "sentinel_service_name") or name
+    address.options.append(f"sentinel={quoted(name)}" if name else "role=sentinel")
+    address.hosts = [with_port(host, str(default_port("sentinel"))) for host in address.hosts]
 
 
 def _parameters(url: str) -> dict[str, str]:

@@ -64,7 +64,20 @@ def _driver(target: Target) -> str:
     return defaults.get(target.scheme.name, target.scheme.name)
 
 
+def _has_nothing_to_check(target: Target) -> bool:
+    """Return True for SQLite without options. The application creates a file that is missing."""
+    return target.scheme.name == "sqlite" and not target.looks_inside
+
+
+def _notes(target: Target) -> tuple[str, ...]:
+    if _has_nothing_to_check(target):
+        return ("the gate does not open the SQLite file; to check it, add #table=NAME",)
+    return ()
+
+
 def _requires(target: Target) -> tuple[Requirement, ...]:
+    if _has_nothing_to_check(target):
+        return ()
     driver = _driver(target).partition("+")[2]
     package = dialects.KNOWN.get(_driver(target))
     if package is None and driver in _SHARED_DRIVERS:
@@ -73,6 +86,8 @@ def _requires(target: Target) -> tuple[Requirement, ...]:
 
 
 def _check(target: Target) -> Iterator[InvalidInput]:
+    if _has_nothing_to_check(target):
+        return
     dialect = target.scheme.name.partition("+")[0]
     names = {name.lower() for name, _ in target.parameters}
     if dialect in ("sqlite", "duckdb") and (target.path == "/" or ":memory:" in target.path):
@@ -80,6 +95,10 @@ def _check(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput("the URL names no file", advice)
     elif dialect in ("mssql", "oracle") and not (target.host or target.query):
         yield InvalidInput("the host is missing", f"write {dialect}://USER@HOST:PORT/DATABASE")
+    elif "extra_params" in names:
+        # Only Django's backend unpacks it, and it often contains the settings for TLS.
+        advice = "write each of its settings as a parameter of the URL"
+        yield InvalidInput("the gate does not support ?extra_params=", advice)
     elif target.text("ca") and _driver(target) != "mssql+pymssql":
         yield InvalidInput("#ca= is only for pymssql", "use the driver's own parameters for TLS")
     elif names & {"encrypt", "trustservercertificate"} and _driver(target) == "mssql+pymssql":
@@ -151,6 +170,8 @@ def _run_driver(request: Mapping[str, object], attempt: Attempt) -> tuple[Cause 
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the driver logs in, and the ping, the tables and the query succeed."""
+    if _has_nothing_to_check(target):
+        return ready("SQLite has no server to wait for")
     tables, query = target.texts("table"), target.text("query")
     request = {"url": _url(target), "ca": target.text("ca"), "tables": tables, "query": query}
     if port := _port(target):
@@ -207,5 +228,6 @@ SCHEME = Scheme(
     min_interval=1.0,
     attempt_timeout=10.0,
     check=_check,
+    notes=_notes,
     requires=_requires,
 )

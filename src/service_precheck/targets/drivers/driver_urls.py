@@ -10,11 +10,12 @@ import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from service_precheck.core.errors import InvalidInput, UsageError, invalid
+from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import GROUP_OPTIONS, as_member
-from service_precheck.targets.options.security import LOGIN, SLASH_IN_PASSWORD
+from service_precheck.targets.options import misplaced
+from service_precheck.targets.options.security import SLASH_IN_PASSWORD
 from service_precheck.targets.target import (
     Scheme,
     cut_password,
@@ -24,7 +25,7 @@ from service_precheck.targets.target import (
     written_userinfo,
 )
 
-from .userinfo import precedes_url
+from .userinfo import check_unambiguous, precedes_url, without_wrapper
 
 if TYPE_CHECKING:
     from .demands import Demands
@@ -39,20 +40,9 @@ _OF_KOMBU = ("librabbitmq", "pyamqp")
 _GO = ("tcp(", "unix(")
 # libpq's connection strings start with one of these: `host=db dbname=shop`.
 _LIBPQ = ("host", "hostaddr", "port", "dbname", "user", "password", "sslmode", "application_name")
-# The names of the variables of libpq that the gate follows start with these. They also apply to a
-# plain target.
-_OF_LIBPQ = (
-    "PGSSL",
-    "PGREQUIRE",
-    "PGCHANNELBINDING",
-    "PGGSSENCMODE",
-    "PGSERVICE",
-    "PGPASSWORD",
-    "PGOPTIONS",
-)
+# Celery accepts a list of brokers with these schemes: `amqp://one;amqp://two`.
+_BROKERS = ("amqp", "amqps", "kafka", "redis", "rediss", "sentinel")
 _WAIT_FOR_MIGRATIONS = ("migration", "migration-dir")
-# No driver has parameters with the names of these options.
-_WAIT_FOR_SCHEMA = (*_WAIT_FOR_MIGRATIONS, "table", "column", "privilege", "extension")
 _IMPLY_TLS = ("ca=", "cert=", "alpn=", "min-days=")
 # These characters would end the host.
 _ENCODED = {ord(mark): f"%{ord(mark):02X}" for mark in "#/?@"}
@@ -81,7 +71,6 @@ class DriverAddress:
     query: parameters that the scheme reads itself, as in the URL.
     default_credentials: the user and the password that the driver takes if the URL lacks them.
     password_variable: the variable from which the driver takes a user's missing password, or "".
-    path_needs_user: True if the gate cannot check the path without credentials.
     creates_database: True if the driver creates a database that is missing.
     migration_table: the table of migrations, if the URL names one.
     needs: options that the user must add, each with the error if it is missing.
@@ -109,7 +98,6 @@ class DriverAddress:
         self.query = ""
         self.default_credentials = ("", "")
         self.password_variable = ""
-        self.path_needs_user = False
         self.creates_database = False
         self.migration_table = ""
         self.needs: dict[str, InvalidInput] = {}
@@ -211,39 +199,21 @@ def with_port(host: str, port: str) -> str:
     return f"{host}:{port}"
 
 
-def _is_for_driver(url: str) -> bool:
-    """Return True if a driver may read a text in its own way."""
-    name, separator, rest = url.partition("://")
-    if not separator:
-        return _is_connection_string(url)
-    if ":" in name or "+" in name:
-        return True
-    name = name.lower()
-    if name == "nats":
-        return precedes_url(rest)
-    if precedes_url(rest):
-        return False
-    if name in _OF_KOMBU or schemes.canonical(name) == "clickhouse":
-        return "?" in rest or "://" not in rest
-    if name in ("amqp", "amqps"):
-        return "?" in rest
-    return any(mark in rest for mark in "?,(")
+def _is_sqlite(url: str) -> bool:
+    """Return True for a URL like `sqlite:///shop.db`, `sqlite3:shop.db` or `jdbc:sqlite:shop`."""
+    scheme, _, rest = url.lower().removeprefix("jdbc:").partition(":")
+    name = without_wrapper(scheme).partition("+")[0]
+    is_host = not rest or rest.isdecimal()
+    return name in ("sqlite", "sqlite3", "spatialite") and not is_host and not precedes_url(rest)
 
 
-def _is_connection_string(text: str) -> bool:
-    """Return True for `jdbc:postgresql:shop`, `host=db`, `mysql:host=db` or `app@tcp(db)/shop`."""
-    if text.startswith("jdbc:"):
-        return True
-    key, equals, _ = text.partition("=")
-    if equals and key.replace(":", "").replace(" ", "").isidentifier():
-        return True
-    return "(" in text and " " not in text.partition("(")[0]
-
-
-def _inherits_from_libpq(name: str, rest: str, environment: Mapping[str, str]) -> bool:
-    if name != "postgresql" or precedes_url(rest):
-        return False
-    return any(variable.startswith(_OF_LIBPQ) for variable in environment)
+def _brokers(url: str) -> list[str]:
+    """Return the URLs in Celery's list of alternative brokers, or none for any other text."""
+    if ";" not in url:
+        return []
+    urls = re.split(r"; *(?=\w+://)", url.removesuffix(";"))
+    are_brokers = all(_driver(part)[1] in (*_BROKERS, *_OF_KOMBU) for part in urls)
+    return urls if len(urls) > 1 and are_brokers else []
 
 
 def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]]:
@@ -256,21 +226,37 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
     if url.startswith((*SQL_SERVER, "jdbc:oracle:")):
         target, notes = schemes.protocol("sql.jdbc").read(url, given)
         return "#".join((target, *given)), list(notes)
+    if _is_sqlite(url) and {"table", "query"}.isdisjoint(map(_name_of, given)):
+        # Each framework spells the path in its own way, and only these options need it.
+        return "#".join(("sqlite://", *given)), []
+    if brokers := _brokers(url):
+        return _any_broker(brokers, given)
     driver, name, rest = _driver(url)
-    if name not in schemes.DRIVERS:
-        return "", []
-    if not _is_for_driver(url) and not _inherits_from_libpq(name, rest, environment):
+    # Only the clients of NATS repeat the scheme in a list of hosts.
+    has_several_urls = rest.startswith("//") and precedes_url(rest) and name != "nats"
+    if name not in schemes.DRIVERS or has_several_urls:
         return "", []
     module = schemes.protocol(schemes.DRIVERS[name])
     address: DriverAddress = module.read(name, driver, rest, environment)
     if not address.scheme:
         address.scheme = name.partition("+")[0]
-    return as_target(address, given, driver=driver, url=url)
+    return as_target(address, given, url)
 
 
-def as_target(
-    address: DriverAddress, given: list[str], *, driver: str, url: str
-) -> tuple[str, list[str]]:
+def _any_broker(urls: list[str], given: list[str]) -> tuple[str, list[str]]:
+    """Like `translate`, for URLs of which one must be ready."""
+    of_group, of_members = _divide_options(given)
+    members, notes = [], []
+    for url in dict.fromkeys(urls):
+        text = "#".join((url, *of_members))
+        notes += check_unambiguous(text)
+        target, own_notes = translate(text, {})
+        members.append(as_member(target or text))
+        notes += own_notes
+    return "#".join((f"any({', '.join(members)})", *of_group)), list(dict.fromkeys(notes))
+
+
+def as_target(address: DriverAddress, given: list[str], url: str) -> tuple[str, list[str]]:
     """Like `translate`, for an address that has its scheme. `given` has the user's options."""
     names = set(map(_name_of, given))
     _add_default_credentials(address, names)
@@ -282,11 +268,9 @@ def as_target(
         raise UsageError(*errors)
     scheme = schemes.built_in(address.scheme)
     assert scheme is not None
-    _reject_misplaced_options(address, scheme)
+    misplaced.reject_in_query(url, address.unknown, scheme)
     address.options = _security_options(address, scheme, given, url) + address.options
     _adapt_to_migrations(address, names)
-    if driver:
-        _drop_path_without_user(address, names)
     notes = [*address.notes, *unknown_notes(address.unknown, url)]
     return _written(scheme.name, address, given), notes
 
@@ -304,13 +288,6 @@ def _add_default_credentials(address: DriverAddress, options: set[str]) -> None:
         address.notes.append(f"the target has no password, so it uses {address.password_variable}")
 
 
-def _reject_misplaced_options(address: DriverAddress, scheme: Scheme) -> None:
-    """Reject `?migration=`. If the gate ignored it, the application would start too early."""
-    for name in _WAIT_FOR_SCHEMA:
-        if name in address.unknown and scheme.option(name):
-            raise invalid(f"?{name}= is not a parameter of the URL", f"write #{name}= at its end")
-
-
 def _adapt_to_migrations(address: DriverAddress, options: set[str]) -> None:
     """Apply the parameters whose meaning depends on whether something else migrates."""
     is_waiting = not options.isdisjoint(_WAIT_FOR_MIGRATIONS)
@@ -318,16 +295,6 @@ def _adapt_to_migrations(address: DriverAddress, options: set[str]) -> None:
         address.options.append(f"migration-table={quoted(address.migration_table)}")
     if not is_waiting and address.creates_database:
         # The application creates the database, so the gate must not wait for it.
-        address.path = ""
-
-
-def _drop_path_without_user(address: DriverAddress, options: set[str]) -> None:
-    """Many applications pass the credentials separately. But a table needs the database."""
-    if "user" in options or not options.isdisjoint(_WAIT_FOR_SCHEMA):
-        return
-    if address.path and address.path_needs_user:
-        note = "the URL has no credentials, so the gate neither logs in nor checks the database"
-        address.notes.insert(0, f"{note}; to check both, add {LOGIN}")
         address.path = ""
 
 
@@ -377,8 +344,7 @@ def _java_driver(url: str) -> tuple[str, str, str]:
 
 
 def _driver_of_url(scheme: str, rest: str) -> tuple[str, str, str]:
-    # Celery writes `db+postgresql://` for a backend in a database.
-    name = scheme.removeprefix("db+")
+    name = without_wrapper(scheme)
     if name in _OF_KOMBU:
         return "kombu", name, rest
     driver = ""
@@ -393,9 +359,10 @@ def _driver_of_string(text: str) -> tuple[str, str, str]:
     name, _, rest = text.partition(":")
     if name in _PDO and "=" in rest:
         return "pdo", _PDO[name], rest
-    if text.startswith(_GO) or any(f"@{network}" in text for network in _GO):
+    has_network = text.startswith(_GO) or any(f"@{network}" in text for network in _GO)
+    if has_network and " " not in text.partition("(")[0]:
         return "go", "mysql", text
-    if _starts_like_libpq(text):
+    if "=" in text and _starts_like_libpq(text):
         return "libpq", "postgresql", text
     return "", "", ""
 
@@ -415,15 +382,21 @@ def _written(scheme: str, address: DriverAddress, given: list[str]) -> str:
     hosts = [host.translate(_ENCODED) for host in address.hosts]
     if len(hosts) < 2 or not address.group:
         return "#".join((f"{start}{','.join(hosts)}{path}", *own, *given))
-    common = [option.name for option in GROUP_OPTIONS]
-    of_group = [option for option in given if _name_of(option) in common]
-    own += [option for option in given if option not in of_group]
+    of_group, of_members = _divide_options(given)
+    own += of_members
     members = [as_member("#".join((f"{start}{host}{path}", *own))) for host in hosts]
     if address.group == "first":
         group = f"all({members[0]}, any({', '.join(members[1:])}))"
     else:
         group = f"{address.group}({', '.join(members)})"
     return "#".join((group, *of_group))
+
+
+def _divide_options(given: list[str]) -> tuple[list[str], list[str]]:
+    """Return the options that belong to a whole group, and those for each of its members."""
+    common = [option.name for option in GROUP_OPTIONS]
+    of_group = [option for option in given if _name_of(option) in common]
+    return of_group, [option for option in given if option not in of_group]
 
 
 def _without_conflicts(options: list[str], given: list[str]) -> list[str]:

@@ -11,7 +11,14 @@ from service_precheck.targets.options.security import UNENCODED_CREDENTIALS
 _SQL = ("postgresql", "mysql")
 _AMQP = ("amqp", "amqps")
 _S3 = ("s3", "s3s")
-_WITH_DRIVERS = ("clickhouse", *_SQL, *_AMQP, *_S3, "mongodb", "redis", "rediss")
+_WITH_DRIVERS = (*schemes.DRIVERS, *_S3)
+
+
+def without_wrapper(scheme: str) -> str:
+    """Return a database's scheme without the prefix of Celery, kombu or django-prometheus."""
+    for prefix in ("db+", "sqla+", "sqlalchemy+", "prometheus_"):
+        scheme = scheme.removeprefix(prefix)
+    return scheme
 
 
 def precedes_url(text: str, marks: str = ",;| ") -> bool:
@@ -45,7 +52,7 @@ def check_unambiguous(text: str) -> tuple[str, ...]:
     # Java's drivers usually get the credentials in parameters.
     if prefix.startswith("jdbc"):
         return ()
-    name = schemes.canonical(scheme.removeprefix("db+").partition("+")[0])
+    name = schemes.canonical(without_wrapper(scheme).partition("+")[0])
     if _is_for_sqlalchemy(name, scheme):
         differs = _userinfo_for_sqlalchemy(url) != userinfo
     elif name in _WITH_DRIVERS:

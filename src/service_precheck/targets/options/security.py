@@ -171,9 +171,6 @@ def check_credentials(
         yield InvalidInput(f"{passwords[0]} needs a user", "add #user=NAME")
     if user and not passwords and not user_alone:
         yield USER_ALONE
-    if "@" in target.path and target.scheme.name in ("postgresql", "mongodb"):
-        # The names of databases rarely contain an @, and %40 is still possible there.
-        yield SLASH_IN_PASSWORD
     if not user.isprintable():
         yield InvalidInput("the user contains a character that is not printable", "remove it")
     if not target.password.isprintable():
@@ -191,15 +188,17 @@ def _password_sources(target: Target) -> list[str]:
     return sources
 
 
-def check_needs_credentials(
-    target: Target, names: tuple[str, ...], path: str, *, certificate: bool = False
-) -> Iterable[InvalidInput]:
-    """Return an error for each option in `names` that the target has, if it has no credentials.
+def note_unchecked_database(target: Target, kind: str = "database") -> tuple[str, ...]:
+    """Return a note if a target has a path, but no user. Many applications pass it separately."""
+    if target.login_user or not target.path.strip("/"):
+        return ()
+    note = f"the URL has no credentials, so the gate neither logs in nor checks the {kind}"
+    return (f"{note}; to check both, add {LOGIN}",)
 
-    `path` describes an object in the target's path that needs them, too, such as "a database".
-    A client `certificate` counts as credentials.
-    """
-    if target.login_user or target.password or certificate:
+
+def check_needs_credentials(target: Target, names: tuple[str, ...]) -> Iterable[InvalidInput]:
+    """Return an error for each option in `names` that the target has, if it has no credentials."""
+    if target.login_user or target.password:
         return ()
     given = []
     for name in names:
@@ -207,8 +206,6 @@ def check_needs_credentials(
             given.append(f"#{name}")
         elif target.option(name):
             given.append(f"#{name}=")
-    if path:
-        given.append(path)
     missing = "#user=NAME" if target.has_password() else LOGIN
     return tuple(InvalidInput(f"{what} needs a user", f"add {missing}") for what in given)
 

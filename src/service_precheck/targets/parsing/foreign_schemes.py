@@ -16,7 +16,6 @@ SPECIAL = {
     "redis-sentinel": "write redis+sentinel://HOST:26379/NAME, with the name of the primary",
     "sasl_plaintext": "write kafka://HOST:PORT#user=NAME#password-env=VARIABLE",
     "sctp": "the gate cannot check SCTP; wait for kube://service/NAME, or run a client with exec://",
-    "sentinel": "write redis+sentinel://HOST:26379/NAME, with the name of the primary",
     "ssl": "write tls://HOST:PORT (this does not check credentials, or the protocol inside TLS)",
     "udp": "the gate cannot check a UDP port; write dns://NAME#server=ADDRESS for a DNS server, "
     "or run a client with exec://",

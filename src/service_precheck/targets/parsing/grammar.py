@@ -6,12 +6,14 @@ It does not use the network. It reads no files, except the pod's own namespace f
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from functools import partial
 
-from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid, suggestion
 from service_precheck.targets.drivers import driver_urls, userinfo
 from service_precheck.targets.groups import GROUP_START, Group, GroupKind, Node, leaves, map_leaves
 from service_precheck.targets.masking import for_display, redacted, secrets_in
+from service_precheck.targets.options.security import LOGIN
 from service_precheck.targets.target import MAX_TARGET_LENGTH, Given, Target
 
 from . import variables
@@ -100,7 +102,7 @@ def _read_argument(argument: str, environment: Mapping[str, str], *, probed: boo
     expanded = variables.expand(text, environment)
     secrets = variables.secret_values(text, environment, _shown)
     try:
-        node = _read(expanded, environment if probed else None)
+        node = _read_or_correct(expanded, environment if probed else None)
     except UsageError as error:
         raise UsageError(*redacted(error.errors, _with_parts(secrets))) from None
     if argument.endswith("\n") and "#" not in argument and "(" not in argument:
@@ -140,7 +142,7 @@ def _with_parts(secrets: Iterable[str]) -> tuple[str, ...]:
 def _shown(text: str) -> str:
     """Return all that the output would show about a text: its target, or else its errors."""
     try:
-        return str(_read(text, None))
+        return str(_read_or_correct(text, None))
     except UsageError as error:
         return str([for_display(problem, text, "") for problem in error.errors])
 
@@ -153,6 +155,26 @@ def _check_length(text: str) -> None:
             f"the target has {len(text)} characters, but at most {MAX_TARGET_LENGTH} are allowed",
             "write several targets as several arguments or lines",
         )
+
+
+def _read_or_correct(text: str, environment: Mapping[str, str] | None) -> Node:
+    """Like `_read`, but the error for a misplaced option shows the corrected target."""
+    try:
+        return _read(text, environment)
+    except UsageError as error:
+        errors = [_with_correction(found, text) for found in error.errors[:MAX_ERRORS]]
+        raise UsageError(*errors) from None
+
+
+def _with_correction(error: InvalidInput, text: str) -> InvalidInput:
+    if error.kind is not ErrorKind.MISPLACED_OPTION or not error.corrected:
+        return error
+    # Only a valid target can mask its secrets. Many options are valid only with a user.
+    for corrected in (error.corrected, error.corrected + LOGIN):
+        with suppress(UsageError):
+            node = _read(text.replace(error.part, corrected), None)
+            return error._replace(correction=suggestion(str(node)), corrected="")
+    return error._replace(corrected="")
 
 
 def _read(text: str, environment: Mapping[str, str] | None, *, translate: bool = True) -> Node:

@@ -7,6 +7,7 @@ from urllib.parse import unquote
 
 from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.targets.groups import GROUP_OPTIONS
+from service_precheck.targets.options import misplaced
 from service_precheck.targets.target import (
     COMMON,
     Given,
@@ -28,7 +29,9 @@ def read_options(texts: list[str], scheme: Scheme | None) -> Given:
     problems: list[InvalidInput] = []
     for previous, text in pairwise(["", *texts]):
         name = text.partition("=")[0]
-        if name not in table:
+        if problem := misplaced.in_option(text, table):
+            problems.append(problem)
+        elif name not in table:
             problems.append(unknown_option(text, table, scheme))
         elif swallows_target(text, previous):
             raise invalid(

@@ -293,7 +293,7 @@ def _special_characters(before: str, after: str) -> bytes | None:
     URL, or a part of a connection string that its driver does not decode.
     """
     if "#" in before:
-        return b"$ "
+        return b"$ &,;?"
     if _is_in_string(before, after) or ("?" in before and before.startswith("jdbc:mariadb:")):
         # These drivers decode nothing, so an encoded password would be a wrong one.
         return None

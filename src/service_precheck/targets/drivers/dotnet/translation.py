@@ -65,7 +65,7 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
     if isinstance(address, str):
         target, notes = driver_urls.translate("#".join((address, *options)), environment)
     else:
-        target, notes = driver_urls.as_target(address, options, driver="dotnet", url="")
+        target, notes = driver_urls.as_target(address, options, url="")
     return target, [*notes, *found.notes]
 
 

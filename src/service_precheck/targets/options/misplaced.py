@@ -1,0 +1,90 @@
+"""Reject options in the syntax of a URL's query: `?role=primary`, `#name=db&role=primary`.
+
+The gate would ignore such an option, and open too early.
+"""
+
+import re
+from collections.abc import Collection, Mapping
+
+from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError
+from service_precheck.core.text import percent_decoded
+from service_precheck.targets.target import Option, Scheme, password_start
+from service_precheck.targets.values import FLAG
+
+# Drivers have parameters with the names of these options.
+_ALSO_PARAMETERS = ("description", "insecure", "interval", "name", "timeout", "tls")
+_SERVER_ROLES = ("master", "primary", "replica", "secondary", "slave", "standby")
+# The values of these options may contain any text, such as a URL with a query.
+_FREE_TEXT = ("arg", "body", "contains", "expect", "expect-header", "json", "matches", "query")
+
+
+def reject_in_query(url: str, unknown: Collection[str], scheme: Scheme) -> None:
+    """Raise UsageError if one of a URL's `unknown` parameters, or one without a value, is ours."""
+    address, _, query = url.partition("?")
+    parameters, options = [], []
+    for pair in query.split("&"):
+        name, equals, _ = pair.partition("=")
+        is_ignored = name in unknown or not equals
+        if is_ignored and _is_option(pair, scheme):
+            options.append(pair)
+        else:
+            parameters.append(pair)
+    if not options:
+        return
+    if parameters:
+        address += f"?{'&'.join(parameters)}"
+    name = "".join(options[0].partition("=")[:2])
+    # If a password contains an &, its end looks like another parameter.
+    may_be_secret = password_start(query.rpartition(options[-1])[0])
+    raise UsageError(
+        InvalidInput(
+            f"?{name} is not a parameter of the URL, but an option of the gate",
+            f"write #{name} at its end",
+            kind=ErrorKind.MISPLACED_OPTION,
+            part=url,
+            corrected="" if may_be_secret else "#".join((address, *options)),
+        )
+    )
+
+
+def _is_option(pair: str, scheme: Scheme) -> bool:
+    name, equals, value = pair.partition("=")
+    option = scheme.option(name)
+    if option is None or name in _ALSO_PARAMETERS:
+        return False
+    if name == "role":
+        # Some drivers for PostgreSQL pass any other role on to SET ROLE.
+        return percent_decoded(value).lower() in _SERVER_ROLES
+    return bool(equals) or option.kind is FLAG
+
+
+def in_option(text: str, table: Mapping[str, Option]) -> InvalidInput | None:
+    """Return the error if the text after one `#` contains a second option, or None."""
+    name = text.partition("=")[0]
+    is_secret = name in table and table[name].secret
+    if is_secret or name in _FREE_TEXT or (name == "runbook" and "?" in text):
+        return None
+    # With a wrong name or description, the gate still opens. So suspect more in these two.
+    is_label = name in ("name", "description")
+
+    def corrected_mark(found: re.Match[str]) -> str:
+        word, equals = found.groups()
+        if word in table:
+            is_option = bool(equals) or table[word].kind is FLAG
+        else:
+            is_option = bool(equals) and is_label
+        return "#" if is_option else found[0]
+
+    marks = "&,;?" if is_label else "&"
+    if not any(mark in text for mark in marks):
+        return None
+    corrected = re.sub(f"[{marks}](?=([a-z-]+)(=?))", corrected_mark, text)
+    if corrected == text:
+        return None
+    return InvalidInput(
+        "each option needs its own #",
+        "write # before each option, or percent-encode the separator if it belongs to the value",
+        kind=ErrorKind.MISPLACED_OPTION,
+        part=f"#{text}",
+        corrected=f"#{corrected}",
+    )
