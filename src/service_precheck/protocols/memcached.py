@@ -49,7 +49,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         try:
             reply = _read_absent_key(connection)
         except NotReady as error:
-            is_closed = error.verdict.cause == Cause.CLOSED_EARLY
+            is_closed = error.verdict.cause == Cause.CLOSED_EARLY and not connection.received
             reply = _read_in_binary(target, attempt) if is_closed else b""
             if not reply:
                 raise

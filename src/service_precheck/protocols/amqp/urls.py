@@ -18,7 +18,7 @@ _HARMLESS = ("channel_max", "connection_timeout", "heartbeat", "fail_if_no_peer_
 
 def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
     """Return what a URL requires. Raises UsageError."""
-    address = split(url)
+    address = split(url, path_may_have_at=not driver)
     address.hosts = [percent_decoded(host) for host in address.hosts]
     if driver == "kombu":
         address.default_credentials = ("guest", "guest")

@@ -11,7 +11,7 @@ from service_precheck.core.errors import InvalidInput
 from service_precheck.core.text import percent_decoded
 from service_precheck.targets.options import security
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, choice
+from service_precheck.targets.values import FLAG, NUMBER, PATH, TEXT, ValueKind, choice
 
 from .member import MAX_MEMBERS, Role
 
@@ -32,7 +32,7 @@ OPTIONS = (
     security.ON_AUTH_REFUSED,
     Option(
         "mechanism",
-        choice(*ALL_MECHANISMS),
+        ValueKind("NAME", choice(*ALL_MECHANISMS).read),
         "the login mechanism, as in ?authMechanism=; the gate logs in only with SCRAM and PLAIN",
     ),
     Option("role", choice("primary", "secondary"), "the role that at least one member must have"),

@@ -88,7 +88,7 @@ def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -
     if driver in ("go", "migrate"):
         address, url = _read_go(url.removeprefix("//"))
     else:
-        address = split(f"//{rest}")
+        address = split(f"//{rest}", path_may_have_at=not driver)
         address.hosts = _hosts(",".join(address.hosts))
     given: dict[str, str] = {}
     written: dict[str, str] = {}

@@ -10,8 +10,9 @@ import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from service_precheck.core.errors import InvalidInput, UsageError
+from service_precheck.core.errors import InvalidInput, UsageError, invalid
 from service_precheck.core.text import percent_decoded
+from service_precheck.net.addresses import is_address
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import GROUP_OPTIONS, as_member
 from service_precheck.targets.options import misplaced
@@ -105,7 +106,7 @@ class DriverAddress:
         self.notes: list[str] = []
 
 
-def split(url: str) -> DriverAddress:
+def split(url: str, *, path_may_have_at: bool = False) -> DriverAddress:
     """Split `//USER:PASSWORD@HOST:PORT,HOST/PATH`, and leave out the query.
 
     Raises UsageError if the password contains a slash or a question mark.
@@ -114,7 +115,9 @@ def split(url: str) -> DriverAddress:
     authority, _, path = rest.partition("/")
     userinfo, _, hosts = authority.rpartition("@")
     user, _, password = userinfo.partition(":")
-    if password and "@" in path:
+    if any(":" in host and is_address(host) for host in hosts.split(",")):
+        raise invalid("an IPv6 address needs brackets", "write [ADDRESS]:PORT", part=hosts)
+    if password and "@" in path and not path_may_have_at:
         raise UsageError(SLASH_IN_PASSWORD)
     if error := cut_password(authority, url.partition("?")[2]):
         raise UsageError(error)
