@@ -42,6 +42,12 @@ MAX_POLLED_PORTS = 25
 # it still runs this many seconds later, report that. With little CPU time, attempts also end a
 # little late.
 LATE_SECONDS = 5.0
+# The hints for these causes suspect the target's address or protocol, or the order of the start.
+_SET_UP_CAUSES = (
+    *NOT_REACHED,
+    *(Cause.NAME_NOT_FOUND, Cause.NO_ADDRESSES, Cause.CLOSED_EARLY, Cause.NO_REPLY),
+    *(Cause.PROTOCOL, Cause.TLS_PLAINTEXT, Cause.STARTING),
+)
 
 # The shared generator of `random` belongs to the application, which may have seeded it.
 _draw = random.SystemRandom().random
@@ -221,6 +227,8 @@ class Prober:
         if not isinstance(result, Verdict):
             result = self._explain_defect(leaf, result)
         self.confirmation.note(leaf)
+        if leaf.has_worked and result.cause in _SET_UP_CAUSES:
+            result = result.replace(hint="")
         if result.final and not leaf.plan.must_be_ready:
             # Below `not`, a job that has ended can still be deleted.
             result = result.replace(final=False)

@@ -105,6 +105,8 @@ class Leaf(_BaseNode):
         self.attempts = 0
         # The number of successes in a row.
         self.successes = 0
+        # True once a verdict was ready, which proves the target's address and protocol.
+        self.has_worked = False
 
     @property
     def running(self) -> bool:
@@ -121,6 +123,7 @@ class Leaf(_BaseNode):
         self.verdict = verdict
         self.checked = clock.monotonic() - verdict.age
         self.attempts += 1
+        self.has_worked |= verdict.ready
         if not verdict.ready:
             self.successes = 0
         elif verdict.final:

@@ -16,10 +16,8 @@ from importlib import resources
 import jinja2
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.remedies import ADVICE
 from service_precheck.engine.state import State
 from service_precheck.report import words
-from service_precheck.system.environment import detect_runtime
 
 from . import chart, headline, timeline
 from .health import Condition, Dependency, Health, Severity
@@ -93,12 +91,13 @@ def _members(state: State) -> tuple[State, ...]:
 
 
 def _remedies(problems: list[Dependency]) -> dict[Cause, str]:
-    """Return the remedy for each cause. The application's own checks explain themselves."""
-    return {
-        state.cause: ADVICE[state.cause].remedy(detect_runtime())
-        for state in words.leaves(problem.state for problem in problems)
-        if state.cause is not None and not state.target.startswith("check://")
-    }
+    """Return advice for each cause without a hint. The application's checks explain themselves."""
+    remedies = {}
+    for state in words.leaves(problem.state for problem in problems):
+        has_hint = state.verdict is not None and state.verdict.hint
+        if state.cause and not has_hint and not state.target.startswith("check://"):
+            remedies[state.cause] = words.remedy(state)
+    return remedies
 
 
 def _latency(seconds: float) -> str:

@@ -108,9 +108,10 @@ class Watcher:
         # The time for which calls last requested a probe of each leaf.
         self._triggers: dict[Leaf, float] = {}
         self._was_ready = before.was_ready
-        # In an outage, a server may replace its workers so often that none of them sees several
-        # failures.
         for leaf, node in self._members.items():
+            leaf.has_worked = self._dependencies[node].last_good is not None
+            # In an outage, a server may replace its workers so often that none of them sees several
+            # failures.
             if self._dependencies[node].probed == Condition.DOUBTFUL:
                 self._failures[leaf] = max(self._failures[leaf], FAILURES_UNTIL_DOWN - 1)
         # A complete job stays complete, even if Kubernetes has deleted it in the meantime.

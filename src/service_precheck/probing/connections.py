@@ -163,5 +163,5 @@ def connect_by_proxy(
     except NotReady as error:
         if not (name := proxies.variable_for(os.environ, host, port, tls)):
             raise
-        hints = (f"the gate ignores {name} unless you add #proxy=env", error.verdict.hint)
-        raise NotReady(error.verdict.replace(hint="; ".join(filter(None, hints)))) from error
+        hint = f"the gate ignores {name} unless you add #proxy=env"
+        raise NotReady(error.verdict.replace(hint=hint)) from error

@@ -9,6 +9,7 @@ from __future__ import annotations
 import signal
 from collections.abc import Iterable
 
+from service_precheck.core.causes import Cause
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import escaped, seconds
 from service_precheck.core.verdict import NO_ANSWER
@@ -23,6 +24,12 @@ MAX_NAME_LENGTH = 120
 MAX_EXPLAINED = 40
 # The sentence before these explanations names at most this many dependencies.
 MAX_NAMED = 3
+# The first step for a frequent cause, if the probe has no hint. Each fits every target.
+_FIRST_STEPS = {
+    Cause.REFUSED: "check that the server is running, and read its log",
+    Cause.NO_REPLY: "check whether it is frozen or overloaded",
+    Cause.AUTH_REFUSED: "check that the account exists, and has these credentials",
+}
 
 
 def name(state: State) -> str:
@@ -197,25 +204,32 @@ def ended_by(number: int) -> str:
 def advice(outcome: Outcome) -> str:
     """Return a line that tells first-time users where to read more."""
     causes = dict.fromkeys(state.cause for state in leaves(blocking(outcome.states)) if state.cause)
-    action = " ".join(("precheck causes", *causes))
-    if detect_runtime() is Runtime.POD:
-        # People read this log, and run the command, on another machine.
-        action += " --in pod"
+    action = _causes_command(*causes)
     if not blocking(outcome.states):
         action = "raise --timeout, because the gate checks targets once more before it opens"
     return f"service-precheck exits with status {outcome.status}. What to do: {action}"
 
 
+def _causes_command(*causes: Cause) -> str:
+    """Return the command that explains these causes."""
+    command = " ".join(("precheck causes", *causes))
+    # People read a pod's log, and run the command, on another machine.
+    return f"{command} --in pod" if detect_runtime() is Runtime.POD else command
+
+
 def remedy(state: State) -> str:
-    """Return what to do about a dependency: its hint, or else the general advice for its cause.
+    """Return what to do about a dependency: its hint, or else where to read about its cause.
 
     A group has none if its members explain why it is not ready.
     """
-    from service_precheck.core.remedies import ADVICE  # noqa: PLC0415 only long waits need it
-
     if state.verdict is None or state.cause is None or shown_members(state):
         return ""
-    return state.verdict.hint or ADVICE[state.cause].remedy(detect_runtime())
+    if state.verdict.hint:
+        return state.verdict.hint
+    command = _causes_command(state.cause)
+    if state.cause in _FIRST_STEPS:
+        return f"{_FIRST_STEPS[state.cause]}; for more, run `{command}`"
+    return f"to see what to check, run `{command}`"
 
 
 def needs_advice(outcome: Outcome) -> bool:

@@ -18,11 +18,9 @@ from textwrap import fill
 from typing import TextIO, cast
 
 from service_precheck.core.errors import UsageError, invalid
-from service_precheck.core.remedies import ADVICE
 from service_precheck.engine.state import Outcome, Settings, blocking
 from service_precheck.library import DependencyError, log_notes, wait_for
 from service_precheck.report import words
-from service_precheck.system.environment import detect_runtime
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.values import DURATION
@@ -102,8 +100,10 @@ def _wait(nodes: dict[str, Node], seconds: float) -> dict[str, str]:
 
 
 def _explain(outcome: Outcome) -> str:
-    """Return why a wait has failed, and the remedy for each cause."""
-    causes = dict.fromkeys(state.cause for state in words.leaves(outcome.states) if state.cause)
-    remedies = (f"What to do: {ADVICE[cause].remedy(detect_runtime())}" for cause in causes)
+    """Return why a wait has failed, and what to do about each dependency that has no hint."""
+    states = [
+        state for state in words.leaves(outcome.states) if state.verdict and not state.verdict.hint
+    ]
+    remedies = dict.fromkeys(f"What to do: {words.remedy(state)}" for state in states)
     wrapped = (fill(remedy, 78, break_on_hyphens=False) for remedy in remedies)
     return "\n".join((str(DependencyError(outcome)), *wrapped))

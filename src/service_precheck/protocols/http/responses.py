@@ -54,7 +54,8 @@ def explain_status(
     if response.status in (404, 410):
         return blocked(Cause.MISSING_OBJECT, seen, "check the path")
     if cause:
-        return response.blocked(cause, seen)
+        hint = "read the service's log, and check its own dependencies"
+        return response.blocked(cause, seen, hint if cause == Cause.NOT_READY else "")
     hint = "a proxy replied; check the service behind it" if response.status in (502, 504) else ""
     return blocked(Cause.UNEXPECTED_STATUS, seen, hint)
 

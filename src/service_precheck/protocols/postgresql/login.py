@@ -118,10 +118,7 @@ def _send_password(server: Client, target: Target, method: int, data: bytes, pri
     if not password:
         name = _SCRAM if method == Authentication.SASL else name
         seen = f"{server.peer} requires a password for {printable(user)} ({name})"
-        hint = (
-            f"{USER_ALONE}. Without the user and the database, the target checks only the "
-            "server, and no longer that the application can log in"
-        )
+        hint = f"{USER_ALONE.correction}; without the user, the gate checks only the server"
         raise blocked(Cause.AUTH_REFUSED, seen, hint)
     if method == Authentication.PASSWORD and not private:
         hint = "enable TLS on the server, or allow clear text with #tls=off"

@@ -73,9 +73,7 @@ def explain(error: ServerError, client: Client, user: str) -> NotReady:
     if command[0] == "AUTH" and (cause == Cause.AUTH_REFUSED or is_refusal):
         login = f"the login of {printable(user, 60)}" if user else "the password"
         if not command[-1]:
-            hint = (
-                f"{USER_ALONE}. A password without a user follows a colon: redis://:PASSWORD@HOST"
-            )
+            hint = f"{USER_ALONE.correction}; a password without a user follows a colon: redis://:PASSWORD@HOST"
         return blocked(Cause.AUTH_REFUSED, f"{client.peer} refused {login}: {message}", hint)
     # Name the command and its subcommand, but not its arguments.
     name = " ".join(command[: 2 if command[0] in ("CLUSTER", "CONFIG", "SENTINEL") else 1])
