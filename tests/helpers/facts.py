@@ -49,9 +49,6 @@ class Facts:
     mutated_replies: Mapping[str, tuple[MutatedReply, ...]] = field(default_factory=dict)
     # The parts of a target, like "#queue=x", that the gate can check only after it has logged in.
     needs_login: tuple[str, ...] = ()
-    # The words for the URL's path in error messages, like "a database". Empty if the gate can check
-    # the path without a login.
-    path: str = ""
     # True if the probe uses the URL's path. Otherwise, a path must be an error.
     uses_path: bool = False
     # True if a user name without a password is valid in a target.

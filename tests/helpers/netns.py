@@ -209,6 +209,16 @@ class NetworkNamespace:
         """Return a TCP connection from inside this network."""
         return self.inside(lambda: socket.create_connection((host, port), timeout))
 
+    def link(self, other: NetworkNamespace) -> None:
+        """Connect the first addresses of two namespaces with a virtual cable."""
+        cable = ("link", "add", "cable", "type", "veth", "peer", "cable", "netns", other.name)
+        subprocess.run([self._ip, "-n", self.name, *cable], check=True)
+        for near, far in ((self, other), (other, self)):
+            ip = (self._ip, "-n", near.name)
+            subprocess.run([*ip, "link", "set", "cable", "up"], check=True)
+            route = (far.addresses[0], "dev", "cable", "src", near.addresses[0])
+            subprocess.run([*ip, "route", "add", *route], check=True)
+
     def _change_filter(self, rules: str) -> None:
         subprocess.run([*self._nft, "-f", "-"], input=rules.encode(), check=True)
 

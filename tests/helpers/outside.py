@@ -12,6 +12,8 @@ results.
 
 from __future__ import annotations
 
+import functools
+import re
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from types import SimpleNamespace
@@ -137,14 +139,18 @@ def _unmarks_text(original: Callable[..., str]) -> Callable[..., str]:
 
 
 def _checked(original: Callable[..., None]) -> Callable[..., None]:
-    """Let the constructor of `Verdict` refuse text that contains a mark."""
+    """Let the constructor of `Verdict` refuse text that contains a mark, and a long hint."""
 
+    # The monitor's records take their fields from this signature.
+    @functools.wraps(original)
     def create(
         self: Verdict, cause: object, seen: str, hint: str = "", *more: object, **fields: object
     ) -> None:
         for text in (seen, hint):
             found = any(mark in text for mark in MARKS)
             assert not found, f"use printable(...) for the marked part of this message: {text}"
+        sentences = re.split(r"; (?!GRANT )|(?<=\w)\. (?=[A-Z])", hint)
+        assert len(sentences) <= 2, f"shorten this hint to two sentences: {hint}"
         original(self, cause, str(seen), str(hint), *more, **fields)
 
     return create

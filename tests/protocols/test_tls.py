@@ -101,7 +101,10 @@ def test_fault_12_a_certificate_for_another_name(
     target = f"tls://localhost:{server.port}#ca={authority.file}"
     verdict = ask(target)
     assert verdict.cause == "tls-name"
-    assert verdict.seen == f"the certificate of {server.address} is not for localhost"
+    assert (
+        verdict.seen
+        == f"the certificate of {server.address} is not for localhost, but for other.example"
+    )
     assert "#server-name=" in verdict.hint
     assert ask(f"{target}#server-name=other.example").ready
     assert secured.names[-1] == "other.example"
@@ -494,3 +497,32 @@ def test_the_default_port_is_443() -> None:
     leaf = grammar.parse("tls://example.org")
     assert isinstance(leaf, Target)
     assert leaf.port == 443
+
+
+def test_verify_ca(enter: Enter, authority: Authority, ask: Ask) -> None:
+    """`#verify-ca` skips only the name, and only for its own target."""
+    server = enter(Server(echo, tls=TLS(authority.issue("a.example", "b.example"))))
+    target = f"tls://{server.address}#ca={authority.file}"
+    assert "name not checked" in ask(f"{target}#verify-ca").seen
+    assert ask(target).seen.endswith("but for a.example, b.example")
+    other = enter(Authority())
+    assert ask(f"tls://{server.address}#ca={other.file}#verify-ca").cause == "tls-untrusted"
+    expired = enter(Server(echo, tls=TLS(authority.issue(days=-1))))
+    assert ask(f"tls://{expired.address}#ca={authority.file}#verify-ca").cause == "tls-expired"
+
+
+def test_verify_ca_with_the_systems_roots(
+    enter: Enter, authority: Authority, ask: Ask, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Anybody can get a public certificate, so the name counts even if `#ca=` names that file."""
+    monkeypatch.setattr("service_precheck.net.roots.BUNDLES", (str(authority.file),))
+    server = enter(Server(echo, tls=TLS(authority.issue("other.example"))))
+    assert ask(f"tls://{server.address}#ca={authority.file}#verify-ca").cause == "tls-name"
+
+
+@pytest.mark.usefixtures("one_root")
+def test_ca_replaces_the_systems_roots(enter: Enter, authority: Authority, ask: Ask) -> None:
+    """With `#ca=`, a certificate that the system trusts is not enough."""
+    server = enter(Server(echo, tls=TLS(authority.issue())))
+    assert ask(f"tls://{server.address}").ready
+    assert ask(f"tls://{server.address}#ca={enter(Authority()).file}").cause == "tls-untrusted"

@@ -437,5 +437,5 @@ def test_a_lasting_cause_gets_one_hint() -> None:
         report.tick(clock.monotonic())
 
     lines = written(use, states.Gate(members, hinted))
-    assert lines[0].startswith("hint for a: Wait. If it takes much longer than usual")
+    assert lines[0] == "hint for a: to see what to check, run `precheck causes starting`"
     assert [text for text in lines[1:] if "hint" in text] == ["hint for c: add #user=NAME"]

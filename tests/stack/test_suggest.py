@@ -412,7 +412,7 @@ def test_client_that_forms_a_cluster(tmp_path: Path, settings: Object) -> None:
 @pytest.mark.parametrize(
     ("env", "targets"),
     [
-        ({"PUBLIC_API_DATABASE_URL": "postgresql://db/shop"}, [ANONYMOUS]),
+        ({"PUBLIC_API_DATABASE_URL": "postgresql://db/shop"}, ["env(PUBLIC_API_DATABASE_URL)"]),
         ({"PUBLIC_API_DATABASE_URL": FROM_SECRET}, ["env(PUBLIC_API_DATABASE_URL)"]),
         ({"REDIS_PUBLIC_URL": "redis://cache"}, ["env(REDIS_PUBLIC_URL)"]),
         ({"CALLBACK_STORE_HOST": "cache"}, ["redis://cache:6379"]),

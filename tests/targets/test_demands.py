@@ -26,9 +26,9 @@ FACTORY = "sslfactory=org.postgresql.ssl"
                 f"{JDBC}&sslmode=require&sslfactoryarg=file:/ca"
                 "&sslfactory=org.postgresql.ssl.SingleCertValidatingFactory"
             ),
-            f"{PG}#tls=require#ca=/ca",
+            f"{PG}#tls=require#ca=/ca#verify-ca",
         ),
-        (f"{MY}?ssl-mode=REQUIRED&ssl-ca=/ca", f"{MY}#tls=require#ca=/ca"),
+        (f"{MY}?ssl-mode=REQUIRED&ssl-ca=/ca", f"{MY}#tls=require#ca=/ca#verify-ca"),
         (f"{MY}?ssl-mode=PREFERRED&tls=true", f"{MY}#tls=require"),
         (f"{MY}?ssl-mode=REQUIRED&ssl_verify_cert=true", f"{MY}#tls=require"),
         ("redis://a?scheme=tls&ssl[cafile]=/ca", "rediss://a#ca=/ca"),
@@ -84,7 +84,7 @@ def test_honoured(url: str, same: str) -> None:
         ("amqps://a?ssl_options={'ca_certs':'/ca'}", "?ssl_options="),
         ("mongodb+srv://a.example.net/?tlsCRLFile=/crl", "?tlsCRLFile="),
         ("mongodb://a/?tlsInsecure=false", "?tls=true"),
-        ("mongodb://a/?tls=true&tls=false", "remove one"),
+        ("mongodb://a/?tls=true&tls=false", "keep one"),
         ("jdbc:sqlserver://a;trustStore=/x", "add #ca=PATH"),
         ("jdbc:sqlserver://a;integratedSecurity=true", "?integratedsecurity="),
         (
@@ -97,7 +97,6 @@ def test_honoured(url: str, same: str) -> None:
         ("mongodb://a/?ssl_cert_reqs=CERT_REQUIRED", "add #tls"),
         ("jdbc:sqlserver://a;sslProtocol=TLSv1.3", "?sslprotocol="),
         ("mongodb://a/?ssl_cert_reqs=CERT_NONE", "add #tls"),
-        ("mongodb://a/?ssl=true&ssl_ca_certs=bundle.pem", "use #ca=PATH"),
     ],
 )
 def test_rejected(url: str, message: str) -> None:

@@ -129,7 +129,7 @@ def test_a_variable_that_is_not_set() -> None:
         ("jdbc:mysql://h:hunter2-and/db", "hunter2"),
         ("jdbc:mysql://h/db?password=hunter2", "hunter2"),
         ("user:jdbc:mysql://hunter2@h", "hunter2"),
-        ("redis://user:hunter2@a,b", "hunter2"),
+        ("mqtt://user:hunter2@a,b", "hunter2"),
         ("jdbc:mysql://h:x/db?#user=u&password=hunter2", "hunter2"),
         ("http://user:hunter2@a,b/db?password=hunter2", "hunter2"),
         # The secret is in a header or a metadata field, whose name may be missing.

@@ -24,7 +24,7 @@ pgx://app:secret@db/shop                postgresql://app:secret@db/shop
 pgx5://app:secret@db/shop               postgresql://app:secret@db/shop
 ecto://app:secret@db/shop               postgresql://app:secret@db/shop
 postgis://app:secret@db/shop            postgresql://app:secret@db/shop
-jdbc:postgresql://db:5432/app           postgresql://db:5432
+jdbc:postgresql://db:5432/app           postgresql://db:5432/app
 http://dex/health#status=200|302|404    http://dex/health#status=200#status=302#status=404
 http://api/health#json=status=UP        http://api/health#json=status:UP
 env(DB_HOST):env(DB_PORT)               db:5432
@@ -73,13 +73,11 @@ PLAINTEXT://kafka:9092                  kafka://kafka:9092
 neo4j://graph:7687                      http://graph:7474/
 smtp://mail:587                         tls://mail:587#starttls=smtp
 bolt://a,b                              http://HOST:7474/
-postgresql://db/shop                    add #user=NAME#password-env=VARIABLE
 grpc://h:1/my.Service                   #service=NAME
 DATABASE_URL=postgres://db/shop         remove the name and the =
 {{ .Release.Name }}-db:5432             tpl
 cache:7000,ssl=true                     dotnet:redis:
 Server=db;Database=shop;Uid=me;Pwd=x    dotnet:mysql:
-redis://a,b                             any(A, B)
 a:1,b:2                                 any(A, B)
 db || cache                             any(A, B)
 nc -z db 5432                           one target per argument

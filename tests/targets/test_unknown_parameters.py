@@ -97,7 +97,7 @@ def test_a_question_mark_in_a_value(url: str) -> None:
     ("url", "right"),
     [
         ("kafka://db?security.protocol=SSL", "write #tls"),
-        ("elasticsearch://app:hunter22@db?ssl=true", "write #tls"),
+        ("elasticsearch://app:hunter22@db?ssl=true", "add #tls"),
         ("amqp://app:hunter22@db?ssl=true", "use amqps://"),
         ("pyamqp://db?ssl=1", "use amqps://"),
         ("redis://db?password=hunter22&ssl=true", "use rediss://"),

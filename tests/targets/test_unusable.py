@@ -105,7 +105,7 @@ def test_unusable_value(value: str, form: str) -> None:
         (f"http://api#nonsense=env(A){START}", "option"),
         (f"http://api:99999#header=env(A){START}", "port"),
         (f"http://api/env(API_TOKEN){START}", "looks like a secret"),
-        (f"postgresql://env(A)/shop{START}", "user"),
+        (f"postgresql://env(A)/shop#role=primary{START}", "user"),
         (f"postgresql://app@db/shop#password-env=A#role=boss{START}", "boss"),
         (f"$$(A){START}", "Kubernetes"),
         (f"${{A}}{START}", "shell variable that was not expanded"),

@@ -25,9 +25,9 @@ NEXT_ADDRESS_SECONDS = 0.25
 # A port that is still closed usually refuses a connection within this many seconds.
 REFUSAL_SECONDS = 0.05
 _LOCALHOST_HINTS = {
-    Runtime.POD: "localhost is this pod, so for another pod, write the name of its Service; an init "
-    "container can reach a local proxy only if that is a native sidecar (restartPolicy: Always) "
-    "that comes before the gate",
+    Runtime.POD: "localhost is this pod, so for another pod, write the name of its Service; "
+    "an init container can reach a local proxy only if that is a native sidecar "
+    "(restartPolicy: Always) that comes before the gate",
     Runtime.CONTAINER: "localhost is this container itself; for a port of another container, write "
     "that container's name and its container port (not the published port), such as db:5432",
 }

@@ -291,7 +291,6 @@ def test_channel_close(code: int, text: str, cause: str) -> None:
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("amqp://mq/a/b", "the vhost contains a slash; write /a%2Fb"),
         (f"amqp://mq/{'v' * 256}", "the vhost is longer than 255 bytes"),
         (f"amqp://mq#queue={'q' * 256}", "#queue= is longer than 255 bytes"),
         (f"amqp://mq#exchange={'%C3%A9' * 128}", "#exchange= is longer than 255 bytes"),

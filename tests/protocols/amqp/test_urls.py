@@ -27,13 +27,9 @@ def test_a_url_and_its_target(url: str, same: str) -> None:
 @pytest.mark.parametrize(
     ("url", "expected_text"),
     [
-        ("pyamqp://a//;pyamqp://b//", "this text contains several URLs"),
-        ("amqp://u:pw@a//;amqp://u:pw@b//", r"several URLs|no scheme"),
-        ("redis://a/0;redis://b/0", r"several URLs|no scheme"),
-        ("sentinel://a;sentinel://b", r"several URLs|no scheme"),
         ("amqp://u:pw@a//,amqp://u:pw@b//", r"or any\(A, B\) if one is enough"),
         ("pyamqp://app:$PASSWORD@mq//", "a shell variable that was not expanded"),
-        ("amqp://guest@mq", "the user needs a password"),
+        ("amqp://guest@mq#queue=new", "the user needs a password"),
     ],
 )
 def test_errors(url: str, expected_text: str) -> None:

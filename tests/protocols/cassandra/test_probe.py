@@ -143,12 +143,12 @@ def test_no_common_version(ask: Ask) -> None:
         ),
         (error(0x1001), "overloaded", "error 0x1001"),
         (error(0x1002), "starting", "error 0x1002"),
-        ((CHALLENGE, blob(b"next")), "unsupported", "does not accept a password alone: Kerberos"),
+        ((CHALLENGE, blob(b"next")), None, "does not accept a password alone: Kerberos"),
         ((READY, b""), "protocol", "a message of type 2 is not expected"),
         ((ERROR, b"\0"), "protocol", "the message ends too early"),
     ],
 )
-def test_login(reply: Reply, cause: str, words: str, ask: Ask) -> None:
+def test_login(reply: Reply, cause: str | None, words: str, ask: Ask) -> None:
     """The reply to a login determines the cause."""
     verdict = verdict_on(ask, {1: (AUTHENTICATE, text("Kerberos")), 15: reply})
     assert verdict.cause == cause

@@ -458,10 +458,9 @@ def test_any_reply(value: dict[str, object], leaf: Target) -> None:
     assert causes <= set(Cause)
 
 
-def test_an_index_as_the_path(web: ScriptedHTTP, ask: Ask) -> None:
-    """If the server rejects a request below the target's path, the hint names the option for an
-    index."""
+def test_an_index_as_the_prefix(web: ScriptedHTTP, ask: Ask) -> None:
+    """If the server rejects a request below the prefix, the hint names the option for an index."""
     web.on("*", exception("illegal_argument_exception", "unrecognized parameter: [timeout]", 400))
-    verdict = ask(f"elasticsearch://127.0.0.1:{web.port}/orders")
+    verdict = ask(f"elasticsearch://127.0.0.1:{web.port}#prefix=/orders")
     assert "#index=NAME" in verdict.hint
     assert "not a reply" not in verdict.seen

@@ -47,18 +47,22 @@ def test_ready_only_while_the_server_answers(ask: Ask) -> None:
 
 
 def test_login(ask: Ask, tmp_path: Path) -> None:
-    """A server with a file of logins refuses reads, so it is not ready."""
+    """A server with a file of logins is ready, although the gate cannot log in."""
     (tmp_path / "logins").write_text("app:s3cret\n")
     with memcached("--auth-file", str(tmp_path / "logins")) as (_, port):
-        assert ask(f"memcached://127.0.0.1:{port}").cause == "unsupported"
-
-
-def test_binary_protocol(ask: Ask) -> None:
-    """SASL implies the binary protocol. Such a server is not ready, and the hint explains why."""
-    with memcached("--protocol=binary") as (_, port):
         verdict = ask(f"memcached://127.0.0.1:{port}")
-    assert verdict.cause == "closed-early"
-    assert "SASL" in verdict.hint
+    assert verdict.ready
+    assert "the login was not checked" in verdict.seen
+
+
+@pytest.mark.parametrize("option", ["--protocol=binary", "--enable-sasl"])
+def test_binary_protocol(
+    ask: Ask, option: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """SASL implies the binary protocol. Such a server is ready, too."""
+    monkeypatch.setenv("SASL_CONF_PATH", str(tmp_path))
+    with memcached(option) as (_, port):
+        assert ask(f"memcached://127.0.0.1:{port}").ready
 
 
 def test_tls(ask: Ask, authority: Authority) -> None:

@@ -24,8 +24,8 @@ def test_suggest(arguments: str, env: dict[str, object], target: str, tmp_path: 
     assert gates(suggested(tmp_path, objects))["shop"]["args"] == [target + TIMEOUT]
 
 
-def test_suggest_shares_no_login(tmp_path: Path) -> None:
-    """The probe cannot log in, so a client with a login gets a check of the port."""
+def test_suggest_takes_a_url_with_credentials(tmp_path: Path) -> None:
+    """The probe ignores the credentials, so the gate can take the application's URL."""
     env = {"P": FROM_SECRET, "CACHE_URL": "memcached://app:$(P)@cache.example.org"}
     component = suggested(tmp_path, [pod("shop", dict(env))])
-    assert gates(component)["shop"]["args"] == ["cache.example.org:11211" + TIMEOUT]
+    assert gates(component)["shop"]["args"] == ["env(CACHE_URL)" + TIMEOUT]

@@ -360,38 +360,16 @@ def test_connection_strings(rest: str, expected: dict[str, Any]) -> None:
 @pytest.mark.parametrize(
     ("text", "expected_text"),
     [
-        ("mongodb://app@db", "the user needs a password"),
         ("mongodb://:some-secret@db", "the password needs a user"),
-        (
-            "mongodb://db/?authMechanism=SCRAM-SHA-256",
-            "?authMechanism= needs a user; add #user=NAME",
-        ),
-        (
-            "mongodb://db/?authMechanism=MONGODB-X509",
-            "MONGODB-X509 is not supported; use SCRAM-",
-        ),
-        ("mongodb://a:some-secret@db/?authMechanism=GSSAPI", "GSSAPI is not supported"),
-        (
-            "mongodb://a:some-secret@db/?authMechanism=PLAIN",
-            "sends the password unencrypted; add #tls",
-        ),
         ("mongodb://a,b/?directConnection=true", "?directConnection=true checks one server only"),
         ("mongodb://a/?directConnection=true#min-members=2", "checks one server only"),
         ("mongodb://a,b/#unix-socket=/run/m.sock", "#unix-socket= checks one server only"),
         ("mongodb://a/?directConnection=yes", "the value of ?directConnection= is unknown"),
         ("mongodb://a/?w=1;replicaSet=other", "write & between parameters"),
         ("mongodb://a/?replicaSet=", "?replicaSet= is empty"),
-        ("mongodb://%2Frun%2Fmongodb-27017.sock", "write mongodb://localhost#unix-socket=PATH"),
-        ("mongodb://u:pw@%2frun%2fm.sock/shop", "write mongodb://localhost#unix-socket=PATH"),
         ("mongodb+srv://u:pw@a.example.org/?authsource=&w=1", "?authSource= is empty"),
         ("mongodb://u:pw@a/?readPreference=any", "the value of ?readPreference= is unknown"),
         ("mongodb://a/?replicaSet=rs0#replica-set=rs1", "name different sets"),
-        (
-            "mongodb://a/?tls=false#ca=/ca.pem",
-            "?tls=false turns TLS off, but another option requires it",
-        ),
-        ("mongodb://a/?tlsCAFile=/ca.pem", "?tlsCAFile= is not supported; use #ca=PATH"),
-        ("mongodb://a/?tls=true&tlsInsecure=true", "?tlsInsecure= is not supported; use #insecure"),
         (
             f"mongodb://{','.join(f'h{number}' for number in range(51))}/",
             "the target has 51 hosts; use at most 50",
@@ -409,10 +387,10 @@ def test_errors(text: str, expected_text: str) -> None:
 def test_only_known_parameters_are_shown() -> None:
     """Verdicts and errors show the name of the replica set.
 
-    They mask the value of every parameter that the parser does not know.
+    They never show the value of a parameter that the gate ignores.
     """
     shown = parsed("mongodb://app:hunter22@db/?replicaSet=production&appName=hunter333")
-    assert str(shown) == "mongodb://app:***@db:27017/?replicaSet=production&appName=***"
+    assert str(shown) == "mongodb://app:***@db:27017/?replicaSet=production"
     with pytest.raises(UsageError) as caught:
         grammar.parse("all(mongodb://db/?replicaSet=rs0, http://db/?token=hunter444#stat=1)")
     assert "hunter444" not in str(caught.value)

@@ -278,13 +278,20 @@ def test_a_refused_login_is_not_repeated(three: Three, ask: Ask) -> None:
 
 @pytest.mark.parametrize("offered", [["MONGODB-X509"], ["GSSAPI", "PLAIN"], []])
 def test_logins_without_scram(guarded: Member, ask: Ask, offered: list[str]) -> None:
-    """If the user cannot log in with SCRAM, the cause is `unsupported`, and the probe sends no
-    password."""
+    """If the user cannot log in with SCRAM, the probe skips the login."""
     guarded.hello = standalone(saslSupportedMechs=offered)
     verdict = ask(f"mongodb://app:app-secret@{guarded.address}/")
-    assert verdict.cause == "unsupported"
+    assert (verdict.ready, verdict.login_unchecked) == (True, True)
     assert all(name in verdict.seen for name in offered)
-    assert guarded.commands == ["hello"]
+    assert guarded.commands == ["hello", "hello", "ping"]
+
+
+@pytest.mark.parametrize("url", ["app:app-secret@{}/?authMechanism=PLAIN", "app@{}"])
+def test_logins_that_the_gate_does_not_start(guarded: Member, ask: Ask, url: str) -> None:
+    """The gate sends neither a clear-text password without TLS, nor an empty password."""
+    verdict = ask(f"mongodb://{url.format(guarded.address)}")
+    assert (verdict.ready, verdict.login_unchecked) == (True, True)
+    assert "saslStart" not in guarded.commands
 
 
 @pytest.mark.slow
@@ -308,8 +315,8 @@ def test_login_with_plain(authority: Authority, ask: Ask, enter: Enter) -> None:
 
 
 def test_a_python_without_md5(guarded: Member, ask: Ask) -> None:
-    """In FIPS mode, SCRAM-SHA-1 ends with a cause before the login starts."""
+    """In FIPS mode, the probe skips a login with SCRAM-SHA-1."""
     with mock.patch("hashlib.md5", side_effect=ValueError):
         verdict = ask(f"mongodb://app:app-secret@{guarded.address}/?authMechanism=SCRAM-SHA-1")
-    assert verdict.cause == "unsupported"
-    assert guarded.commands == ["hello"]
+    assert (verdict.ready, verdict.login_unchecked) == (True, True)
+    assert guarded.commands == ["hello", "hello", "ping"]

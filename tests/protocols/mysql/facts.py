@@ -20,9 +20,7 @@ FACTS = Facts(
         "#query=SELECT 1",
         "#column=a.b.c",
         "#galera",
-        "/shop",
     ),
-    path="a database",
     user_alone=True,
     uses_path=True,
 )

@@ -173,7 +173,7 @@ def test_the_password_is_never_sent_as_it_is(ask: Ask, plugin: bytes, more: byte
     with Server(converse(*replies)) as server:
         for options in ("", "#tls=off"):
             verdict = ask(target(server, options=options))
-            assert verdict.cause in ("unsupported", "auth-refused", "closed-early", "protocol")
+            assert verdict.login_unchecked or not verdict.ready
         received = b"".join(bytes(client.received) for client in server.connections)
     assert PASSWORD.encode() not in received
 
@@ -207,7 +207,7 @@ def test_the_key_of_an_impostor(ask: Ask, plugin: bytes) -> None:
     The probe encrypts the password with such a key only if the target allows it.
     """
     with Server(offers_its_key(plugin)) as server:
-        verdict = ask(target(server))
+        verdict = ask(target(server, options="#on-auth-refused=fail"))
         assert verdict.cause == "unsupported"
         expected = (
             "the password to be encrypted with a key that the gate cannot verify "
@@ -226,7 +226,7 @@ def test_the_oldest_login(ask: Ask) -> None:
     replies = greeting(), packet(2, b"\xfe"), error(4, 1045, b"Access denied", b"#28000")
     with Server(converse(*replies)) as server:
         verdict = ask(target(server))
-    assert verdict.cause == "unsupported"
+    assert verdict.login_unchecked
     assert "requires the login method mysql_old_password, which is not supported" in verdict.seen
 
 
@@ -274,9 +274,32 @@ def test_a_refusal_by_a_proxy(ask: Ask) -> None:
     )
     with Server(converse(greeting(), error(2, 1045, refusal, b"#28000"))) as server:
         verdict = ask(target(server, ""))
-    assert verdict.cause == "auth-required"
-    assert "is a proxy" in verdict.seen
-    assert "add a user" in verdict.hint
+    assert verdict.ready
+    assert "the server behind it was not checked" in verdict.seen
+
+
+@pytest.mark.parametrize(("code", "cause"), [(4150, "auth-refused"), (1040, "overloaded")])
+def test_an_error_after_an_unsupported_method(ask: Ask, code: int, cause: str) -> None:
+    """A blocked account or a full server stops the application, too."""
+    replies = greeting(), packet(2, b"\xfeclient_ed25519\0"), error(4, code, b"no")
+    with Server(converse(*replies)) as server:
+        assert ask(target(server)).cause == cause
+
+
+@pytest.mark.parametrize(
+    ("code", "text", "is_ready"),
+    [
+        (1148, b"this query is not allowed", True),
+        (1045, b"Statement was blocked by Firewall", True),
+        (1045, b"Access denied for user 'app'@'proxy' (using password: YES)", False),
+        (9001, b"Max connect timeout reached", False),
+    ],
+)
+def test_a_forbidden_test_query(ask: Ask, code: int, text: bytes, is_ready: bool) -> None:
+    """A firewall may block SELECT 1. That is no reason to wait, unless an option needs a query."""
+    with Server(converse(greeting(), packet(2, OK), error(1, code, text))) as server:
+        assert ask(target(server)).ready == is_ready
+        assert not ask(target(server, options="#role=primary")).ready
 
 
 @pytest.mark.parametrize("plugin", ["x" * 500, "\x1b[31m"])
@@ -286,9 +309,9 @@ def test_strange_names_of_methods(ask: Ask, plugin: str) -> None:
 
     The verdict shortens and escapes it.
     """
-    replies = greeting(), packet(2, b"\xfe" + plugin.encode() + b"\0"), error(4, 1, b"no")
+    replies = greeting(), packet(2, b"\xfe" + plugin.encode() + b"\0"), error(4, 1045, b"no")
     with Server(converse(*replies)) as server:
-        verdict = ask(target(server))
+        verdict = ask(target(server, options="#on-auth-refused=fail"))
     assert verdict.cause == "unsupported"
     assert verdict.seen.isprintable()
     assert len(verdict.seen) < 200

@@ -65,7 +65,7 @@ ONE = "mysql://app:pw@db/shop"
         ),
         (
             "jdbc:mysql://db/x?user=app&verifyServerCertificate=true&trustCertificateKeyStoreUrl=file:/x#ca=/ca",
-            "mysql://app@db/x#ca=/ca",
+            "mysql://app@db/x#verify-ca#ca=/ca",
         ),
     ],
 )

@@ -5,11 +5,11 @@ from __future__ import annotations
 from tests.helpers.facts import Facts, MutatedReply
 
 FACTS = Facts(
-    tested=("PostgreSQL 15", "PgBouncer 1.18"),
+    tested=("PostgreSQL 15", "PgBouncer 1.18", "Pgpool-II 4.3"),
     mutated_replies={
         "postgresql": (
             MutatedReply(b"\x01f\x00\x00\x00\x03off", b"\x01t\x00\x00\x00\x03off", "read-only"),
-            MutatedReply(b"v=w", b"v=A", "protocol"),
+            MutatedReply(b"v=x", b"v=A", "protocol"),
         ),
         "postgresql-migration": (
             MutatedReply(
@@ -22,14 +22,13 @@ FACTS = Facts(
         "postgresql-stranger": (MutatedReply(b"NR", b"NQ", "protocol"),),
         "postgresql-tls": (
             MutatedReply(b"\x01f\x00\x00\x00\x03off", b"\x01t\x00\x00\x00\x03off", "read-only"),
-            MutatedReply(b"v=I", b"v=A", "protocol"),
+            MutatedReply(b"v=i", b"v=A", "protocol"),
         ),
     },
     needs_login=(
-        *("#role=primary", "#max-lag=3s", "#table=a", "#query=SELECT 1", "/shop"),
+        *("#role=primary", "#max-lag=3s", "#table=a", "#query=SELECT 1"),
         *("#migration=1", "#column=a.b", "#privilege=create", "#extension=vector"),
     ),
-    path="a database",
     user_alone=True,
     uses_path=True,
 )

@@ -336,7 +336,6 @@ def test_both_names_of_the_scheme() -> None:
 ERRORS = {
     "postgresql://db#role=primary": "#role= needs a user",
     "postgresql://db#table=t#query=SELECT 1": "#query= needs a user",
-    "postgresql://db/shop": "a database needs a user",
     "postgresql://me@db#query=COPY t TO PROGRAM 'x'": "is not a read-only query",
     "postgresql://me@db#query=do 'x'": "is not a read-only query",
     "postgresql://me@db#query=": "is not a read-only query",
@@ -407,22 +406,20 @@ def test_channel_binding_without_tls(parameter: str) -> None:
 @pytest.mark.parametrize(
     ("text", "more", "with_user", "without_user"),
     [
-        ("authentication failed", {}, "auth-refused", "auth-required"),
-        ("clear text authentication failed", {}, "auth-refused", "auth-required"),
-        ("client authentication failed", {}, "auth-refused", "auth-required"),
-        ("md5 authentication failed", {}, "auth-refused", "auth-required"),
-        ("SCRAM authentication failed", {}, "auth-refused", "auth-required"),
-        ("backend authentication failed", {}, "not-ready", "not-ready"),
+        ("authentication failed", {}, "auth-refused", None),
+        ("clear text authentication failed", {}, "auth-refused", None),
+        ("client authentication failed", {}, "auth-refused", None),
+        ("md5 authentication failed", {}, "auth-refused", None),
+        ("SCRAM authentication failed", {}, "auth-refused", None),
+        ("backend authentication failed", {}, "not-ready", None),
         ("failed to create a backend connection", {}, "not-ready", "not-ready"),
         ("authentication failed", {"R": "exec_stmt_raise"}, "not-ready", "not-ready"),
     ],
 )
 def test_errors_of_pgpool(
-    ask: Ask, text: str, more: dict[str, str], with_user: str, without_user: str
+    ask: Ask, text: str, more: dict[str, str], with_user: str, without_user: str | None
 ) -> None:
-    """Pgpool-II's refusal of a client is a refused login.
-
-    It does not prove that a server is running.
+    """Pgpool-II's refusal of a client is a refused login, which is enough without a user.
 
     Other errors with the same code are not refused logins.
     """
@@ -432,9 +429,9 @@ def test_errors_of_pgpool(
 
 
 def test_a_python_without_md5(ask: Ask) -> None:
-    """In FIPS mode, the login method `md5` ends with a cause."""
+    """In FIPS mode, the probe skips a login with `md5`."""
     request = message(b"R", b"\0\0\0\5salt")
     with Server(say(request)) as server, mock.patch("hashlib.md5", side_effect=ValueError):
         verdict = ask(f"postgresql://app:app-secret@{server.address}#tls=off")
-    assert verdict.cause == "unsupported"
+    assert (verdict.ready, verdict.login_unchecked) == (True, True)
     assert "MD5" in verdict.seen

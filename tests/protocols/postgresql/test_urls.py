@@ -79,7 +79,7 @@ def test_a_url_without_a_login() -> None:
     """The gate cannot check the database then, and says so."""
     for url in ("jdbc:postgresql://db/shop", "host=db dbname=shop"):
         (target,) = leaves(parse(url))
-        assert target == parse("postgresql://db")
+        assert target == parse("postgresql://db/shop")
         assert "neither logs in nor checks the database" in target.notes[0]
         assert "#user=NAME#password-env=VARIABLE" in target.notes[0]
 

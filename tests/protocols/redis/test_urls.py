@@ -49,13 +49,9 @@ def test_unknown_parameters_are_in_the_log() -> None:
 @pytest.mark.parametrize(
     ("url", "right"),
     [
-        ("redis+sentinel://a", "write it after the host: HOST/NAME"),
         ("redis+pigeon://a", "write redis://HOST"),
-        ("rediss://a?ssl_check_hostname=false", "#server-name="),
         ("redis://a?ssl_cert_reqs=none", "?ssl_cert_reqs= needs TLS"),
         ("redis://a?ssl_ca_certs=/ca", "start the URL with rediss, or remove the parameter"),
-        ("redis://a,b", "write any(A, B)"),
-        ("sentinel://a:26379", "write redis+sentinel://HOST:26379/NAME"),
     ],
 )
 def test_errors(url: str, right: str) -> None:

@@ -26,7 +26,7 @@ _CAUSES = {
 _MAX_SHOWN_SERVERS = 4
 _UNCONFIGURED = (
     "if the set is new, run rs.initiate() on one member; "
-    "if this lasts after a restart, check that rs.conf() on the primary has this member's current name"
+    "otherwise, check that rs.conf() on the primary has this member's current name"
 )
 _NOT_LISTED = "use a name from the set's configuration (rs.conf()): drivers connect only to these"
 _OUT_OF_REACH = "make the names in the set's configuration (rs.conf()) reachable: drivers use them"

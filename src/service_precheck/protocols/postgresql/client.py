@@ -208,6 +208,9 @@ class Client:
 
     def _read_error(self, length: bytes) -> ServerError:
         """Read the rest of an ErrorResponse, which follows its length."""
+        if length.startswith(b"\0E"):
+            # If its server refuses a login, Pgpool-II first sends an empty error of protocol 2.
+            length = length[2:] + self._stream.read_exactly(2, "its error")
         size = int.from_bytes(length, "big")
         if size < 5:
             raise self._other_protocol(b"E" + length)

@@ -61,15 +61,17 @@ _WITHOUT_VALUES = ("08", "21", "25", "40", "42501", "53", "55", "57")
 _REFUSALS = (Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.NO_SUCH_DATABASE, Cause.TLS_CLIENT_CERT)
 # Poolers use these codes both for a refused client and for an outage.
 _GENERAL_CODES = ("08P01", "58000", "XX000")
-# Each pooler words its refusals differently. But a message about an outage has one of these words.
-_OUTAGE = re.compile(r"(?i)backend|server|timeout|connect|disabled|shut|\bkind\b|unable to")
+# Each pooler words its refusals differently. But a message about an outage has one of these words,
+# and is not about authentication.
+_OUTAGE = re.compile(r"backend|server|timeout|connections|disabled|shut|\bkind\b|unable to read")
 
 
 def refuses_client(error: ServerError) -> bool:
     """Return True if an error rejects only this user or database, so that others may work."""
     cause, _ = _cause_and_hint(error, tls_off=False)
     if cause == Cause.NOT_READY and error.from_pooler and error.code in _GENERAL_CODES:
-        return not _OUTAGE.search(error.fields["M"])
+        message = error.fields["M"].lower()
+        return "authenticat" in message or not _OUTAGE.search(message)
     return cause in _REFUSALS
 
 

@@ -113,7 +113,8 @@ def _send_password(server: Client, target: Target, method: int, data: bytes, pri
     user, name = target.login_user, METHODS[method]
     mechanism = _SCRAM_PLUS if target.flag("channel-binding") else _SCRAM
     if method == Authentication.SASL and mechanism.encode() not in data.split(b"\0"):
-        raise cannot_log_in(f"{server.peer} requires channel binding", "add #channel-binding")
+        seen = f"{server.peer} requires the login method {_SCRAM_PLUS}"
+        raise cannot_log_in(seen, "add #channel-binding")
     password = credentials.password(target)
     if not password:
         name = _SCRAM if method == Authentication.SASL else name

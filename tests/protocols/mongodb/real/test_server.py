@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
+from cryptography import x509
 
 from tests.helpers.attempts import Ask
 from tests.helpers.facts import check_version
@@ -267,3 +268,20 @@ def test_a_thousand_probes(guarded: MongoDB, ask: Ask) -> None:
         "Connection ended",
     }
     assert writes(guarded.client())
+
+
+def test_x509(authority: Authority, tmp_path: Path, ask: Ask) -> None:
+    """The application's URL works as it is. The gate uses its TLS files, but does not log in."""
+    issued, both = authority.client("app.example"), tmp_path / "client.pem"
+    both.write_bytes(issued.chain.read_bytes() + issued.key.read_bytes())
+    user = x509.load_pem_x509_certificate(issued.chain.read_bytes()).subject.rfc4514_string()
+    with MongoDB(authority=authority, login=("root", "tulip7")) as server, Authority() as other:
+        with server.client() as admin:
+            admin["$external"].command("createUser", user, roles=[{"role": "root", "db": "admin"}])
+        url = f"mongodb://{server.place}/?authMechanism=MONGODB-X509&tls=true"
+        url += f"&tlsCertificateKeyFile={both}&tlsCAFile="
+        with client(f"{url}{authority.file}") as driver:
+            assert writes(driver)
+        verdict = ask(f"{url}{authority.file}#role=primary")
+        assert (verdict.ready, verdict.login_unchecked) == (True, True)
+        assert ask(f"{url}{other.file}").cause == "tls-untrusted"

@@ -23,7 +23,8 @@ from tests.protocols.mysql.mysql import Hosts, MySQL
 pytestmark = pytest.mark.xdist_group("mysql")
 
 ADDRESS = "10.53.0.2"
-HOSTS = f"127.0.0.1 localhost\n{ADDRESS} client.example\n"
+POD = "10.54.0.2"
+HOSTS = f"127.0.0.1 localhost\n{ADDRESS} client.example\n{POD} pod.example\n"
 ACCOUNTS = (
     "CREATE USER app@'%' IDENTIFIED BY 'geheim-17'",
     "GRANT SELECT ON mysql.* TO app@'%'",
@@ -172,33 +173,48 @@ def test_targets_that_are_not_ready(probe: Probe, db: MariaDB, target: str, caus
     unblocked(probe, db)
 
 
-def test_an_unsupported_login(probe: Probe, maria: MariaDB) -> None:
-    """If the probe does not support the account's login method, the server does not block the
-    probe's address.
-
-    The hint names a supported method.
-    """
-    verdict = probe(f"mysql://ed:x@{maria.place}", 15)
-    assert verdict.cause == "unsupported", verdict
-    assert "client_ed25519" in verdict.seen
-    assert "mysql_native_password" in verdict.hint
-    unblocked(probe, maria)
+@pytest.fixture(scope="module")
+def pod(elsewhere: tuple[NetworkNamespace, Etc]) -> Iterator[NetworkNamespace]:
+    """A second network namespace, from which clients reach the servers."""
+    with NetworkNamespace(POD) as netns:
+        netns.link(elsewhere[0])
+        yield netns
 
 
-def test_untrusted_key(probe: Probe, elsewhere: tuple[NetworkNamespace, Etc]) -> None:
+def assert_harmless_fallback(pod: NetworkNamespace, ask: Ask, server: MariaDB, url: str) -> None:
+    """Assert that 200 gates open without a login, although the server does block port checks."""
+    verdicts = pod.inside(lambda: [ask(url) for _ in range(200)])
+    assert all(verdict.ready and verdict.login_unchecked for verdict in verdicts), verdicts[-1].seen
+    for _ in range(11):
+        with pod.connect(ADDRESS, server.port) as connection:
+            connection.recv(100)
+    server.status("Connections")
+    assert "1129" in pod.inside(lambda: ask(url)).seen
+    unblock(server)
+
+
+def test_an_unsupported_login(pod: NetworkNamespace, ask: Ask, maria: MariaDB) -> None:
+    """A login method that the gate lacks does not make the server block the gate's address."""
+    assert_harmless_fallback(pod, ask, maria, f"mysql://ed:x@{maria.place}")
+
+
+def test_untrusted_key(
+    probe: Probe, pod: NetworkNamespace, ask: Ask, elsewhere: tuple[NetworkNamespace, Etc]
+) -> None:
     """Without TLS, the probe trusts the server's own key only with `tls=off`.
 
-    Otherwise, the login fails, but the server does not block the probe's address.
+    Otherwise, it skips the login, and the server does not block the probe's address.
     """
     without = ("--tls-version=", "--max-connect-errors=10")
     with MySQL(*without, host=ADDRESS, inside=(*elsewhere, Hosts())) as server:
         server.sql(*ACCOUNTS, "CREATE USER sha@'%' IDENTIFIED WITH sha256_password BY 'geheim-17'")
         for user in ("app", "sha"):
             login = f"mysql://{user}:geheim-17@{server.place}"
-            verdict = probe(login, 15)
-            assert verdict.cause == "unsupported", verdict
-            assert "encrypted with a key that the gate cannot verify" in verdict.seen
-            assert probe(f"{login}#tls=off", 1).ready
+            assert_harmless_fallback(pod, ask, server, login)
+            for more in ("#role=primary", "?allowPublicKeyRetrieval=false"):
+                assert probe(login + more, 15).cause == "unsupported"
+            verdict = probe(f"{login}#tls=off", 1)
+            assert (verdict.ready, verdict.login_unchecked) == (True, False)
         assert aborted(server)["Aborted_clients"] == "0"
         unblocked(probe, server)
 

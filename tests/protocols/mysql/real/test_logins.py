@@ -15,6 +15,7 @@ from typing import Any
 import pymysql
 import pytest
 
+from service_precheck import wait
 from service_precheck.protocols.mysql import tls as mysql_tls
 from service_precheck.protocols.mysql.client import MAX_RESULT_BYTES, Client
 from service_precheck.system import extras
@@ -206,7 +207,7 @@ def test_rsa_without_the_extra(ask: Ask, mysql: MySQL, monkeypatch: pytest.Monke
     monkeypatch.setattr(extras, "find_spec", lambda _: None)
     for user in ("app", "sha"):
         target = f"mysql://{user}:{IN_URL}@{mysql.place}"
-        verdict = ask(f"{target}#tls=off")
+        verdict = ask(f"{target}#tls=off#role=primary")
         assert verdict.cause == "unsupported"
         assert "pip install 'service-precheck[crypto]'" in verdict.hint
         assert ask(target).ready
@@ -216,7 +217,7 @@ def test_a_password_longer_than_the_key(ask: Ask, mysql: MySQL) -> None:
     """If a password is too long for the server's RSA key, the login needs TLS."""
     target = f"mysql://lengthy:{'x' * 250}@{mysql.place}"
     verdict = ask(f"{target}#tls=off")
-    assert verdict.cause == "unsupported"
+    assert verdict.login_unchecked
     assert "it can encrypt at most 213 bytes" in verdict.seen
     assert ask(target).ready
 
@@ -250,7 +251,7 @@ def test_no_clear_text_with_insecure(ask: Ask, maria: MariaDB) -> None:
     With `insecure`, the probe does not use them.
     """
     verdict = ask(f"mysql://pam:{IN_URL}@{maria.place}#insecure")
-    assert verdict.cause == "unsupported"
+    assert verdict.login_unchecked
     assert "requires the password in clear text" in verdict.seen
 
 
@@ -259,7 +260,7 @@ def test_clear_text(ask: Ask, maria: MariaDB, authority: Authority) -> None:
 
     The probe uses them only if the server's certificate is trusted.
     """
-    target = f"mysql://pam:{IN_URL}@{maria.place}"
+    target = f"mysql://pam:{IN_URL}@{maria.place}#on-auth-refused=fail"
     for tls in ("off", "prefer"):
         verdict = ask(f"{target}#tls={tls}")
         assert verdict.cause == "unsupported"
@@ -279,7 +280,7 @@ def test_two_methods(ask: Ask, maria: MariaDB) -> None:
 
 def test_old_password(ask: Ask, maria: MariaDB) -> None:
     """The probe does not support passwords in the format that MySQL used before version 4.1."""
-    verdict = ask(f"mysql://old:x@{maria.place}")
+    verdict = ask(f"mysql://old:x@{maria.place}#on-auth-refused=fail")
     assert verdict.cause == "unsupported", verdict
     assert "mysql_old_password" in verdict.seen
     assert "set the account's password again" in verdict.hint
@@ -428,3 +429,31 @@ def test_a_connection_string_of_dotnet(maria: MariaDB, ask: Ask) -> None:
     string = f"Server=127.0.0.1;Port={maria.port};Uid=secure;SslMode=Required"
     assert ask(f"{string};Pwd={PASSWORD}").cause is None
     assert ask(f"{string};Pwd=wrong").cause == "auth-refused"
+
+
+def test_verify_ca(ask: Ask, mysql: MySQL, authority: Authority) -> None:
+    """VERIFY_CA accepts MySQL's generated certificate, but only from its own authority."""
+    url = f"mysql://app:{IN_URL}@{mysql.place}?ssl-mode=VERIFY_CA&ssl-ca="
+    own = mysql.folder / "data/ca.pem"
+    for ca, cause in ((own, None), (authority.file, "tls-untrusted")):
+        verdict = ask(f"{url}{ca}")
+        assert (verdict.cause, verdict.login_unchecked) == (cause, False)
+        assert verdict.ready == works(
+            mysql, ssl_disabled=False, ssl_ca=str(ca), ssl_verify_cert=True
+        )
+    verdict = ask(f"{url}{own}".replace("VERIFY_CA", "VERIFY_IDENTITY"))
+    assert verdict.cause == "tls-name"
+    assert "Auto_Generated_Server_Certificate" in verdict.seen
+
+
+def test_ed25519(maria: MariaDB) -> None:
+    """The gate opens, and its ten probes do not lock an account that allows two failed logins."""
+    maria.sql("CREATE USER ed@'%' IDENTIFIED VIA ed25519 USING PASSWORD('tulip7')")
+    maria.sql("SET GLOBAL max_password_errors = 2")
+    try:
+        outcome = wait(f"mysql://ed:tulip7@{maria.place}#successes=10", timeout=30)
+        assert outcome.states[0].login_unchecked
+        words = ["mariadb", "--no-defaults", f"--host={maria.host}", f"--port={maria.port}"]
+        subprocess.run([*words, "--user=ed", "--password=tulip7", "--execute=DO 1"], check=True)
+    finally:
+        maria.sql("SET GLOBAL max_password_errors = DEFAULT", "DROP USER ed@'%'")

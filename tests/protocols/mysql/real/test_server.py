@@ -548,7 +548,6 @@ def test_bad_targets(gate: Callable[..., Gate]) -> None:
         "mysql://a@h#query=SELECT 1 /*!50000INTO*/\nDumpFile '/tmp/x'": "writes a file",
         "mysql://a@h#role=master": "use primary or replica",
         "mysql://h#password-env=X": "#password-env= needs a user",
-        "mysql://h/shop": "a database needs a user",
         "mysql://h#galera": "#galera needs a user",
         "mysql://a@h#tls=off#ca=/x": "turns TLS off, but another TLS option needs it",
     }

@@ -123,7 +123,7 @@ def test_wrong_password(server: PostgreSQL, ask: Ask, name: str) -> None:
 
 
 def test_too_many_rounds(server: PostgreSQL, ask: Ask) -> None:
-    """If a login needs too many hash iterations, the cause is `unsupported`.
+    """If a login needs too many hash iterations, the gate skips it.
 
     psycopg can log in nevertheless.
     """
@@ -136,7 +136,8 @@ def test_too_many_rounds(server: PostgreSQL, ask: Ask) -> None:
     target = f"postgresql://slow:{WORD}@{server.address}/shop"
     # The driver's timeout includes all these iterations.
     assert works(target, timeout=50)
-    verdict = ask(target)
+    assert ask(target).ready
+    verdict = ask(f"{target}#channel-binding")
     assert verdict.cause == "unsupported"
     assert "requires 1000001 iterations in the SCRAM login" in verdict.seen
     assert "lower the server's" in verdict.hint
@@ -158,7 +159,7 @@ def test_password_is_missing(
         f"requires a password for {'***' if len(name) > MAX_UNMASKED_LENGTH else name} ("
         in verdict.seen
     )
-    assert verdict.hint.startswith(f"{USER_ALONE}. Without the user and the database")
+    assert verdict.hint.startswith(USER_ALONE.correction)
     assert gate(f"{target}#on-auth-refused=fail").wait().status == 1
     assert server.logged(since) == ""
 
@@ -184,16 +185,14 @@ def test_clear_text_needs_privacy(plain: PostgreSQL, ask: Ask) -> None:
     `tls=off`."""
     target = f"postgresql://clear:{WORD}@{plain.address}/postgres"
     verdict = ask(target)
-    assert verdict.cause == "unsupported"
+    assert (verdict.ready, verdict.login_unchecked) == (True, True)
     assert "clear text" in verdict.seen
-    assert ask(f"{target}#tls=off").ready
-    assert ask(f"{target}?sslmode=disable").ready
-    assert ask(f"{target}#unix-socket={plain.path}").ready
+    for more in ("#tls=off", "?sslmode=disable", f"#unix-socket={plain.path}"):
+        assert "answers queries" in ask(target + more).seen
 
 
 def test_unsupported_methods(ask: Ask) -> None:
-    """If the server requires an unsupported login method, the verdict names it, and the hint
-    suggests another one."""
+    """If the server requires an unsupported login method, the gate skips the login and names it."""
     requests = {
         "GSSAPI": (7).to_bytes(4, "big"),
         "SSPI": (9).to_bytes(4, "big"),
@@ -204,9 +203,8 @@ def test_unsupported_methods(ask: Ask) -> None:
         request = b"R" + (len(body) + 4).to_bytes(4, "big") + body
         with Server(say(request, hang)) as server:
             verdict = ask(f"postgresql://me:{WORD}@{server.address}#tls=off")
-        assert verdict.cause == "unsupported"
-        assert f"requires the login method {name}, " in verdict.seen
-        assert "scram-sha-256" in verdict.hint
+        assert (verdict.ready, verdict.login_unchecked) == (True, True)
+        assert f"requires the login method {name}" in verdict.seen
 
 
 def test_tls(server: PostgreSQL, plain: PostgreSQL, authority: Authority, ask: Ask) -> None:
@@ -370,3 +368,26 @@ def test_a_connection_string_of_dotnet(server: PostgreSQL, ask: Ask) -> None:
     string = f"Host=127.0.0.1;Port={server.port};Database=shop;Username=sealed;SSL Mode=Require"
     assert ask(f"{string};Password='{WORD}'").cause is None
     assert ask(f"{string};Password=wrong").cause == "auth-refused"
+
+
+def test_a_certificate_for_another_name(authority: Authority, ask: Ask) -> None:
+    """For each mode and CA file, the gate accepts a certificate like Cloud SQL's if libpq does."""
+    hba = ("local all all trust", "host all all 127.0.0.1/32 trust")
+    issued = authority.issue_without_san("project:instance")
+    with PostgreSQL(hba=hba, authority=authority) as server, Authority() as other:
+        server.stop()
+        (server.data / "server.crt").write_bytes(issued.chain.read_bytes())
+        (server.data / "server.key").write_bytes(issued.key.read_bytes())
+        server.start()
+        server.wait_until(server.answers)
+        for mode, ca, cause in (
+            ("verify-ca", authority, None),
+            ("require", authority, None),
+            ("verify-ca", other, "tls-untrusted"),
+            ("require", other, "tls-untrusted"),
+            ("verify-full", authority, "tls-name"),
+        ):
+            url = f"postgresql://postgres@{server.address}?sslmode={mode}&sslrootcert={ca.file}"
+            verdict = ask(url)
+            assert (verdict.cause, verdict.ready) == (cause, works(url)), url
+    assert "project:instance" in verdict.seen

@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import subprocess
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import psycopg
 import pytest
@@ -15,6 +16,7 @@ from tests.helpers.facts import check_version
 from tests.helpers.ports import free_port
 from tests.helpers.process import Gate
 from tests.protocols.postgresql.pgbouncer import PgBouncer
+from tests.protocols.postgresql.pgpool import pgpool
 from tests.protocols.postgresql.server import PostgreSQL, program, works
 
 pytestmark = pytest.mark.xdist_group("postgresql")
@@ -68,14 +70,14 @@ def test_live(pooler: PgBouncer, ask: Ask) -> None:
 
 
 def test_statement_mode(server: PostgreSQL, ask: Ask) -> None:
-    """In this mode, the pooler refuses the transaction of `query`.
-
-    The hint names an option that works.
-    """
+    """This mode refuses open transactions. `query` still works, cannot write, and has a timeout."""
+    server.sql("CREATE SEQUENCE counter; GRANT ALL ON counter TO app")
     with PgBouncer({"live": server}, USERS, "pool_mode = statement") as pooler:
-        verdict = ask(target(pooler, options="#query=TABLE stock"))
-        assert verdict.cause == "unsupported"
-        assert "use #table=" in verdict.hint
+        assert ask(target(pooler, options="#query=TABLE stock")).ready
+        assert not ask(target(pooler, options="#query=SELECT nextval('counter')")).ready
+        assert server.sql("SELECT is_called FROM counter") == [(False,)]
+        verdict = ask(target(pooler, options="#query=SELECT pg_sleep(60)"), 2)
+        assert "query" in verdict.hint
         assert ask(target(pooler, options="#table=stock")).ready
 
 
@@ -109,16 +111,13 @@ def test_dead_server(pooler: PgBouncer, ask: Ask) -> None:
     assert ask(f"postgresql://{pooler.address}").ready
 
 
-def test_refusal_by_the_pooler(ask: Ask) -> None:
-    """Without a login, a refusal by PostgreSQL proves that it handles logins.
-
-    A refusal by pgbouncer proves nothing about the server behind it.
-    """
-    with PgBouncer({"dead": free_port()}, USERS, *SETTINGS, "auth_type = trust") as pooler:
+def test_refusal_by_the_pooler(server: PostgreSQL, ask: Ask) -> None:
+    """A refusal of the gate's invented user is enough, but proves nothing about the server."""
+    with PgBouncer({"live": server}, USERS, *SETTINGS, "auth_type = trust") as pooler:
         verdict = ask(f"postgresql://{pooler.address}")
-    assert verdict.cause == "auth-required"
-    assert "is a pooler" in verdict.seen
-    assert "add a user and a database" in verdict.hint
+        assert works(target(pooler))
+    assert verdict.ready
+    assert "the server behind it was not checked" in verdict.seen
 
 
 def test_a_pooler_that_accepts_everybody(ask: Ask) -> None:
@@ -142,16 +141,14 @@ def test_a_pooler_that_accepts_everybody(ask: Ask) -> None:
 def test_a_pooler_that_accepts_everybody_for_another_database(server: PostgreSQL, ask: Ask) -> None:
     """Such a pooler reports an unknown database as an error in its configuration.
 
-    Without a user, the probe has chosen this database itself, so the target needs a login.
+    Without a user, the probe has chosen this database itself, so that is no reason to wait.
     """
     shop = f"shop = host=127.0.0.1 port={server.port} dbname=postgres user=app password={WORD}"
     with PgBouncer({}, USERS, "auth_type = any", "[databases]", shop) as pooler:
         verdict = ask(f"postgresql://{pooler.address}")
         assert ask(target(pooler, "shop")).ready
         assert ask(target(pooler, "missing")).cause == "not-ready"
-    assert verdict.cause == "auth-required"
-    assert "bouncer config error" in verdict.seen
-    assert "add a user and a database" in verdict.hint
+    assert verdict.ready
 
 
 def test_errors_with_one_code(pooler: PgBouncer, ask: Ask) -> None:
@@ -221,3 +218,105 @@ def test_query_wait_timeout(ask: Ask) -> None:
         verdict = ask(target(pooler, "dead"))
     assert verdict.cause == "not-ready"
     assert "08P01: query_wait_timeout" in verdict.seen
+
+
+@pytest.fixture(scope="module")
+def lookup(server: PostgreSQL) -> tuple[str, ...]:
+    """Settings with which PgBouncer serves every database, and finds its users in the server."""
+    server.sql(f"CREATE ROLE lookup SUPERUSER LOGIN PASSWORD '{WORD}'")
+    server.sql("CREATE DATABASE shop")
+    return "auth_user = lookup", "[databases]", f"* = host=127.0.0.1 port={server.port}"
+
+
+@pytest.mark.parametrize(
+    "rule",
+    [
+        "host all all 0.0.0.0/0 md5",  # CloudNativePG has this one.
+        "host shop app 0.0.0.0/0 scram-sha-256",
+    ],
+)
+@pytest.mark.parametrize("function", ["everywhere", "only in shop"])
+def test_users_from_the_server(
+    server: PostgreSQL, lookup: tuple[str, ...], folder: Path, ask: Ask, rule: str, function: str
+) -> None:
+    """The pooler refuses the gate's invented user or database, but the application works."""
+    folder.chmod(0o755)
+    (folder / "hba").write_text(f"{rule}\n")
+    settings = ["auth_type = hba", f"auth_hba_file = {folder}/hba"]
+    if function == "only in shop":
+        server.sql("CREATE OR REPLACE VIEW logins AS SELECT usename, passwd FROM pg_shadow", "shop")
+        settings.append("auth_query = SELECT * FROM logins WHERE usename = $1")
+    with PgBouncer({}, {"lookup": WORD}, *settings, *lookup) as pooler:
+        verdict = ask(f"postgresql://{pooler.address}")
+        assert works(target(pooler, "shop"))
+    assert verdict.ready, verdict.seen
+    assert "the server behind it was not checked" in verdict.seen
+
+
+def test_users_from_a_dead_server(ask: Ask) -> None:
+    """If the pooler reports that it cannot reach its server, a target without a user waits."""
+    settings = ("auth_user = app", "client_login_timeout = 1", "query_wait_timeout = 1")
+    with PgBouncer({"postgres": free_port()}, USERS, *settings) as pooler:
+        for _ in range(2):
+            assert not ask(f"postgresql://{pooler.address}").ready
+        assert not works(target(pooler, "postgres"))
+
+
+@pytest.mark.parametrize(
+    "hba",
+    [
+        "",
+        "host all all 0.0.0.0/0 scram-sha-256",
+        "host all all 0.0.0.0/0 md5",
+        "host all all 0.0.0.0/0 trust",
+        "host all app 0.0.0.0/0 scram-sha-256",
+    ],
+)
+def test_pgpool(server: PostgreSQL, ask: Ask, hba: str) -> None:
+    """Pgpool-II is ready with and without credentials, and a query still cannot write."""
+    server.sql("CREATE SEQUENCE IF NOT EXISTS numbers; GRANT ALL ON numbers TO app")
+    with pgpool(server, USERS, hba) as address:
+        url = f"postgresql://app:{WORD}@{address}/postgres"
+        assert works(url)
+        for text in (f"postgresql://{address}", url, f"{url}#query=VALUES (1), (2)"):
+            verdict = ask(text)
+            assert verdict.ready, verdict.seen
+        assert ask(f"{url}#query=TABLE absent").cause == "missing-object"
+        assert ask(f"{url}#query=SELECT nextval('numbers')").cause == "failed"
+
+
+def test_pgpool_before_a_server_with_strict_rules(ask: Ask) -> None:
+    """The server's pg_hba.conf admits only the application's user."""
+    hba = ("local all all trust", "host all app 127.0.0.1/32 scram-sha-256")
+    with PostgreSQL(hba=hba) as server, pgpool(server, USERS) as address:
+        server.sql(f"CREATE ROLE app LOGIN PASSWORD '{WORD}'")
+        assert works(f"postgresql://app:{WORD}@{address}/postgres")
+        assert ask(f"postgresql://{address}").ready
+
+
+def test_pgpool_without_its_server(ask: Ask) -> None:
+    """Pgpool-II's errors about its server are not refusals of the gate's invented user."""
+    with PostgreSQL() as server, pgpool(server, USERS) as address:
+        server.stop()
+        for _ in range(3):
+            assert not ask(f"postgresql://{address}", 1).ready
+
+
+def test_clear_text_without_tls(server: PostgreSQL, ask: Ask) -> None:
+    """The gate keeps the password to itself, and checks the pooler without it."""
+    with PgBouncer({"live": server}, USERS, "auth_type = plain") as pooler:
+        assert works(target(pooler))
+        verdict = ask(target(pooler))
+        assert (verdict.ready, verdict.login_unchecked) == (True, True)
+        assert not ask(target(pooler, options="#tls=off")).login_unchecked
+        assert ask(target(pooler, options="#role=primary")).cause == "unsupported"
+
+
+def test_console(ask: Ask) -> None:
+    """PgBouncer's console has no SELECT, which matters only to an option."""
+    with PgBouncer({}, USERS, "stats_users = app") as pooler:
+        url = target(pooler, "pgbouncer")
+        subprocess.run([program("psql"), url, "-c", "SHOW VERSION"], check=True)
+        assert ask(url).ready
+        assert not ask(f"{url}#role=primary").ready
+        assert ask(url.replace(WORD, "wrong-word")).cause == "auth-refused"

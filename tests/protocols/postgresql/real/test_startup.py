@@ -110,7 +110,7 @@ def test_hangs(server: PostgreSQL, ask: Ask) -> None:
         # Without a password and without SSLRequest, the server sends nothing at all.
         ("pg_class", "postgres@localhost/shop#unix-socket={path}"),
         # This lock lets the login pass, and blocks the query.
-        ("pg_proc", f"app:{WORD}@{{address}}/shop"),
+        ("pg_proc", f"app:{WORD}@{{address}}/shop#role=primary"),
     ],
     ids=["password", "trust", "query"],
 )

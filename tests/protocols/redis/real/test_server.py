@@ -201,7 +201,8 @@ def test_logins(
         assert works(redis.Redis.from_url(f"redis://{login}{guarded.place}").ping) is known
     if not known:
         assert "WRONGPASS invalid username-password pair or user is disabled." in verdict.seen
-        advice = f"{USER_ALONE}. A password without a user follows a colon: redis://:PASSWORD@HOST"
+        advice = f"{USER_ALONE.correction}; a password without a user follows a colon: "
+        advice += "redis://:PASSWORD@HOST"
         assert verdict.hint == (advice if login == "app@" else "")
         for secret in ("wide-open", "another"):
             assert secret not in verdict.seen
@@ -311,7 +312,7 @@ def test_least_rights(
 ) -> None:
     """The permissions in the documentation are enough.
 
-    If one of them is missing, the cause is `forbidden`, and the hint shows how to grant it.
+    If an option lacks one of them, the cause is `forbidden`, and the hint shows how to grant it.
     """
     server = enter(make())
     server.client().set("jobs:ready", "1")
@@ -326,6 +327,9 @@ def test_least_rights(
     for missing in words:
         allow([word for word in words if word != missing])
         verdict = ask(login)
+        if missing == "+ping" and options != "#role=primary":
+            assert verdict.ready
+            continue
         assert verdict.cause == "forbidden"
         assert "NOPERM" in verdict.seen
         assert verdict.hint == f"run ACL SETUSER probe {shlex.quote(missing)}"
@@ -655,3 +659,26 @@ def test_a_connection_string_of_dotnet(guarded: Redis, ask: Ask) -> None:
     string = f"{guarded.place},abortConnect=false,user=app"
     assert ask(f"{string},password=app-secret").cause is None
     assert ask(f"{string},password=wrong").cause == "auth-refused"
+
+
+@BOTH
+@pytest.mark.parametrize("commands", [("+@read", "+@write"), ("+get", "+set")])
+def test_a_user_without_ping(
+    make: type[Redis], commands: tuple[str, ...], enter: Enter, ask: Ask
+) -> None:
+    """The application works without PING. Only an option makes the gate insist on a command."""
+    server = enter(make())
+    server.tell("ACL", "SETUSER", "app", "on", ">tulip7", "~shop:*", *commands)
+    assert server.client("tulip7", "app").set("shop:a", 1)
+    assert ask(f"redis://app:tulip7@{server.place}").ready
+    assert ask(f"redis://app:tulip7@{server.place}#role=primary").cause == "forbidden"
+    assert ask(f"redis://app:wrong@{server.place}").cause == "auth-refused"
+
+
+def test_loading_with_a_user_without_ping(enter: Enter, ask: Ask) -> None:
+    """The server forbids PING before it would report that it is loading. The gate still waits."""
+    server = filled(Redis, enter)
+    server.start()
+    server.daemon.wait_until(lambda: ask(f"redis://{server.place}").cause == "starting")
+    server.tell("ACL", "SETUSER", "app", "on", ">tulip7", "~*", "+@read", "+@write")
+    assert ask(f"redis://app:tulip7@{server.place}").cause == "starting"

@@ -245,7 +245,7 @@ def test_sentinel(pair: tuple[Redis, Redis], enter: Enter, ask: Ask) -> None:
     assert verdict.ready
     assert verdict.seen == (
         f"{primary.place} takes writes (Redis 7.0.15); "
-        f"sentinel {sentinel.place} has a quorum and names it as the primary of {NAME}"
+        f"sentinel {sentinel.place} names it as the primary of {NAME}"
     )
     assert writes(named(sentinel))
     verdict = ask(f"redis://{sentinel.place}#sentinel=nobody")
@@ -300,10 +300,10 @@ def test_sentinels_with_logins(enter: Enter, ask: Ask, own: tuple[str, ...]) -> 
     primary.tell(*rule, *rights("every target", "`role`, `link`"), password="pw")
     target = f"redis://probe:pw@{sentinel.place}#sentinel={NAME}"
     assert ask(target).ready
-    sentinel.tell(*rule, "+sentinel|master", password="pw")
+    sentinel.tell(*rule, "+sentinel|ckquorum", password="pw")
     verdict = ask(target)
     assert verdict.cause == "forbidden"
-    assert verdict.hint == "run ACL SETUSER probe '+sentinel|ckquorum'"
+    assert verdict.hint == "run ACL SETUSER probe '+sentinel|master'"
 
 
 @pytest.mark.parametrize("user", ["", "watcher"])
@@ -544,3 +544,24 @@ def test_no_cluster(make: type[Redis], enter: Enter, ask: Ask, gate: Callable[..
     assert verdict.cause == "failed"
     assert verdict.final
     assert gate(f"redis://{server.place}#cluster").wait().status == 1
+
+
+@pytest.mark.parametrize("setting", ["", "requirepass another"])
+def test_celerys_url_for_a_sentinel(enter: Enter, ask: Ask, setting: str) -> None:
+    """Its password and its database belong to the primary, whose name it lacks."""
+    primary = enter(Redis())
+    sentinel = enter(Sentinel(primary, 1, setting))
+    assert ask(f"sentinel://app:tulip7@{sentinel.place}/3").ready
+    assert ask(f"sentinel://{primary.place}").cause == "not-ready"
+
+
+def test_a_sentinel_with_the_permissions_of_an_application(enter: Enter, ask: Ask) -> None:
+    """Clients need neither SENTINEL CKQUORUM nor the primary's INFO."""
+    primary = enter(Redis())
+    primary.tell("ACL", "SETUSER", "app", "on", ">tulip7", "~*", "+@all", "-@dangerous")
+    sentinel = enter(Sentinel(primary, 1, "user default on nopass &* +@all -sentinel|ckquorum"))
+    assert primary.client("tulip7", "app").set("a", 1)
+    url = f"sentinel://app:tulip7@{sentinel.place}/3#sentinel={NAME}"
+    assert "has database 3" in ask(url).seen
+    assert ask(f"{url}#role=primary").cause == "forbidden"
+    assert ask(url.replace("tulip7", "wrong")).cause == "auth-refused"

@@ -44,7 +44,7 @@ def gave_up(target: str, cause: str) -> Snapshot:
             "postgresql://api:80/shop: wrong password [auth-refused]",
             Fault(
                 CauseKind.DEPENDENCY,
-                "deployment/web",
+                "deployment/api deployment/web",
                 "postgresql://api:80/shop",
                 "web",
                 command="auth-refused",

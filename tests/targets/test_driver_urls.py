@@ -1,0 +1,151 @@
+"""The gate accepts a driver's URL wherever it knows the translation, and misses no option."""
+
+import pytest
+
+from service_precheck import check
+from service_precheck.core.errors import UsageError
+from service_precheck.system import extras
+from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.options.security import wants_tls
+from service_precheck.targets.parsing.grammar import parse, parse_all
+
+PG, MY, MONGO = "postgresql://app@db:5432/shop", "mysql://app@db:3306/shop", "mongodb://db:27017/"
+
+
+def from_variable(url: str, options: str = "", **variables: str) -> Node:
+    return parse_all([(f"env(URL){options}", "")], {"URL": url, **variables}).members[0]
+
+
+def error_of(text: str) -> str:
+    with pytest.raises(UsageError) as caught:
+        parse(text)
+    return str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("url", "expected"),
+    [
+        *((f"{name}://app@db/shop", PG) for name in ("pg", "psql", "timescale", "sqla+postgresql")),
+        ("mysqlgis://app@db/shop", MY),
+        ("postgresql://app@d%62/shop", PG),
+        (f"{PG}?server_side_binding=true&role=owner&timeout=5", PG),
+        ("postgresql://app@%2Frun%2Fpg/a", "postgresql://app@localhost:5432/a#unix-socket=/run/pg"),
+        ("mongodb://%2Frun%2Fm.sock", "mongodb://localhost:27017/#unix-socket=/run/m.sock"),
+        (f"{MONGO}?tls=true&tlsCAFile=/ca", f"{MONGO}#tls#ca=/ca"),
+        (f"{MONGO}?tlsCertificateKeyFile=/c", f"{MONGO}#tls#cert=/c"),
+        (f"{MONGO}?tls=true&tlsInsecure=true", f"{MONGO}#insecure"),
+        (f"{MONGO}?tls=true&tlsInsecure=false", f"{MONGO}#tls"),
+        (f"{MONGO}?authMechanism=GSSAPI&authMechanismProperties=A:b", f"{MONGO}#mechanism=GSSAPI"),
+        ("amqp://app:pw@mq/a/b", "amqp://app:***@mq:5672/a%2Fb"),
+        ("amqp://one;amqp://two", "any(amqp://one:5672/, amqp://two:5672/)"),
+        ("amqp://a:p,)@b//;redis://c/1;", "any(amqp://a:***@b:5672/, redis://c:6379/1)"),
+        ("confluentkafka://a;kafka://b", "any(kafka://a:9092/, kafka://b:9092/)"),
+        ("sentinel://:pw@db/2", "redis://:***@db:26379/2#role=sentinel"),
+        ("rediscache://a,b:7/1", "any(redis://a:6379/1, redis://b:7/1)"),
+        ("pymemcache://app:pw@cache/?key_prefix=shop", "memcached://cache:11211"),
+        ("elasticsearch7s://a/es/shop?TIMEOUT=5", "elasticsearch://a:9200/shop#tls#prefix=/es"),
+    ],
+)
+def test_translation(url: str, expected: str) -> None:
+    """The URL becomes this target, and a harmless parameter does not change that."""
+    assert str(from_variable(url)) == expected
+    if "?" not in url and ";" not in url:
+        assert str(from_variable(f"{url}?connect_timeout=5")) == expected
+
+
+@pytest.mark.parametrize("scheme", ["postgresql", "mysql", "amqp"])
+def test_a_database_without_a_user(scheme: str) -> None:
+    """A note shows what the gate does not check."""
+    (target,) = leaves(parse(f"{scheme}://db/shop"))
+    assert "neither logs in nor checks" in target.notes[0]
+    (target,) = leaves(parse(f"{scheme}://app:pw@db/shop"))
+    assert not target.notes
+
+
+def test_a_list_of_brokers_cannot_contain_a_program() -> None:
+    """A variable must not give control of the gate."""
+    with pytest.raises(UsageError):
+        from_variable("amqp://one;exec:///bin/true")
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        *("sqlite:////absent/a.db", "sqlite://:memory:", "sqlite+aiosqlite:///a b.db"),
+        *("sqlite3:db/a.sqlite3", "jdbc:sqlite:a.db", "sqlite:///%kernel.project_dir%/a.db"),
+    ],
+)
+def test_sqlite(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """There is no server to wait for, so the gate needs no driver, unless an option does."""
+    monkeypatch.setattr(extras, "find_spec", lambda _: None)
+    monkeypatch.setenv("URL", url)
+    assert check("env(URL)").ready
+    assert "SQLite" in next(leaves(from_variable(url))).notes[0]
+    for option in ("#table=orders", "#migration=1"):
+        with pytest.raises(UsageError):
+            check(f"env(URL){option}")
+
+
+@pytest.mark.parametrize(
+    ("url", "options", "mode", "checks_name"),
+    [
+        (f"{PG}?sslmode=verify-ca&sslrootcert=/ca", "", "verify-full", False),
+        (f"{PG}?sslmode=verify-ca", "#ca=/ca", "", False),
+        (f"{PG}?sslrootcert=/ca", "", "verify-ca", False),
+        (f"{PG}?sslrootcert=/ca", "", "verify-full", True),
+        (f"{PG}?sslmode=verify-ca", "", "", True),
+        (f"{PG}?sslmode=verify-ca&sslrootcert=system", "", "", True),
+        (f"{PG}?sslmode=verify-ca&sslrootcert=/ca", "#tls=require", "", True),
+        (f"{PG}?sslmode=verify-ca&sslrootcert=/ca", "#server-name=a", "", True),
+        (PG, "#ca=/ca", "verify-ca", True),
+        (f"{MY}?ssl-mode=VERIFY_CA&ssl-ca=/ca", "", "", False),
+        (f"{MY}?ssl_ca=/ca&ssl_check_hostname=false", "", "", False),
+        (f"{MY}?ssl_ca=/ca&ssl_verify_cert=true&ssl_verify_identity=true", "", "", True),
+        (f"{MY}?ssl-mode=VERIFY_CA", "", "", True),
+        (f"{MONGO}?tlsCAFile=/ca&tlsAllowInvalidHostnames=true", "", "", False),
+        (f"{MONGO}?tlsAllowInvalidHostnames=true", "", "", True),
+        ("rediss://db?ssl_ca_certs=/ca&ssl_check_hostname=false", "", "", False),
+        ("rediss://db?ssl_check_hostname=false", "", "", True),
+    ],
+)
+def test_verify_ca(url: str, options: str, mode: str, checks_name: bool) -> None:
+    """Only the user's own CA file can replace the check of the name. `mode` is PGSSLMODE."""
+    (target,) = leaves(from_variable(url, options, PGSSLMODE=mode))
+    assert wants_tls(target)
+    assert not target.flag("insecure")
+    assert target.flag("verify-ca") != checks_name
+
+
+@pytest.mark.parametrize(
+    ("text", "corrected"),
+    [
+        (f"{PG}?role=primary", f"{PG}#role=primary"),
+        (f"{PG}?role=primary&sslmode=disable&table=a", f"{PG}#tls=off#role=primary#table=a"),
+        (f"{PG}#name=db&role=primary", f"{PG}#name=db#role=primary"),
+        (f"{PG}#name=db,role=primary", f"{PG}#name=db#role=primary"),
+        (f"{PG}#role=primary&table=users", f"{PG}#role=primary#table=users"),
+        (f"{MY}?galera", f"{MY}#galera"),
+        (f"{MONGO}?role=primary", f"{MONGO}#role=primary"),
+        ("redis://:tulip7@db?role=primary", "redis://:***@db:6379/#role=primary"),
+        ("redis://a,b#name=db&role=primary", "redis://b:6379/#role=primary)#name=db"),
+        ("postgresql://db?role=primary", "postgresql://db:5432/#role=primary#user=NAME"),
+        ("http://api/#name=api&status=204", "#name=api#status=204"),
+    ],
+)
+def test_a_misplaced_option(text: str, corrected: str) -> None:
+    """The gate would ignore the option, so it rejects the target, and shows the right one."""
+    assert corrected in error_of(text)
+    assert "tulip7" not in error_of(text)
+
+
+def test_the_end_of_a_password_is_not_shown_as_an_option() -> None:
+    """A password in a parameter may contain an & that is not encoded."""
+    assert "tulip7" not in error_of(f"{PG}?password=a&table=tulip7")
+
+
+def test_texts_that_only_resemble_options() -> None:
+    """An HTTP URL's query, free text and a variable's value stay as they are."""
+    url = "http://api/?status=1&role=primary"
+    (target,) = leaves(from_variable(url, "#contains=a&name=b#name=env(N)", N="R&D,status=1"))
+    assert target.query == "status=1&role=primary"
+    assert (target.texts("contains"), target.name) == (("a&name=b",), "R&D,status=1")
