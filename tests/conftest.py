@@ -55,6 +55,8 @@ def pytest_itemcollected(item: pytest.Item) -> None:
     if suite is Suite.FAST and suites.has_no_fast_tests(item.path):
         pytest.exit(f"no suite would run {item.nodeid}; correct its module's pytestmark", 4)
     item.add_marker(suite.value)
+    if any(item.path.is_relative_to(suites.TESTS / path) for path in suites.ALWAYS_IN_CI):
+        item.add_marker("smoke")
 
 
 @pytest.hookimpl(wrapper=True, trylast=True)

@@ -680,7 +680,7 @@ def test_secret_in_a_name_for_tls(authority: Authority) -> None:
             pytest.raises(NotReady) as caught,
         ):
             connection.upgrade(Settings(ca=str(authority.file)), f"{CANARY}.invalid")
-    assert caught.value.verdict.seen.endswith("is not for ***.invalid")
+    assert "is not for ***.invalid, but" in caught.value.verdict.seen
 
 
 def test_masking_searches_only_for_the_secrets_of_one_target(

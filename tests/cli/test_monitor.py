@@ -118,9 +118,8 @@ def test_log_after_a_restart_names_what_is_still_down(enter: Enter) -> None:
     first.wait()
     second = start(enter, port, *words, pod=pod)
     second.wait_output("down: ")
-    down, hint = log(second)[1:]
-    assert down == f"down: {server.address} refused the connection [refused]"
-    assert hint.startswith("  hint: localhost is this pod")
+    # The address has worked before, so no hint questions it.
+    assert log(second)[1:] == [f"down: {server.address} refused the connection [refused]"]
     assert status(port) == 200
 
 

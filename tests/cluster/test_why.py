@@ -206,6 +206,13 @@ def test_where_permissions_end(stacks: dict[str, Running]) -> None:
     assert re.search(r"\[(refused|connect-timeout)\]", done.stdout)
 
 
+def is_list_of_custom_kind(event: Object) -> bool:
+    """Return True if an audit event is about a list in a group that Kubernetes does not own."""
+    group = event["objectRef"].get("apiGroup", "")
+    is_custom = group in GROUPS.values() or ("." in group and not group.endswith(".k8s.io"))
+    return is_custom and event["verb"] == "list"
+
+
 def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
     """In all these stacks, `why` has requested no Secret, and has changed nothing."""
     requests = {
@@ -214,8 +221,7 @@ def test_it_only_reads(cluster: Cluster, stacks: dict[str, Running]) -> None:
         if re.search(r":(viewer|why-\d+)-\w+:viewer$", event["user"].get("username", ""))
         and "objectRef" in event
         # Whether kubectl knows custom kinds depends on the tests before this one.
-        and not event["objectRef"].get("apiGroup", "").endswith(".fluxcd.io")
-        and event["objectRef"].get("apiGroup") not in GROUPS.values()
+        and not is_list_of_custom_kind(event)
     }
     assert requests == {
         ("get", "pods"),

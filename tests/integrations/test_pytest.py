@@ -86,7 +86,7 @@ def test_a_failure_is_shared(run: Run, web: ScriptedHTTP, workers: str) -> None:
     done = run(MANY.format(marker=repr(target)), "-n", workers, "--showlocals", "--tb=long")
     assert "1 passed, 6 errors" in done.stdout
     assert "[auth-refused]" in done.stdout
-    assert "What to do: Compare the user and the password" in done.stdout
+    assert "What to do: check that the account exists" in done.stdout
     assert "plugin.py" not in done.stdout
     assert len(web.requests) == 1
 

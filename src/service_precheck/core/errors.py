@@ -131,6 +131,14 @@ def blocked(cause: Cause, seen: str, hint: str = "", retry_after: float | None =
     return NotReady(Verdict(cause, seen, hint, retry_after))
 
 
+def cannot_log_in(seen: str, hint: str = "") -> NotReady:
+    """Return the exception for a login that only a limit of the gate prevents.
+
+    The engine may then probe without credentials. `hint` tells the user how to lift the limit.
+    """
+    return NotReady(Verdict(Cause.UNSUPPORTED, seen, hint, login_unchecked=True))
+
+
 def origin(error: BaseException, code: object = None) -> str:
     """Return the type and the place of an exception: "KeyError in smtp/probe.py, line 12".
 

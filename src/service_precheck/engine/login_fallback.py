@@ -2,7 +2,7 @@
 
 The application's driver may support more login methods than the gate, or take more risks with the
 password. Such a limit of ours must not keep the application down. A probe reports it by raising
-`net.failures.cannot_log_in`. It never does so for rejected credentials, or for a server that fails
+`core.errors.cannot_log_in`. It never does so for rejected credentials, or for a server that fails
 a security demand of the target.
 """
 

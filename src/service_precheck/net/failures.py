@@ -13,14 +13,6 @@ def unproven(cause: Cause, seen: str, hint: str = "") -> NotReady:
     return NotReady(Verdict(cause, seen, hint, inconclusive=True))
 
 
-def cannot_log_in(seen: str, hint: str = "") -> NotReady:
-    """Return the exception for a login that only a limit of the gate prevents.
-
-    The engine may then probe without credentials. `hint` tells the user how to lift the limit.
-    """
-    return NotReady(Verdict(Cause.UNSUPPORTED, seen, hint, login_unchecked=True))
-
-
 @contextmanager
 def amending(*causes: Cause, when: bool = True, **changes: object) -> Iterator[None]:
     """Change fields in the verdict of a NotReady that the block raises.

@@ -14,10 +14,8 @@ from contextlib import suppress
 from functools import lru_cache
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady, blocked, cannot_log_in
 from service_precheck.core.secrets import printable
-
-from .failures import cannot_log_in
 
 _DIGESTS = {"SCRAM-SHA-1": "sha1", "SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
 # The most iterations to accept. RFC 7677 section 4 requires at least 4,096, and today's servers use

@@ -396,3 +396,13 @@ def test_deleted_pod_of_a_replicaset_needs_no_new_one(api: ApiServer, config: Pa
     assert not next(verdicts).ready
     events.put(event("DELETED", evicted))
     assert next(verdicts).ready
+
+
+def test_a_new_list_forgets_deleted_endpoints(api: ApiServer, config: Path) -> None:
+    """If a slice disappears while the watch is interrupted, its endpoints no longer count."""
+    old = named("web-1", endpoints=[{"addresses": ["10.0.0.1"]}])
+    api.lists = [listed("10", old), listed("50", named("web-2", endpoints=[]))]
+    api.watches = [status(410, "too old"), status(403, "stop")]
+    verdicts = watching(f"kube://service/web#kubeconfig={config}")
+    assert next(verdicts).ready
+    assert next(verdicts).cause == "too-few"

@@ -22,11 +22,11 @@ pytestmark = pytest.mark.system
 
 
 @contextmanager
-def memcached(*options: str) -> Iterator[tuple[Daemon, int]]:
+def memcached(*options: str, **env: str) -> Iterator[tuple[Daemon, int]]:
     """Start a server, and yield it with its port."""
     port = free_port()
     words = ("-l", "127.0.0.1", "-p", str(port), "-u", getpass.getuser(), "-t", "1", *options)
-    with Daemon(need("memcached", "memcached"), *words) as server:
+    with Daemon(need("memcached", "memcached"), *words, env=env) as server:
         server.wait_until(lambda: check(f"127.0.0.1:{port}").ready)
         yield server, port
 
@@ -56,12 +56,9 @@ def test_login(ask: Ask, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("option", ["--protocol=binary", "--enable-sasl"])
-def test_binary_protocol(
-    ask: Ask, option: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_binary_protocol(ask: Ask, option: str, tmp_path: Path) -> None:
     """SASL implies the binary protocol. Such a server is ready, too."""
-    monkeypatch.setenv("SASL_CONF_PATH", str(tmp_path))
-    with memcached(option) as (_, port):
+    with memcached(option, SASL_CONF_PATH=str(tmp_path)) as (_, port):
         assert ask(f"memcached://127.0.0.1:{port}").ready
 
 

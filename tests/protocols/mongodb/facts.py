@@ -15,5 +15,6 @@ FACTS = Facts(
             MutatedReply(b"v=f", b"v=g", "protocol"),
         )
     },
+    user_alone=True,
     uses_path=True,
 )

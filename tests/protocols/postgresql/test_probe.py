@@ -241,8 +241,8 @@ def test_no_password_in_clear_text_without_tls(step: int, ask: Ask) -> None:
     request = message(b"R", step.to_bytes(4, "big") + b"salt" * (step == 5))
     with Server(say(b"N" + request, hang)) as server:
         verdict = ask(f"postgresql://app:pass-word-1@{server.address}", 0.5)
-        sent = bytes(server.connections[0].received)
-    assert verdict.cause == ("unsupported" if step == 3 else "no-reply")
+        sent = b"".join(client.received for client in server.connections)
+    assert verdict.cause == (None if step == 3 else "no-reply")
     assert b"pass-word-1" not in sent
 
 

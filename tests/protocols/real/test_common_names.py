@@ -145,6 +145,7 @@ def test_the_message_names_the_defect(
         verdict = ask(f"tls://{host}:{server.port}#ca={authority.file}")
         assert verdict.cause == "tls-name"
         assert verdict.seen == (
-            f"the certificate of {server.address} has no subject alternative names (SAN)"
+            f"the certificate of {server.address} has no subject alternative names (SAN), "
+            "only the common name localhost"
         )
         assert f"a certificate with the SAN {host}" in verdict.hint

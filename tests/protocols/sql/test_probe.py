@@ -81,10 +81,10 @@ def test_files(tmp_path: Path, ask: Ask) -> None:
     """A probe does not create a missing file, and rejects a file that is not a database."""
     file = tmp_path / "db"
     for url in (f"sqlite:///{file}", f"sqlite:///file:{file}?uri=true&mode=rwc"):
-        assert ask(url, 30).cause == "no-such-database"
+        assert ask(f"{url}#table=a", 30).cause == "no-such-database"
     assert not file.exists()
     file.write_text("garbage" * 100)
-    assert ask(f"sqlite:///{file}", 30).cause == "not-ready"
+    assert ask(f"sqlite:///{file}#table=a", 30).cause == "not-ready"
 
 
 HIDING_DIALECT = """

@@ -3,10 +3,9 @@
 import struct
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked, port_only
+from service_precheck.core.errors import NotReady, blocked, cannot_log_in, port_only
 from service_precheck.core.secrets import printable
 from service_precheck.net import unexpected
-from service_precheck.net.failures import cannot_log_in
 from service_precheck.net.stream import Stream
 from service_precheck.system import clock
 

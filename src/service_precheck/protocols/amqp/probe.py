@@ -23,11 +23,11 @@ from contextlib import suppress
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady, blocked, cannot_log_in
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.failures import amending, cannot_log_in
+from service_precheck.net.failures import amending
 from service_precheck.net.stream import Stream
 from service_precheck.probing.connections import connect, try_tls_files
 from service_precheck.system import clock

@@ -9,12 +9,11 @@ from contextlib import ExitStack
 from functools import partial
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
+from service_precheck.core.errors import blocked, cannot_log_in
 from service_precheck.core.secrets import printable
 from service_precheck.net import fields
 from service_precheck.net.addresses import host_port
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.failures import cannot_log_in
 from service_precheck.net.scram import Scram
 from service_precheck.probing import hosts
 from service_precheck.probing.connections import connect

@@ -10,10 +10,9 @@ import hashlib
 from contextlib import suppress
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import blocked
+from service_precheck.core.errors import blocked, cannot_log_in
 from service_precheck.core.secrets import keep_secret, printable
 from service_precheck.net import saslprep
-from service_precheck.net.failures import cannot_log_in
 from service_precheck.net.scram import Scram
 from service_precheck.targets.options.security import LOGIN, USER_ALONE
 

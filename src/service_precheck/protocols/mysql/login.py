@@ -17,9 +17,8 @@ server would count that as an error of the client's address (`max_connect_errors
 from hashlib import sha1, sha256
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady, blocked, cannot_log_in
 from service_precheck.core.secrets import printable
-from service_precheck.net.failures import cannot_log_in
 from service_precheck.system import extras
 
 from .client import MORE_DATA, OK, Capability, Client, ServerError, login_header, until_nul

@@ -257,6 +257,7 @@ SCHEMES = (
         logins=(*LOGINS, "auth_socket", "unix_socket"),
         causes=(
             Cause.AUTH_REFUSED,
+            Cause.AUTH_REQUIRED,
             Cause.FAILED,
             Cause.FORBIDDEN,
             Cause.MISSING_OBJECT,

@@ -11,10 +11,9 @@ from contextlib import suppress
 from enum import IntEnum
 
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.errors import NotReady, blocked, cannot_log_in
 from service_precheck.core.secrets import printable
 from service_precheck.net import saslprep, scram
-from service_precheck.net.failures import cannot_log_in
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.security import USER_ALONE
 from service_precheck.targets.target import Target

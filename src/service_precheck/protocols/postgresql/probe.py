@@ -226,6 +226,7 @@ SCHEMES = (
             Cause.READ_ONLY,
             Cause.REPLICA_LAG,
             Cause.OVERLOADED,
+            Cause.AUTH_REQUIRED,
             Cause.AUTH_REFUSED,
             Cause.NO_SUCH_DATABASE,
             Cause.MISSING_OBJECT,

@@ -15,13 +15,13 @@ from collections.abc import Iterator
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import InvalidInput, NotReady, blocked
+from service_precheck.core.errors import InvalidInput, NotReady, blocked, cannot_log_in
 from service_precheck.core.secrets import printable
 from service_precheck.core.text import percent_decoded
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.addresses import is_address
 from service_precheck.net.attempt import Attempt
-from service_precheck.net.failures import amending, cannot_log_in
+from service_precheck.net.failures import amending
 from service_precheck.probing import connections, hosts
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target

@@ -249,7 +249,8 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
 def _any_broker(urls: list[str], given: list[str]) -> tuple[str, list[str]]:
     """Like `translate`, for URLs of which one must be ready."""
     of_group, of_members = _divide_options(given)
-    members, notes = [], []
+    members = []
+    notes: list[str] = []
     for url in dict.fromkeys(urls):
         text = "#".join((url, *of_members))
         notes += check_unambiguous(text)

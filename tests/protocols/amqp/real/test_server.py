@@ -410,7 +410,8 @@ def test_unsupported_mechanisms(rabbit: RabbitMQ, authority: Authority, ask: Ask
         plain = ask(target(rabbit))
     finally:
         rabbit.eval("application:set_env(rabbit, auth_mechanisms, ['PLAIN', 'EXTERNAL'])")
-    assert external.cause == plain.cause == "unsupported"
+    assert external.cause == "unsupported"
+    assert (plain.ready, plain.login_unchecked) == (True, True)
     assert plain.seen.endswith("accepts logins by AMQPLAIN, not by PLAIN")
 
 

@@ -91,10 +91,11 @@ def test_refused_login(
 
 
 def test_without_a_login(node: Cassandra, ask: Ask, driver: Driver) -> None:
-    """A target without a login is ready if the node replies, unless it has a keyspace."""
+    """A target without a login is ready if the node replies, unless it has a table."""
     verdict = ask(f"cassandra://{node.place}")
     assert verdict.seen == f"{node.place} requires authentication (no credentials given)"
-    check_blocked(ask(f"cassandra://{node.place}/shop"), "auth-required", "#user=")
+    assert "the keyspace was not checked" in ask(f"cassandra://{node.place}/shop").seen
+    check_blocked(ask(f"cassandra://{node.place}/shop#table=orders"), "auth-required", "#user=")
     assert not driver.works(node.place)
 
 

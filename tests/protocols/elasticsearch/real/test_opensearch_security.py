@@ -97,11 +97,11 @@ def test_the_version_is_listed(node: SecuredOpenSearch) -> None:
         ("app:birkenwald-17@", "auth-refused", 401),
         (f"nobody:{PASSWORD}@", "auth-refused", 401),
         ("", "auth-required", 401),
-        (f"reader:{PASSWORD}@", "forbidden", 403),
+        (f"reader:{PASSWORD}@", None, 403),
     ],
 )
 def test_logins(login: str, cause: str | None, status: int, client: Client, ask: Ask) -> None:
-    """Wrong logins, missing logins and logins without permissions have different causes.
+    """Wrong and missing logins have different causes. A login without permissions is enough.
 
     The driver receives the matching HTTP status.
     """
@@ -119,7 +119,8 @@ def test_logins(login: str, cause: str | None, status: int, client: Client, ask:
         ("health", "", ""),
         ("health", "#index=orders", "cluster:monitor/state"),
         ("health", "#writable", "cluster:monitor/state"),
-        ("reader", "", "cluster:monitor/health"),
+        ("reader", "#status=yellow", "cluster:monitor/health"),
+        ("reader", "#nodes=1", "cluster:monitor/health"),
         ("reader", "#index=orders", "cluster:monitor/state"),
     ],
 )
@@ -201,7 +202,7 @@ def test_client_certificate(client: Client, authority: Authority, ask: Ask) -> N
     ):
         certificate = authority.client(name)
         files = f"#cert={certificate.chain}#key={certificate.key}"
-        assert ask(client.target("", files)).cause == cause
+        assert ask(client.target("", f"{files}#status=yellow")).cause == cause
         more = {"client_cert": str(certificate.chain), "client_key": str(certificate.key)}
         assert client.status("", "/_cluster/health", **more) == status
 

@@ -333,17 +333,17 @@ def test_proxy(
     files = {"users": "me:{PLAIN}s3cret-word"}
     nginx = enter(Nginx(locations, certificate=authority.issue(), files=files))
     monkeypatch.setenv("SECRET", "s3cret-word")
-    proxy = f"localhost:{nginx.https_port}/search#ca={authority.file}#index=alone#writable"
+    proxy = f"localhost:{nginx.https_port}/search/shop#ca={authority.file}#index=alone#writable"
     verdict = ask(f"elasticsearch://me@{proxy}#password-env=SECRET")
     assert verdict.ready, verdict.seen
     assert ask(f"elasticsearch://{proxy}").cause == "auth-required"
     refused = ask(f"elasticsearch://me:other-word@{proxy}")
     assert refused.cause == "auth-refused"
     assert "other-word" not in refused.seen
-    wrong_path = ask(f"elasticsearch://127.0.0.1:{nginx.port}/other")
+    wrong_path = ask(f"elasticsearch://127.0.0.1:{nginx.port}#prefix=/other")
     assert wrong_path.cause == "protocol"
     assert "404 Not Found" in wrong_path.seen
-    assert wrong_path.hint.startswith("the target's path must be the root of the API")
+    assert wrong_path.hint.startswith("#prefix= must be the root of the API")
     final = run(f"elasticsearch://me:other-word@{proxy}#on-auth-refused=fail")
     assert final.status == 1, final.stderr
 

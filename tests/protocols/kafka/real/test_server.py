@@ -266,15 +266,16 @@ def test_plain_without_tls(cluster: Kafka, ask: Ask) -> None:
     """Without TLS, the probe sends the password in clear text only if the target has
     #mechanism=PLAIN."""
     place = cluster.where("BARE")
-    check_blocked(
-        ask(f"kafka://app:{PASSWORD}@{place}"), "unsupported", "PLAIN only", "unencrypted"
-    )
-    assert ask(f"kafka://app:{PASSWORD}@{place}#mechanism=PLAIN").ready
+    url = f"kafka://app:{PASSWORD}@{place}"
+    verdict = ask(url)
+    assert (verdict.ready, verdict.login_unchecked) == (True, True)
+    check_blocked(ask(f"{url}#brokers=1"), "unsupported", "PLAIN only", "unencrypted")
+    assert ask(f"{url}#mechanism=PLAIN#brokers=1").ready
 
 
 def test_unsupported_mechanisms(cluster: Kafka, ask: Ask) -> None:
     """The verdict names the login mechanisms that the broker accepts."""
-    at = f"kafka://app:{PASSWORD}@{cluster.where('TOKEN')}"
+    at = f"kafka://app:{PASSWORD}@{cluster.where('TOKEN')}#on-auth-refused=fail"
     check_blocked(
         ask(at), "unsupported", "by OAUTHBEARER only", "SCRAM-SHA-512, SCRAM-SHA-256, PLAIN"
     )

@@ -390,4 +390,4 @@ def test_a_certificate_for_another_name(authority: Authority, ask: Ask) -> None:
             url = f"postgresql://postgres@{server.address}?sslmode={mode}&sslrootcert={ca.file}"
             verdict = ask(url)
             assert (verdict.cause, verdict.ready) == (cause, works(url)), url
-    assert "project:instance" in verdict.seen
+            assert cause != "tls-name" or "project:instance" in verdict.seen

@@ -122,6 +122,7 @@ def test_a_user_with_few_permissions(minio: MinIO, tmp_path: Path, ask: Ask) -> 
     assert refused.cause == "forbidden"
     assert "s3:ListBucket" in refused.hint
     assert ask(f"{reader}/uploads/reports/no.csv").cause == "forbidden"
+    assert "accepts the login, but does not list its buckets" in ask(reader).seen
 
 
 def test_temporary_keys(minio: MinIO, monkeypatch: pytest.MonkeyPatch, ask: Ask) -> None:

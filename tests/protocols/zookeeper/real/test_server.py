@@ -519,6 +519,7 @@ def test_enforced_logins(ask: Ask) -> None:
         verdict = ask(f"zookeeper://me:secret@{server.place}/zookeeper")
         assert verdict.cause == "unsupported"
         assert "SASL" in verdict.hint
+        assert ask(f"zookeeper://me:secret@{server.place}").ready
 
 
 def test_a_thousand_probes(alone: ZooKeeper, ask: Ask) -> None:
