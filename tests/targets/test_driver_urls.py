@@ -37,10 +37,11 @@ def error_of(text: str) -> str:
         (f"{MONGO}?tls=true&tlsInsecure=false", f"{MONGO}#tls"),
         (f"{MONGO}?authMechanism=GSSAPI&authMechanismProperties=A:b", f"{MONGO}#mechanism=GSSAPI"),
         ("amqp://app:pw@mq/a/b", "amqp://app:***@mq:5672/a%2Fb"),
+        ("amqp://guest@mq//;", "any(amqp://guest:***@mq:5672/)"),
         ("amqp://one;amqp://two", "any(amqp://one:5672/, amqp://two:5672/)"),
         ("amqp://a:p,)@b//;redis://c/1;", "any(amqp://a:***@b:5672/, redis://c:6379/1)"),
         ("confluentkafka://a;kafka://b", "any(kafka://a:9092/, kafka://b:9092/)"),
-        ("sentinel://:pw@db/2", "redis://:***@db:26379/2#role=sentinel"),
+        ("sentinel://:pw@db/2", "redis://:***@db:26379/2#is-sentinel"),
         ("rediscache://a,b:7/1", "any(redis://a:6379/1, redis://b:7/1)"),
         ("pymemcache://app:pw@cache/?key_prefix=shop", "memcached://cache:11211"),
         ("elasticsearch7s://a/es/shop?TIMEOUT=5", "elasticsearch://a:9200/shop#tls#prefix=/es"),
@@ -97,6 +98,8 @@ def test_sqlite(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
         (f"{PG}?sslmode=verify-ca&sslrootcert=system", "", "", True),
         (f"{PG}?sslmode=verify-ca&sslrootcert=/ca", "#tls=require", "", True),
         (f"{PG}?sslmode=verify-ca&sslrootcert=/ca", "#server-name=a", "", True),
+        (f"{PG}?sslrootcert=/ca", "", "prefer", True),
+        (f"{MY}?ssl_mode=VERIFY_IDENTITY&ssl_ca=/ca&ssl_check_hostname=false", "", "", True),
         (PG, "#ca=/ca", "verify-ca", True),
         (f"{MY}?ssl-mode=VERIFY_CA&ssl-ca=/ca", "", "", False),
         (f"{MY}?ssl_ca=/ca&ssl_check_hostname=false", "", "", False),
@@ -124,6 +127,10 @@ def test_verify_ca(url: str, options: str, mode: str, checks_name: bool) -> None
         (f"{PG}#name=db&role=primary", f"{PG}#name=db#role=primary"),
         (f"{PG}#name=db,role=primary", f"{PG}#name=db#role=primary"),
         (f"{PG}#role=primary&table=users", f"{PG}#role=primary#table=users"),
+        (f"{PG}&Role=primary", f"{PG}#role=primary"),
+        ("elasticsearch://search?tls", "elasticsearch://search:9200/#tls"),
+        ("sqlite:///a.db?table=a", "sqlite:///a.db#table=a"),
+        ("host=db user=app role=primary", "write #role="),
         (f"{MY}?galera", f"{MY}#galera"),
         (f"{MONGO}?role=primary", f"{MONGO}#role=primary"),
         ("redis://:tulip7@db?role=primary", "redis://:***@db:6379/#role=primary"),
@@ -138,9 +145,35 @@ def test_a_misplaced_option(text: str, corrected: str) -> None:
     assert "tulip7" not in error_of(text)
 
 
-def test_the_end_of_a_password_is_not_shown_as_an_option() -> None:
-    """A password in a parameter may contain an & that is not encoded."""
-    assert "tulip7" not in error_of(f"{PG}?password=a&table=tulip7")
+@pytest.mark.parametrize(
+    "url",
+    [
+        f"{PG}?password=a&table=tulip7",
+        "redis://a?key=x;redis://:tulip7@b",
+        "redis://a?key=x;password=tulip7",
+        "redis://a?key=x,password=tulip7",
+    ],
+)
+def test_the_corrected_target_shows_no_password(url: str) -> None:
+    """The output masks a URL's query, but not the option that the gate would make of it."""
+    assert "tulip7" not in error_of(url)
+
+
+@pytest.mark.parametrize("scheme", ["amqp", "mysql", "postgresql", "mongodb", "elasticsearch"])
+@pytest.mark.parametrize("password", ["12/tulip7", "a@b/tulip7"])
+def test_a_password_does_not_become_a_path(scheme: str, password: str) -> None:
+    """The start of a password with a slash may look like a port or a host."""
+    assert "tulip7" not in error_of(f"{scheme}://app:{password}@db")
+
+
+def test_a_server_for_sqlite_is_not_ready_at_once() -> None:
+    """libSQL's URLs start like those of SQLite."""
+    assert "no scheme" in error_of("sqlite+libsql://db:8080")
+
+
+def test_a_sentinels_url_needs_a_name_for_a_role() -> None:
+    """The sentinel itself would never pass the check."""
+    assert "add #sentinel=NAME" in error_of("sentinel://:tulip7@a#role=primary")
 
 
 def test_texts_that_only_resemble_options() -> None:

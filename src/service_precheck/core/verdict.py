@@ -28,8 +28,8 @@ class Verdict(Immutable):
     absence: replaces `seen` if the verdict makes `not(...)` ready, where "yet" would be wrong.
     summary: for a group that is not ready, `seen` without the reasons of its members.
     read_only: True if the server is ready, but rejects writes. The monitor shows it as degraded.
-    login_unchecked: True if the target has credentials, but the gate cannot or will not log in
-        with them. If the verdict is ready, the server has passed the check without credentials.
+    login_unchecked: True if a login is needed, but the gate cannot or will not log in. If the
+        verdict is ready, the server has passed the check without credentials.
     """
 
     def __init__(

@@ -235,6 +235,8 @@ class TlsClient:
         if common and not alternative and (is_address or not self._settings.common_name):
             problem = f"has no subject alternative names (SAN), only the common name {shown}"
             hint = f"issue a certificate with the SAN {name}"
+        if self._settings.ca and not self._settings.verify_ca:
+            hint += "; if the application does not check the name, add #verify-ca"
         return problem, hint
 
     def _certificate_names(self) -> tuple[list[str], list[str]]:

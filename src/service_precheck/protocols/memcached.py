@@ -54,7 +54,8 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
             if not reply:
                 raise
     if reply == _LOGIN_REQUIRED:
-        return ready(f"{connection.peer} requires authentication, and the login was not checked")
+        seen = f"{connection.peer} requires authentication, and the login was not checked"
+        return Verdict(None, seen, login_unchecked=True)
     if reply != _MISS:
         raise _refusal(connection.peer, reply)
     return ready(f"{connection.peer} answers reads")

@@ -159,7 +159,7 @@ class Scheme(NamedTuple):
     port: the default port. Without one, a target must have a port. With 0, a driver finds the
         server: the port and the host are optional, and the host may name an instance.
     logins: the supported login methods, by the protocol's own names.
-    needs_login: the options that the probe cannot check without a login, if the server has users.
+    needs_login: the options that the probe cannot check without a login. `objects` count, too.
     causes: the causes that the probe can report, in addition to those of a connection.
     gone: the causes that prove that the target is gone, which `not(...)` waits for. For a scheme
         with a host, the default is NOBODY. For others, the default is empty, and the parser rejects
@@ -430,12 +430,6 @@ class Target(Immutable):
         if self.text("name"):
             return escaped(self.text("name"))
         return self.address() + self._spell_options(self.apart, masked=True)
-
-    def unknown_parameters(self, known: Collection[str]) -> dict[str, str]:
-        """Return the parameters in the query that are not `known`, in any case."""
-        names = {name.lower() for name in known}
-        # A part without a value may be the end of a password.
-        return {key: value for key, value in self.parameters if value and key.lower() not in names}
 
     def __str__(self) -> str:
         """Return the target with its options, with its secrets masked."""

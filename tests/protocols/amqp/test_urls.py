@@ -29,7 +29,7 @@ def test_a_url_and_its_target(url: str, same: str) -> None:
     [
         ("amqp://u:pw@a//,amqp://u:pw@b//", r"or any\(A, B\) if one is enough"),
         ("pyamqp://app:$PASSWORD@mq//", "a shell variable that was not expanded"),
-        ("amqp://guest@mq#queue=new", "the user needs a password"),
+        ("amqp://mq#user=app", "the user needs a password"),
     ],
 )
 def test_errors(url: str, expected_text: str) -> None:

@@ -286,11 +286,11 @@ def test_logins_without_scram(guarded: Member, ask: Ask, offered: list[str]) -> 
     assert guarded.commands == ["hello", "hello", "ping"]
 
 
-@pytest.mark.parametrize("url", ["app:app-secret@{}/?authMechanism=PLAIN", "app@{}"])
-def test_logins_that_the_gate_does_not_start(guarded: Member, ask: Ask, url: str) -> None:
+def test_logins_that_the_gate_does_not_start(guarded: Member, ask: Ask) -> None:
     """The gate sends neither a clear-text password without TLS, nor an empty password."""
-    verdict = ask(f"mongodb://{url.format(guarded.address)}")
+    verdict = ask(f"mongodb://app:app-secret@{guarded.address}/?authMechanism=PLAIN")
     assert (verdict.ready, verdict.login_unchecked) == (True, True)
+    assert ask(f"mongodb://app:@{guarded.address}").cause == "auth-refused"
     assert "saslStart" not in guarded.commands
 
 

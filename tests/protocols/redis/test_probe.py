@@ -372,7 +372,7 @@ def test_unexpected_replies(ask: Ask) -> None:
         ("redis://a#sentinel=b#cluster", "#cluster does not work with #sentinel="),
         ("redis://a#sentinel=b#unix-socket=/c", "#unix-socket= does not work with #sentinel="),
         ("redis://a#sentinel=b#role=replica", "#role=replica does not work with #sentinel="),
-        ("redis://a#role=master", "use primary, replica or sentinel"),
+        ("redis://a#role=master", "use primary or replica"),
         ("redis://:pw@a#password-file=/b", "more than one password"),
         ("rediss://a#unix-socket=/b", "#unix-socket= does not work with TLS; use redis://"),
         ("rediss://a#cert-key=/b", "#cert-key= needs a certificate"),

@@ -55,9 +55,8 @@ def notes(target: Target) -> tuple[str, ...]:
 def check(target: Target) -> Iterator[InvalidInput]:
     """Return the errors in a target. The parser has already checked the value of each option."""
     external = is_external(target)
-    # The application may get the password for its URL's user from elsewhere.
-    may_skip_login = bool(target.user) and not any(map(target.is_set, NEED_LOGIN))
-    yield from security.check_credentials(target, user_alone=external or may_skip_login)
+    # Drivers accept a URL whose user has no password.
+    yield from security.check_credentials(target, user_alone=external or bool(target.user))
     if not external:
         yield from security.check_needs_credentials(target, NEED_LOGIN)
     if _in_url(target) and _in_url(target).isdisjoint(("plain", "amqplain")) and not external:

@@ -23,7 +23,7 @@ from contextlib import suppress
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady, blocked, cannot_log_in
+from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
@@ -86,7 +86,8 @@ def _check(target: Target, client: Client, password: str) -> Verdict:
     if is_external(target):
         client.log_in(broker, "EXTERNAL", b"")
     elif user and not password:
-        raise cannot_log_in("the target has no password", USER_ALONE.correction)
+        seen = f"{client.peer} requires a password for {user}"
+        raise blocked(Cause.AUTH_REFUSED, seen, USER_ALONE.correction)
     elif user:
         client.log_in(broker, "PLAIN", messages.raw(f"\0{user}\0{password}"))
     else:

@@ -18,7 +18,7 @@ _HARMLESS = ("channel_max", "connection_timeout", "heartbeat", "fail_if_no_peer_
 
 def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -> DriverAddress:
     """Return what a URL requires. Raises UsageError."""
-    address = split(url, path_may_have_at=not driver)
+    address = split(url)
     address.hosts = [percent_decoded(host) for host in address.hosts]
     if driver == "kombu":
         address.default_credentials = ("guest", "guest")
@@ -27,6 +27,9 @@ def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) ->
         raise invalid(
             "the gate does not know this variant of AMQP", "write amqp://, or amqps:// for TLS"
         )
+    elif address.user == "guest":
+        # Celery's documentation has `amqp://guest@localhost//`.
+        address.default_credentials = ("guest", "guest")
     if address.path == "/":
         address.path = ""
     parameters = [(name.lower(), value) for name, value in pairs(url) if value]

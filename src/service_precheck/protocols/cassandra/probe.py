@@ -286,7 +286,6 @@ SCHEMES = (
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         objects=("table",),
         options=_OPTIONS,
-        needs_login=("table",),
         port=default_port("cassandra"),
         databases=True,
         min_interval=0.25,

@@ -33,5 +33,5 @@ def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) ->
     if address.path:
         address.notes.append(_INDEX_NOTE)
     address.demands = Demands(Tls.VERIFIED if scheme.endswith("s") else Tls.UNSPECIFIED)
-    address.unknown = {name: value for name, value in pairs(url) if value}
+    address.unknown = {name: value or "true" for name, value in pairs(url)}
     return address

@@ -29,9 +29,11 @@ def log_in(client: Client, spec: Spec, password: str, member: Member) -> str:
     mechanism = spec.mechanism or _choose_mechanism(member)
     if mechanism not in MECHANISMS:
         raise cannot_log_in(f"the gate does not support the login mechanism {mechanism}")
+    if not spec.user:
+        raise cannot_log_in("the target has no user", f"add {LOGIN}")
     if not password:
-        hint = USER_ALONE.correction if spec.user else f"add {LOGIN}"
-        raise cannot_log_in("the target has no password", hint)
+        seen = f"{client.peer} requires a password for this user"
+        raise blocked(Cause.AUTH_REFUSED, seen, USER_ALONE.correction)
     if mechanism == "PLAIN" and not spec.tls:
         raise cannot_log_in("the mechanism PLAIN would send the password unencrypted", "add #tls")
 

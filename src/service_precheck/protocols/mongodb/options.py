@@ -137,6 +137,6 @@ def _check_hosts(target: Target, spec: Spec) -> Iterator[InvalidInput]:
 
 
 def _check_login(target: Target, spec: Spec) -> Iterator[InvalidInput]:
-    # The application may get the password for its URL's user from elsewhere, or need none.
+    # Drivers accept a URL whose user has no password, and some mechanisms need none.
     is_optional = bool(target.user) or spec.mechanism not in ("", *MECHANISMS)
     yield from security.check_credentials(target, user_alone=is_optional)

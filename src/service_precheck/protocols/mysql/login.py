@@ -21,7 +21,7 @@ from service_precheck.core.errors import NotReady, blocked, cannot_log_in
 from service_precheck.core.secrets import printable
 from service_precheck.system import extras
 
-from .client import MORE_DATA, OK, Capability, Client, ServerError, login_header, until_nul
+from .client import EOF, MORE_DATA, OK, Capability, Client, ServerError, login_header, until_nul
 
 NATIVE = "mysql_native_password"
 CACHING = "caching_sha2_password"
@@ -144,6 +144,9 @@ class Login:
 
     def _switch_method(self, message: bytes) -> bytes:
         """Return the reply to a request for another login method."""
+        if self._obstacle is not None and message[0] != EOF:
+            # This is another prompt of the unsupported method, as in PAM's dialog.
+            return b""
         plugin, nonce = until_nul(message[1:])
         # If the request does not name a method, it means the oldest one.
         self._plugin, self._nonce = plugin or "mysql_old_password", nonce[:20]

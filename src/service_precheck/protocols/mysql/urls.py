@@ -88,7 +88,7 @@ def read(_scheme: str, driver: str, url: str, _environment: Mapping[str, str]) -
     if driver in ("go", "migrate"):
         address, url = _read_go(url.removeprefix("//"))
     else:
-        address = split(f"//{rest}", path_may_have_at=not driver)
+        address = split(f"//{rest}")
         address.hosts = _hosts(",".join(address.hosts))
     given: dict[str, str] = {}
     written: dict[str, str] = {}
@@ -181,8 +181,9 @@ def _read_demands(driver: str, given: dict[str, str], address: DriverAddress) ->
         # In Prisma's URLs, `sslcert` is the file of the server's authority.
         ca = ca or take(given, "sslcert")
     cert, key = take(given, "sslcert", "xtlscert"), take(given, "sslkey", "xtlskey")
+    has_mode = "sslmode" in given
     tls = _read_mode(driver, given, address, has_ca=bool(ca))
-    if given.get("sslcheckhostname", "").lower() in OFF:
+    if not has_mode and given.get("sslcheckhostname", "").lower() in OFF:
         del given["sslcheckhostname"]
         tls = min(tls, Tls.VERIFIED_CA)
     if tls is not Tls.OFF and (cert or key):

@@ -63,7 +63,9 @@ _REFUSALS = (Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.NO_SUCH_DATABASE, Cause.
 _GENERAL_CODES = ("08P01", "58000", "XX000")
 # Each pooler words its refusals differently. But a message about an outage has one of these words,
 # and is not about authentication.
-_OUTAGE = re.compile(r"backend|server|timeout|connections|disabled|shut|\bkind\b|unable to read")
+_OUTAGE = re.compile(
+    r"backend|server|timeout|connect(ions)?\b|disabled|shut|memory|\bkind\b|unable to read"
+)
 
 
 def refuses_client(error: ServerError) -> bool:

@@ -96,7 +96,8 @@ def _check_method(server: Client, target: Target, method: int, data: bytes) -> N
 
 def _method_name(method: int, data: bytes) -> str:
     """Return a login method's name. For a supported one, it is the value of `#require-auth=`."""
-    if method == Authentication.SASL and _SCRAM.encode() not in data:
+    ours = {_SCRAM.encode(), _SCRAM_PLUS.encode()}
+    if method == Authentication.SASL and ours.isdisjoint(data.split(b"\0")):
         offered = data.rstrip(b"\0").replace(b"\0", b", ").decode("utf-8", "replace")
         return f"SASL ({printable(offered, 200)})"
     return _OPTION_VALUES.get(method) or METHODS.get(method, f"method {method}")

@@ -111,21 +111,22 @@ def _start_tls(target: Target, spec: Spec, server: Client) -> None:
 
 def _check_without_login(spec: Spec, server: Client) -> Verdict:
     """Check that the server handles logins. To find out, start a login and do not finish it."""
-    server.start(user=NAME, database="postgres", **spec.session)
+    server.start(user=NAME, database=spec.database or "postgres", **spec.session)
     try:
         method, _ = login.receive_request(server)
         if method == Authentication.OK:
             server.rows()
-            # A pooler may accept logins without a server, but only a server can answer a query.
-            server.query("SELECT 1")
-            server.end()
-            return ready(f"{server.peer} accepts logins without a password ({security.NO_LOGIN})")
     except ServerError as error:
         if not errors.refuses_client(error):
             raise
         if error.from_pooler:
             return ready(f"{server.peer} is a pooler that handles logins; {security.BEHIND_PROXY}")
         return ready(f"{server.peer} handles logins ({security.NO_LOGIN})")
+    if method == Authentication.OK:
+        # A pooler may accept logins without a server, but only a server can answer a query.
+        _check_state(spec, server)
+        server.end()
+        return ready(f"{server.peer} accepts logins without a password ({security.NO_LOGIN})")
     name = login.METHODS.get(method, f"method {method}")
     return ready(f"{server.peer} requires authentication by {name} ({security.NO_LOGIN})")
 

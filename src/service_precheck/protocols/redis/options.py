@@ -23,9 +23,8 @@ OPTIONS = (
     security.ON_AUTH_REFUSED,
     Option(
         "role",
-        choice("primary", "replica", "sentinel"),
-        "primary: the server takes writes; replica: it follows a primary; "
-        "sentinel: it is a sentinel, and the gate does not log in",
+        choice("primary", "replica"),
+        "primary: the server takes writes; replica: it follows a primary",
     ),
     Option(
         "link",
@@ -41,6 +40,7 @@ OPTIONS = (
         TEXT,
         "use the host as a sentinel, and check the primary that it watches under this name",
     ),
+    Option("is-sentinel", FLAG, "the host must be a sentinel; sentinel:// does the same", False),
     Option("sentinel-user", security.USER, "the user to log in to the sentinel as"),
     Option("sentinel-password-file", SECRET_PATH, "a file with the sentinel's password"),
     Option("sentinel-password-env", VARIABLE, "a variable with the sentinel's password"),
@@ -67,13 +67,13 @@ def sentinel_login(target: Target) -> Target | None:
 
 def checks_only_sentinel(target: Target) -> bool:
     """Return True for a sentinel without the name of a primary."""
-    return target.text("role") == "sentinel" and not target.text("sentinel")
+    return target.flag("is-sentinel") and not target.text("sentinel")
 
 
 def notes(target: Target) -> tuple[str, ...]:
     """Return a note if the gate cannot find the primary behind a sentinel."""
     if checks_only_sentinel(target):
-        return ("the gate checks only the sentinel; to log in to its primary, add #sentinel=NAME",)
+        return ("the gate checks only the sentinel; to check its primary, add #sentinel=NAME",)
     return ()
 
 
@@ -98,9 +98,9 @@ def check(target: Target) -> Iterator[InvalidInput]:
         yield InvalidInput(
             "the sentinel's credentials need the primary's name", "add #sentinel=NAME"
         )
-    for name in ("key", "link", "cluster"):
+    for name in ("role", "key", "link", "cluster"):
         if checks_only_sentinel(target) and target.is_set(name):
-            yield InvalidInput(f"#{name} does not apply to a sentinel", "add #sentinel=NAME")
+            yield InvalidInput(f"#{name} needs the primary's name", "add #sentinel=NAME")
     if sum(1 for name, _ in target.given if name.startswith("sentinel-password")) > 1:
         yield InvalidInput("the sentinel has more than one password", "keep one of them")
     if target.scheme.plain:

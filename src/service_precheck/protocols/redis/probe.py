@@ -15,7 +15,7 @@ The probe then sends DBSIZE, which needs no key, and which most users with read 
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import Cause
-from service_precheck.core.errors import NotReady
+from service_precheck.core.errors import NotReady, cannot_log_in
 from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.addresses import host_port
@@ -101,6 +101,9 @@ def _check_server(target: Target, client: Client, host: str) -> str:
 
 def _prove(target: Target, client: Client, host: str) -> list[str]:
     if checks_only_sentinel(target):
+        if _has_login(target):
+            seen = "the credentials are for the primary, whose name is unknown"
+            raise cannot_log_in(seen, "add #sentinel=NAME")
         return [state.check_sentinel(client)]
     role = "primary" if target.text("sentinel") else target.text("role")
     proofs = [_log_in(target, client)] if _has_login(target) else []

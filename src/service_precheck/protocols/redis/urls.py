@@ -78,7 +78,7 @@ def read(scheme: str, driver: str, url: str, _environment: Mapping[str, str]) ->
 def _read_sentinels(address: DriverAddress, given: dict[str, str], name: str) -> None:
     """Treat the hosts as sentinels. A parameter may replace the `name` of their primary."""
     name = take(given, "master_name", "sentinel_service_name") or name
-    address.options.append(f"sentinel={quoted(name)}" if name else "role=sentinel")
+    address.options.append(f"sentinel={quoted(name)}" if name else "is-sentinel")
     address.hosts = [with_port(host, str(default_port("sentinel"))) for host in address.hosts]
 
 

@@ -18,6 +18,7 @@ from service_precheck.targets.groups import GROUP_OPTIONS, as_member
 from service_precheck.targets.options import misplaced
 from service_precheck.targets.options.security import SLASH_IN_PASSWORD
 from service_precheck.targets.target import (
+    MAX_TARGET_LENGTH,
     Scheme,
     cut_password,
     quoted,
@@ -41,6 +42,7 @@ _OF_KOMBU = ("librabbitmq", "pyamqp")
 _GO = ("tcp(", "unix(")
 # libpq's connection strings start with one of these: `host=db dbname=shop`.
 _LIBPQ = ("host", "hostaddr", "port", "dbname", "user", "password", "sslmode", "application_name")
+_SQLITE = ("sqlite", "sqlite3", "sqlite+aiosqlite", "sqlite+pysqlite", "spatialite")
 # Celery accepts a list of brokers with these schemes: `amqp://one;amqp://two`.
 _BROKERS = ("amqp", "amqps", "kafka", "redis", "rediss", "sentinel")
 _WAIT_FOR_MIGRATIONS = ("migration", "migration-dir")
@@ -106,7 +108,7 @@ class DriverAddress:
         self.notes: list[str] = []
 
 
-def split(url: str, *, path_may_have_at: bool = False) -> DriverAddress:
+def split(url: str) -> DriverAddress:
     """Split `//USER:PASSWORD@HOST:PORT,HOST/PATH`, and leave out the query.
 
     Raises UsageError if the password contains a slash or a question mark.
@@ -117,7 +119,7 @@ def split(url: str, *, path_may_have_at: bool = False) -> DriverAddress:
     user, _, password = userinfo.partition(":")
     if any(":" in host and is_address(host) for host in hosts.split(",")):
         raise invalid("an IPv6 address needs brackets", "write [ADDRESS]:PORT", part=hosts)
-    if password and "@" in path and not path_may_have_at:
+    if password and "@" in path:
         raise UsageError(SLASH_IN_PASSWORD)
     if error := cut_password(authority, url.partition("?")[2]):
         raise UsageError(error)
@@ -205,18 +207,17 @@ def with_port(host: str, port: str) -> str:
 def _is_sqlite(url: str) -> bool:
     """Return True for a URL like `sqlite:///shop.db`, `sqlite3:shop.db` or `jdbc:sqlite:shop`."""
     scheme, _, rest = url.lower().removeprefix("jdbc:").partition(":")
-    name = without_wrapper(scheme).partition("+")[0]
     is_host = not rest or rest.isdecimal()
-    return name in ("sqlite", "sqlite3", "spatialite") and not is_host and not precedes_url(rest)
+    return without_wrapper(scheme) in _SQLITE and not is_host and not precedes_url(rest)
 
 
 def _brokers(url: str) -> list[str]:
     """Return the URLs in Celery's list of alternative brokers, or none for any other text."""
     if ";" not in url:
         return []
-    urls = re.split(r"; *(?=\w+://)", url.removesuffix(";"))
+    urls = re.split(r"; *(?=\w+://)", url.rstrip(";"))
     are_brokers = all(_driver(part)[1] in (*_BROKERS, *_OF_KOMBU) for part in urls)
-    return urls if len(urls) > 1 and are_brokers else []
+    return urls if urls != [url] and are_brokers else []
 
 
 def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]]:
@@ -230,6 +231,7 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
         target, notes = schemes.protocol("sql.jdbc").read(url, given)
         return "#".join((target, *given)), list(notes)
     if _is_sqlite(url) and {"table", "query"}.isdisjoint(map(_name_of, given)):
+        misplaced.reject_in_query(url, dict(pairs(url)), schemes.protocol("sql.probe").SCHEME)
         # Each framework spells the path in its own way, and only these options need it.
         return "#".join(("sqlite://", *given)), []
     if brokers := _brokers(url):
@@ -249,6 +251,7 @@ def translate(text: str, environment: Mapping[str, str]) -> tuple[str, list[str]
 def _any_broker(urls: list[str], given: list[str]) -> tuple[str, list[str]]:
     """Like `translate`, for URLs of which one must be ready."""
     of_group, of_members = _divide_options(given)
+    _check_size(len(urls), "#".join(of_members))
     members = []
     notes: list[str] = []
     for url in dict.fromkeys(urls):
@@ -388,6 +391,7 @@ def _written(scheme: str, address: DriverAddress, given: list[str]) -> str:
         return "#".join((f"{start}{','.join(hosts)}{path}", *own, *given))
     of_group, of_members = _divide_options(given)
     own += of_members
+    _check_size(len(hosts), "#".join((start, path, *own)))
     members = [as_member("#".join((f"{start}{host}{path}", *own))) for host in hosts]
     if address.group == "first":
         group = f"all({members[0]}, any({', '.join(members[1:])}))"
@@ -400,7 +404,13 @@ def _divide_options(given: list[str]) -> tuple[list[str], list[str]]:
     """Return the options that belong to a whole group, and those for each of its members."""
     common = [option.name for option in GROUP_OPTIONS]
     of_group = [option for option in given if _name_of(option) in common]
-    return of_group, [option for option in given if option not in of_group]
+    return of_group, [option for option in given if _name_of(option) not in common]
+
+
+def _check_size(count: int, shared: str) -> None:
+    """Raise UsageError before building a group in which each member repeats too much text."""
+    if count * len(shared) > MAX_TARGET_LENGTH:
+        raise invalid("the URL has too many hosts for its length", "write several targets")
 
 
 def _without_conflicts(options: list[str], given: list[str]) -> list[str]:

@@ -35,7 +35,7 @@ MODES = {
     "verify-full": Tls.VERIFIED,
 }
 # With a CA file, libpq checks the chain in these modes, but not the name.
-_CHAIN_ONLY = ("allow", "prefer", "require", "verify-ca")
+_CHAIN_ONLY = ("require", "verify-ca")
 # The methods in `require_auth` with which the gate can log in, and the others.
 LOGIN_METHODS = ("scram-sha-256", "md5", "password", "none")
 _OTHER_METHODS = ("gss", "sspi", "oauth")
@@ -65,7 +65,7 @@ def demands(environment: Mapping[str, str], parameters: Mapping[str, str] | None
     own = dict(parameters or {})
     if own.get("requiressl") == "1":
         own.setdefault("sslmode", "require")
-    if own.get("sslrootcert") and environment.get("PGSSLMODE") not in _CHAIN_ONLY:
+    if own.get("sslrootcert") and environment.get("PGSSLMODE") != "verify-ca":
         # A weaker mode in a variable must not turn the check off.
         own.setdefault("sslmode", "verify-full")
     given = {name: own.get(name, environment.get(VARIABLES[name], "")) for name in VARIABLES}
@@ -102,7 +102,7 @@ def _tls_demands(given: Mapping[str, str]) -> Demands:
     if tls is Tls.OFF:
         return Demands(tls)
     if ca and mode != "no-verify":
-        # Without a mode, some drivers check the name.
+        # In the other modes, some drivers check the name.
         tls = Tls.VERIFIED_CA if mode in _CHAIN_ONLY else Tls.VERIFIED
         return Demands(tls, ca, cert=cert, key=key)
     if cert or key or given["channel_binding"].lower() == "require":

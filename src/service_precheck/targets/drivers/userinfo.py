@@ -9,7 +9,6 @@ from service_precheck.targets import schemes
 from service_precheck.targets.options.security import UNENCODED_CREDENTIALS
 
 _SQL = ("postgresql", "mysql")
-_AMQP = ("amqp", "amqps")
 _S3 = ("s3", "s3s")
 _WITH_DRIVERS = (*schemes.DRIVERS, *_S3)
 
@@ -105,7 +104,7 @@ def _is_cut(name: str, authority: str, tail: str) -> bool:
     """Return True if an `@` in the `tail` may end a password that starts in the authority."""
     if "@" not in tail or ":" not in authority:
         return False
-    userinfo, _, hosts = authority.rpartition("@")
+    hosts = authority.rpartition("@")[2]
     if name in _S3:
         # The name of an object may contain an @, but not that of a bucket. At AWS, the bucket may
         # be in the host.
@@ -119,8 +118,6 @@ def _is_cut(name: str, authority: str, tail: str) -> bool:
         return True
     if "/" not in path and _has_path_after_at(query):
         return True
-    if _path_may_have_at(name, userinfo):
-        return "/" in path.partition("@")[2]
     return "@" in path
 
 
@@ -143,10 +140,3 @@ def _has_path_after_at(query: str) -> bool:
     if before.startswith("password="):
         return False
     return "/" in after and "/" not in before
-
-
-def _path_may_have_at(name: str, userinfo: str) -> bool:
-    """A virtual host may contain an @. After credentials, so may the name of a MySQL database."""
-    if name == "mysql":
-        return bool(userinfo)
-    return name in _AMQP

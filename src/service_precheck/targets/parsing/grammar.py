@@ -162,13 +162,17 @@ def _read_or_correct(text: str, environment: Mapping[str, str] | None) -> Node:
     try:
         return _read(text, environment)
     except UsageError as error:
-        errors = [_with_correction(found, text) for found in error.errors[:MAX_ERRORS]]
-        raise UsageError(*errors) from None
+        for found in error.errors:
+            if found.kind is ErrorKind.MISPLACED_OPTION:
+                # It often causes the other errors.
+                raise UsageError(_with_correction(found, text)) from None
+        raise
 
 
 def _with_correction(error: InvalidInput, text: str) -> InvalidInput:
-    if error.kind is not ErrorKind.MISPLACED_OPTION or not error.corrected:
-        return error
+    # In a list of URLs, the next URL and its password would become a part of the option's value.
+    if not error.corrected or ";" in text.replace(error.part, error.corrected):
+        return error._replace(corrected="")
     # Only a valid target can mask its secrets. Many options are valid only with a user.
     for corrected in (error.corrected, error.corrected + LOGIN):
         with suppress(UsageError):

@@ -400,6 +400,12 @@ def test_external_login(rabbit: RabbitMQ, authority: Authority, ask: Ask) -> Non
     assert ask(f"{in_query}#cert={known.chain}#key={known.key}#alarms").ready
 
 
+def test_urls_without_complete_credentials(rabbit: RabbitMQ, ask: Ask) -> None:
+    """Without a user, the gate checks only the broker. An empty password never works."""
+    assert ask(f"amqp://{rabbit.place}/shop").ready
+    assert ask(f"amqp://app:@{rabbit.place}").cause == "auth-refused"
+
+
 def test_unsupported_mechanisms(rabbit: RabbitMQ, authority: Authority, ask: Ask) -> None:
     """The verdict names the login mechanisms that the broker accepts."""
     known = authority.client()

@@ -253,6 +253,17 @@ def test_users_from_the_server(
     assert "the server behind it was not checked" in verdict.seen
 
 
+def test_a_pooler_without_access_to_the_default_database(ask: Ask) -> None:
+    """Even without a user, the gate asks for the URL's database, which the pooler can reach."""
+    with PostgreSQL(hba=("local all all trust", "host shop all 127.0.0.1/32 trust")) as server:
+        server.sql(f"CREATE ROLE app LOGIN PASSWORD '{WORD}'")
+        server.sql("CREATE DATABASE shop")
+        settings = ("auth_user = postgres", "[databases]", f"* = host=127.0.0.1 port={server.port}")
+        with PgBouncer({}, {"postgres": ""}, *settings) as pooler:
+            assert works(target(pooler, "shop"))
+            assert ask(f"postgresql://{pooler.address}/shop").ready
+
+
 def test_users_from_a_dead_server(ask: Ask) -> None:
     """If the pooler reports that it cannot reach its server, a target without a user waits."""
     settings = ("auth_user = app", "client_login_timeout = 1", "query_wait_timeout = 1")
