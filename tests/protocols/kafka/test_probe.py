@@ -625,3 +625,14 @@ def test_metadata_request() -> None:
         b"\0\0\0\x18" + b"\0\3" + b"\0\5" + b"\0\0\0\7" + b"\0\2me"
         b"\0\0\0\2" + b"\0\1a" + b"\0\2bc" + b"\0"
     )
+
+
+@pytest.mark.parametrize("uses_tls", [False, True])
+def test_plain_needs_tls(uses_tls: bool, authority: Authority, ask: Ask) -> None:
+    """If a broker offers only PLAIN, the gate proposes that only over TLS."""
+    replies = {"SaslHandshake": struct.pack(">h", 33) + array(string("PLAIN"))}
+    options = f"#ca={authority.file}" if uses_tls else ""
+    with Broker(replies, tls=TLS(authority.issue()) if uses_tls else None) as broker:
+        verdict = ask(f"kafka://app:tulip7@{broker.address}{options}")
+    assert any(b"PLAIN" in client.received for client in broker.connections) == uses_tls
+    assert verdict.login_unchecked != uses_tls

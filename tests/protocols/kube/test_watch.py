@@ -406,3 +406,18 @@ def test_a_new_list_forgets_deleted_endpoints(api: ApiServer, config: Path) -> N
     verdicts = watching(f"kube://service/web#kubeconfig={config}")
     assert next(verdicts).ready
     assert next(verdicts).cause == "too-few"
+
+
+def test_a_deleted_slice_no_longer_counts(api: ApiServer, config: Path) -> None:
+    """Endpoints without a pod count by their addresses, and only while they serve."""
+    endpoints = [
+        {"addresses": [f"10.0.0.{number}"], "conditions": {"ready": True, "serving": serves}}
+        for number, serves in enumerate((True, True, False))
+    ]
+    events: queue.Queue[Object | None] = queue.Queue()
+    api.lists, api.watches = [listed("10", named("web-1", endpoints=endpoints))], [events]
+    verdicts = watching(f"kube://service/web#kubeconfig={config}")
+    assert next(verdicts).seen.endswith("has 2 ready endpoints")
+    events.put(event("DELETED", named("web-1", "11", endpoints=endpoints)))
+    events.put(event("ERROR", {"kind": "Status", "code": 500}))
+    assert next(verdicts).cause == "missing-object"

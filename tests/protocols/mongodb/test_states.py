@@ -320,3 +320,19 @@ def test_a_python_without_md5(guarded: Member, ask: Ask) -> None:
         verdict = ask(f"mongodb://app:app-secret@{guarded.address}/?authMechanism=SCRAM-SHA-1")
     assert (verdict.ready, verdict.login_unchecked) == (True, True)
     assert guarded.commands == ["hello", "hello", "ping"]
+
+
+def test_only_a_secondary_has_that_role(three: Three, ask: Ask) -> None:
+    """The primary serves reads, too, but does not count."""
+    url = "mongodb://{}/?directConnection=true#role=secondary"
+    assert ask(url.format(three.a.address)).cause == "not-ready"
+    assert ask(url.format(three.b.address)).ready
+
+
+def test_members_that_drivers_ignore(ask: Ask, enter: Enter) -> None:
+    """These are a primary under an unlisted name, and a standalone server among several hosts."""
+    unlisted = enter(Member(primary("127.0.0.1:1", ["127.0.0.1:1"])))
+    assert not ask(f"mongodb://{unlisted.address}#role=primary").ready
+    alone = enter(Member(standalone()))
+    assert ask(f"mongodb://app:tulip7@{alone.address},127.0.0.1:1").cause == "not-ready"
+    assert alone.commands == ["hello"]

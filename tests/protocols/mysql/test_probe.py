@@ -761,3 +761,18 @@ def test_errors_of_a_replica(message: str) -> None:
     verdict = caught.value.verdict
     assert verdict.seen.endswith("the SQL thread is stopped (error 1062)")
     assert verdict.hint.startswith("run SHOW ALL SLAVES STATUS to see the whole error")
+
+
+def test_a_target_that_forbids_the_servers_key(ask: Ask) -> None:
+    """Its application cannot log in either, so the gate does not skip the login."""
+    with Server(offers_its_key(b"caching_sha2_password")) as server:
+        verdict = ask(target(server, options="#tls=off#no-key-retrieval"))
+    assert (verdict.cause, verdict.login_unchecked) == ("unsupported", False)
+    assert decrypted(bytes(server.connections[0].received)) == []
+
+
+def test_a_prompt_is_not_a_login_method(ask: Ask) -> None:
+    """PAM's dialog sends its prompts in further packets."""
+    prompts = packet(2, b"\xfedialog\0"), packet(4, b"\x04Password: ")
+    with Server(converse(greeting(), *prompts, error(6, 1045, b"no"))) as server:
+        assert "the login method dialog," in ask(target(server)).seen

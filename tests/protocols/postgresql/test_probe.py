@@ -435,3 +435,18 @@ def test_a_python_without_md5(ask: Ask) -> None:
         verdict = ask(f"postgresql://app:app-secret@{server.address}#tls=off")
     assert (verdict.ready, verdict.login_unchecked) == (True, True)
     assert "MD5" in verdict.seen
+
+
+@pytest.mark.parametrize(
+    ("role", "row", "cause"),
+    [
+        ("primary", ("t", "on"), "read-only"),
+        ("primary", ("f", "on"), "read-only"),
+        ("replica", ("f", "on"), "not-ready"),
+    ],
+)
+def test_wrong_roles(role: str, row: tuple[str, str], cause: str) -> None:
+    """A read-only server that is not a standby has neither role."""
+    with pytest.raises(NotReady) as caught:
+        postgresql_state.check(Spec(target(f"postgresql://app@db#role={role}")), "db", row)
+    assert caught.value.verdict.cause == cause
