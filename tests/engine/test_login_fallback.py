@@ -100,7 +100,7 @@ def test_an_unsupported_method(request_: bytes, ask: Ask) -> None:
 
 
 def test_the_second_check_can_fail(ask: Ask) -> None:
-    """A login that the gate has given up does not make the target ready by itself."""
+    """A login that the gate has given up does not make the target ready on its own."""
     with postgresql(CLEAR_TEXT, to_others=STARTING) as server:
         assert ask(f"postgresql://app:tulip7@{server.address}").cause == "starting"
 

@@ -176,6 +176,13 @@ def test_a_password_does_not_become_a_path(scheme: str, password: str) -> None:
 def test_a_server_for_sqlite_is_not_ready_at_once() -> None:
     """libSQL's URLs start like those of SQLite."""
     assert "no scheme" in error_of("sqlite+libsql://db:8080")
+    assert "needs a scheme" in error_of("sqlite:8080/health")
+
+
+def test_a_password_that_resembles_an_option() -> None:
+    """In a connection string, an & is ordinary text."""
+    (target,) = leaves(parse("host=db user=app password=a&table=b"))
+    assert target.password == "a&table=b"
 
 
 def test_a_sentinels_url_needs_a_name_for_a_role() -> None:

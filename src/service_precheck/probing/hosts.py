@@ -74,7 +74,7 @@ def combine(
         is_gone = verdict.cause in NOBODY and not verdict.inconclusive
         return priority.index(str(verdict.cause)) if known else len(priority), is_gone
 
-    # If only a limit of the gate stands in the way at one host, the target may be ready.
+    # If only a limit of the gate prevents the login at one host, the target may be ready.
     unchecked = [verdict for verdict in obstacles if verdict.login_unchecked]
     decisive = min(unchecked or obstacles, key=rank)
     seen = "; ".join(dict.fromkeys(verdict.seen for verdict in (decisive, *obstacles, *beside)))

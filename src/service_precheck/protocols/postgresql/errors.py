@@ -112,10 +112,7 @@ def _cause_and_hint(error: ServerError, tls_off: bool) -> tuple[Cause, str]:
     if code == "08P01":
         cause = next((cause for text, cause in _POOLER_MESSAGES if text in message), cause)
         if "transaction blocks not allowed" in message:
-            return (
-                cause,
-                "the query failed, and the pooler hides the reason; run the query yourself",
-            )
+            return cause, "run the query yourself, because the pooler hides its error"
         return cause, ""
     if code == "XX000" and error.from_pooler and message in _PGPOOL_REFUSALS:
         return Cause.AUTH_REFUSED, ""

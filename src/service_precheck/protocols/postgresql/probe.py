@@ -210,8 +210,8 @@ SCHEMES = (
         probe,
         proves=(
             "the server or its pooler handles logins; if the gate can log in, it also accepts the "
-            "credentials, "
-            "answers queries in the database, and passes the checks that the options add"
+            "credentials, answers queries in the database, and passes the checks that the options "
+            "add"
         ),
         not_proves=(
             "that commits succeed: the disk may be full, or the primary may wait for a standby"

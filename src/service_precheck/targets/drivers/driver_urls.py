@@ -207,7 +207,7 @@ def with_port(host: str, port: str) -> str:
 def _is_sqlite(url: str) -> bool:
     """Return True for a URL like `sqlite:///shop.db`, `sqlite3:shop.db` or `jdbc:sqlite:shop`."""
     scheme, _, rest = url.lower().removeprefix("jdbc:").partition(":")
-    is_host = not rest or rest.isdecimal()
+    is_host = not rest or rest[0].isdecimal()
     return without_wrapper(scheme) in _SQLITE and not is_host and not precedes_url(rest)
 
 

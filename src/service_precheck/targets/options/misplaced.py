@@ -21,7 +21,7 @@ _FREE_TEXT = ("arg", "body", "contains", "expect", "expect-header", "json", "mat
 def reject_in_query(url: str, unknown: Mapping[str, str], scheme: Scheme) -> None:
     """Raise UsageError if one of a URL's `unknown` parameters, or one without a value, is ours."""
     address, _, query = url.partition("?")
-    is_in_path = not query and "&" in url.rpartition("@")[2]
+    is_in_path = not query and "&" in url.rpartition("@")[2] and not password_start(url)
     if is_in_path:
         address, _, query = url.rpartition("&")
     parameters, options = [], []
