@@ -95,6 +95,13 @@ class Connection:
         self.received += data
         return data
 
+    def read_exactly(self, size: int) -> bytes:
+        """Return `size` bytes, even if they arrive in pieces. Return fewer only at the end."""
+        data = b""
+        while len(data) < size and (piece := self.read(size - len(data))):
+            data += piece
+        return data
+
     def write(self, data: bytes) -> bool:
         """Send all data. Return False if the client has closed the connection."""
         try:

@@ -36,7 +36,7 @@ def mysql(tls: TLS, connection: Connection) -> None:
     """Pretend that the cache of caching_sha2_password lacks the user."""
 
     def read_packet() -> bytes:
-        return connection.read(int.from_bytes(connection.read(4)[:3], "little"))
+        return connection.read_exactly(int.from_bytes(connection.read_exactly(4)[:3], "little"))
 
     connection.write(greeting(b"caching_sha2_password", capabilities=0x8_8A01))
     number = 2

@@ -76,9 +76,9 @@ class Node(Server):
         self.statements: list[str] = []
 
     def _behave(self, connection: Connection) -> None:
-        while head := connection.read(9):
+        while head := connection.read_exactly(9):
             version, _, number, kind, length = struct.unpack(">BBhBi", head)
-            body = connection.read(length)
+            body = connection.read_exactly(length)
             key: str | int = kind
             if kind == 7:
                 statement = body[4 : 4 + int.from_bytes(body[:4], "big")].decode()
@@ -228,7 +228,7 @@ def test_warnings_and_wrong_numbers(ask: Ask) -> None:
     for number, cause in ((0, "overloaded"), (1, "protocol"), (-1, "protocol")):
 
         def behave(connection: Connection, number: int = number) -> None:
-            connection.read(9)
+            connection.read_exactly(9)
             kind, body = error(0x1001)
             connection.write(struct.pack(">BBhB", 0x84, 12, number, kind) + blob(extras + body))
 

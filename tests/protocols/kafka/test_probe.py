@@ -99,8 +99,8 @@ class Broker(Server):
             "Metadata": metadata([(1, self.host, self.port)], topic("orders", partition(0))),
             "ListOffsets": offsets("orders", 0),
         }
-        while head := connection.read(4):
-            request = connection.read(int.from_bytes(head, "big"))
+        while head := connection.read_exactly(4):
+            request = connection.read_exactly(int.from_bytes(head, "big"))
             api, _, number = struct.unpack(">hhi", request[:8])
             name = Api(api).label
             self.requests.append(name)
@@ -157,7 +157,7 @@ def test_wrong_correlation_id(ask: Ask) -> None:
     """Each request has a number. The probe rejects a reply that has another number."""
 
     def behave(connection: Connection) -> None:
-        connection.read(4)
+        connection.read_exactly(4)
         reply = struct.pack(">i", 7) + versions(VERSIONS)
         connection.write(struct.pack(">i", len(reply)) + reply)
 

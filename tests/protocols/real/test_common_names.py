@@ -43,7 +43,7 @@ def accepts(
 
     def behaviour(connection: Connection) -> None:
         if asks_first:
-            connection.read(8)
+            connection.read_exactly(8)
             connection.write(b"S")
         requests_sent.put(secured.accept(connection) and bool(connection.read()))
 
