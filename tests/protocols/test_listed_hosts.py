@@ -17,9 +17,10 @@ from service_precheck.net.dns.resolver import Resolver
 from tests.helpers.attempts import probe
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import Reply, ScriptedDNS
-from tests.helpers.process import Gate
+from tests.helpers.process import Gate, run
 from tests.helpers.sockets import Behaviour, Server, answer, hang
 from tests.net.dns.simulated import Clock, Set, Zone, make_resolver, negative_answer
+from tests.protocols.redis.test_probe import scripted
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")
 
@@ -30,6 +31,16 @@ def sentinel(host: str, port: int) -> Behaviour:
     reply = f"*{len(fields)}\r\n" + "".join(f"${len(field)}\r\n{field}\r\n" for field in fields)
     quorum = answer(b"CKQUORUM\r\n$4\r\nmain\r\n", b"+OK 3 usable Sentinels\r\n")
     return answer(b"MASTER\r\n$4\r\nmain\r\n", reply.encode(), quorum)
+
+
+@pytest.mark.slow
+def test_the_log_names_the_node_of_a_redirection(enter: Enter) -> None:
+    """A password from a variable counts like one in the target."""
+    node = enter(Server(scripted(AUTH=b"+OK\r\n", EXISTS=b":1\r\n")))
+    moved = f"-MOVED 1 {node.address}\r\n".encode()
+    first = enter(Server(scripted(AUTH=b"+OK\r\n", PING=b"+PONG\r\n", EXISTS=moved)))
+    done = run(f"redis://{first.address}#key=a#password-env=KEY", env={"KEY": "tulip7"})
+    assert f"lists {node.address}, which may get the credentials" in done.stderr
 
 
 @pytest.mark.slow

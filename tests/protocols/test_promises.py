@@ -52,3 +52,11 @@ def test_the_server_must_know_the_password(name: str, authority: Authority) -> N
     script = script_of(recording)
     assert ask_in_memory(target, script, authority).ready
     assert ask_in_memory(target, script.replace(b"v=", b"x="), authority).cause == "protocol"
+
+
+@pytest.mark.parametrize("scheme", ["postgresql", "mysql"])
+def test_min_tls_also_applies_to_optional_tls(scheme: str, authority: Authority, ask: Ask) -> None:
+    """The target does not require TLS, but the login would use it."""
+    tls = TLS(authority.issue(), maximum=ssl.TLSVersion.TLSv1_2)
+    with Server(replay(RECORDINGS[f"{scheme}-tls"], tls=tls)) as server:
+        assert ask(f"{scheme}://app:tulip7@{server.address}#min-tls=1.3").cause == "unsupported"

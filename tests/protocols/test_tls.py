@@ -511,11 +511,12 @@ def test_verify_ca(enter: Enter, authority: Authority, ask: Ask) -> None:
     assert ask(f"tls://{expired.address}#ca={authority.file}#verify-ca").cause == "tls-expired"
 
 
+@pytest.mark.parametrize("places", ["BUNDLES", "FOLDERS"])
 def test_verify_ca_with_the_systems_roots(
-    enter: Enter, authority: Authority, ask: Ask, monkeypatch: pytest.MonkeyPatch
+    enter: Enter, authority: Authority, ask: Ask, monkeypatch: pytest.MonkeyPatch, places: str
 ) -> None:
-    """Anybody can get a public certificate, so the name counts even if `#ca=` names that file."""
-    monkeypatch.setattr("service_precheck.net.roots.BUNDLES", (str(authority.file),))
+    """Anybody can get a public certificate, so the name counts even if `#ca=` names that path."""
+    monkeypatch.setattr(f"service_precheck.net.roots.{places}", (str(authority.file),))
     server = enter(Server(echo, tls=TLS(authority.issue("other.example"))))
     assert ask(f"tls://{server.address}#ca={authority.file}#verify-ca").cause == "tls-name"
 

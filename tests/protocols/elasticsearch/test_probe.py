@@ -464,3 +464,15 @@ def test_an_index_as_the_prefix(web: ScriptedHTTP, ask: Ask) -> None:
     verdict = ask(f"elasticsearch://127.0.0.1:{web.port}#prefix=/orders")
     assert "#index=NAME" in verdict.hint
     assert "not a reply" not in verdict.seen
+
+
+def test_a_pattern_needs_an_open_index() -> None:
+    """A search skips the closed indexes that a pattern matches, but something must be left."""
+    target = grammar.parse("elasticsearch://search#index=logs-*")
+    assert isinstance(target, Target)
+    indexes = {"logs-1": {"state": "close"}, "logs-2": {"state": "open"}}
+    state = {"metadata": {"indices": indexes}}
+    assert "logs-1 is closed" in check_state(target, state, "logs-*", "search")
+    del indexes["logs-2"]
+    with pytest.raises(NotReady):
+        check_state(target, state, "logs-*", "search")

@@ -58,6 +58,17 @@ def test_redirects(enter: Enter, web: ScriptedHTTP, ask: Ask, status: int) -> No
     assert not any(request.body for request in other.requests)
 
 
+@pytest.mark.parametrize("status", [301, 307])
+def test_other_methods_keep_the_body_at_its_origin(
+    enter: Enter, web: ScriptedHTTP, ask: Ask, status: int
+) -> None:
+    """Unlike a POST, a PUT would keep its body after each of these redirects."""
+    other = enter(ScriptedHTTP())
+    web.on("*", redirect(other.url, status))
+    assert ask(f"{web.url}/#method=PUT#body={{}}#redirects=any").cause == "redirect"
+    assert not other.requests
+
+
 @pytest.mark.parametrize("body", ["c4nary-v4lue", "a=1&key=c4nary-v4lue", '{"key":"c4nary-v4lue"}'])
 def test_secrets(web: ScriptedHTTP, ask: Ask, tmp_path: Path, body: str) -> None:
     """No output shows a value from the body, even if the server repeats it."""

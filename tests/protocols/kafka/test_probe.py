@@ -22,6 +22,7 @@ from service_precheck.protocols.kafka.probe import MAX_FAILED_BROKERS
 from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports
+from tests.helpers.fixtures import Enter
 from tests.helpers.recording import Recording
 from tests.helpers.sockets import Connection, Server, close, hang, say
 from tests.helpers.tls import TLS, Authority
@@ -540,6 +541,30 @@ def test_hints_for_tls_at_an_advertised_broker(authority: Authority, ask: Ask) -
             assert "advertises broker 2" in verdict.seen
             assert verdict.cause == cause
             assert verdict.hint.startswith(hint)
+
+
+def test_each_partition_needs_its_in_sync_replicas(ask: Ask) -> None:
+    """The stopped broker has a replica of only the second partition."""
+    with (
+        Broker({"ListOffsets": offsets("orders", 0, 0)}) as one,
+        Broker() as two,
+        Broker() as three,
+    ):
+        listed = [(node, at.host, at.port) for node, at in enumerate((one, two, three), 1)]
+        orders = topic("orders", partition(0, isr=(1, 2)), partition(1, isr=(1, 3)))
+        one.replies["Metadata"] = metadata(listed, orders)
+        target = f"kafka://{one.address}#topic=orders#min-isr=2"
+        assert ask(target).ready
+        three.shut()
+        assert ask(target).cause == "too-few"
+
+
+def test_insecure_is_only_for_the_brokers(enter: Enter, authority: Authority, ask: Ask) -> None:
+    """A token endpoint with an untrusted certificate does not get the client's secret."""
+    tls = TLS(authority.issue())
+    broker, issuer = enter(Broker(ACCEPTS, tls=tls)), enter(Server(close, tls=tls))
+    verdict = ask(f"kafka://a:secret@{broker.address}#insecure#token-url=https://{issuer.address}/")
+    assert verdict.cause == "tls-untrusted"
 
 
 def test_long_replies(ask: Ask) -> None:

@@ -62,6 +62,16 @@ def three(enter: Enter) -> Three:
     return made
 
 
+def test_a_passive_member(three: Three, ask: Ask) -> None:
+    """A set lists its members with priority 0 apart from the others. Clients read from them."""
+    three.b.shut()
+    for member in three.members:
+        member.hello |= {"hosts": three.places[:2], "passives": three.places[2:]}
+    assert ask(
+        f"mongodb://{three.a.address}/?replicaSet={three.a.hello['setName']}#role=secondary"
+    ).ready
+
+
 # -- one server
 
 

@@ -440,6 +440,11 @@ REQUIRES_TWO = b"*2\r\n" + bulk("min-replicas-to-write") + bulk("2")
         ("paused_actions:write", b"", "read-only"),
         ("maxmemory:100 used_memory:100 maxmemory_policy:noeviction", b"", ""),
         ("maxmemory:100 used_memory:101 maxmemory_policy:noeviction", b"", "alarm"),
+        (
+            "maxmemory:9 used_memory:10 mem_not_counted_for_evict:1 maxmemory_policy:noeviction",
+            b"",
+            "",
+        ),
         ("min_slaves_good_slaves:0", b"", "read-only"),
         ("min_slaves_good_slaves:1", REQUIRES_TWO, "read-only"),
         ("min_slaves_good_slaves:2", REQUIRES_TWO, ""),
@@ -452,3 +457,15 @@ def test_a_primary_must_take_writes(fields: str, further_replies: bytes, expecte
     """The probe concludes from INFO whether the server would accept a write."""
     replies = Replies(lines(f"role:master {fields}") + further_replies)
     assert cause(lambda: state.check_primary(Client(replies))) == expected
+
+
+@pytest.mark.parametrize("option", ["password-env=KEY", "user=app#password-file=/absent"])
+def test_a_sentinel_never_gets_the_primarys_password(
+    option: str, ask: Ask, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The check without credentials drops them, wherever they come from."""
+    monkeypatch.setenv("KEY", "tulip7")
+    with Server(scripted(INFO=bulk("redis_mode:sentinel"))) as server:
+        verdict = ask(f"redis://{server.address}#is-sentinel#{option}")
+    assert (verdict.ready, verdict.login_unchecked) == (True, True)
+    assert not any(b"AUTH" in connection.received for connection in server.connections)
