@@ -132,13 +132,17 @@ def targets(draw: st.DrawFn, common: tuple[Option, ...]) -> Target:
         # The parser encodes or rejects an @ in the path of a driver's URL, because it may end a
         # password.
         assume(scheme.name in ("http", "https") or "@" not in str(parts["path"]))
-        # The parser replaces a driver's parameters with options.
-        parts["query"] = "" if scheme.name in schemes.DRIVERS else draw(st.just("") | QUERIES)
+        parts["query"] = draw(st.just("") | QUERIES)
         parts["user"] = draw(st.just("") | TEXTS)
         parts["password"] = draw(st.just("") | TEXTS)
+    if scheme.name in schemes.DRIVERS:
+        # As the drivers do, the parser decodes the hosts and the path, and reads the parameters.
+        assume("%" not in f"{parts['host']}{parts.get('more')}")
+        if "path" in parts:
+            paths = ("/",) if scheme.name == "nats" else ("/", "/1", "/shop", "/a%20b")
+            parts.update(path=draw(st.sampled_from(paths)), query="")
     if scheme.name == "clickhouse":
-        # The parser normalizes the database's spelling, and adds #tls for these ports.
-        parts["path"] = draw(st.sampled_from(("/", "/shop", "/a%20b")))
+        # The parser adds #tls for these ports.
         assume(parts["port"] not in (443, 8443, 9440))
     given = draw(given_options((*scheme.options, *common)))
     target = Target(scheme, given=given, **parts)  # type: ignore[arg-type]
@@ -828,3 +832,11 @@ def test_double_negation(text: str) -> None:
     """`not(not(A))` is an error, because it only hides A behind confusing messages."""
     (error,) = errors(text)
     assert error.problem == "not(not(TARGET)) means the same as TARGET"
+
+
+@pytest.mark.parametrize(
+    "text", ["memcached://a:1#insecure=false", "mongodb://a:1/#verify-ca=false"]
+)
+def test_a_flag_that_is_off_does_not_turn_tls_on(text: str) -> None:
+    """A chart may fill in such a flag whether or not the server has TLS."""
+    assert str(parse(text)) == text

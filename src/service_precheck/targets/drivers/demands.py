@@ -122,7 +122,10 @@ class Demands:
     def overridden_by(self, options: list[str]) -> "Demands":
         """Return the demands with the mode of TLS that the user's own options choose."""
         given = {option.removesuffix("=true") for option in options}
-        names = {option.partition("=")[0] for option in options}
+        if self.tls <= Tls.OFF:
+            # These make TLS stricter, but do not turn it on.
+            given -= {"insecure=false", "verify-ca=false"}
+        names = {option.partition("=")[0] for option in given}
         if given & {"tls=off", "tls=false", "tls=prefer"} or "unix-socket" in names:
             return replace(self, tls=Tls.UNSPECIFIED)
         if "insecure" in given:
