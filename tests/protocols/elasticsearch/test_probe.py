@@ -471,7 +471,7 @@ def test_a_pattern_needs_an_open_index() -> None:
     target = grammar.parse("elasticsearch://search#index=logs-*")
     assert isinstance(target, Target)
     indexes = {"logs-1": {"state": "close"}, "logs-2": {"state": "open"}}
-    state = {"metadata": {"indices": indexes}}
+    state: dict[str, object] = {"metadata": {"indices": indexes}}
     assert "logs-1 is closed" in check_state(target, state, "logs-*", "search")
     del indexes["logs-2"]
     with pytest.raises(NotReady):
