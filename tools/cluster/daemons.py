@@ -7,7 +7,17 @@ import subprocess
 from typing import TYPE_CHECKING
 
 from .pki import PKI
-from .settings import ADDRESSES, BIN, NODES, PODS, SERVICES, STATE, control_group, kubeconfig
+from .settings import (
+    ADDRESSES,
+    BIN,
+    HAS_BETA_POLICY,
+    NODES,
+    PODS,
+    SERVICES,
+    STATE,
+    control_group,
+    kubeconfig,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -72,8 +82,15 @@ def api_server() -> list[str]:
     """Return the command line of the API server, and write its audit policy."""
     policy = STATE / "audit-policy.json"
     policy.write_text(json.dumps(AUDIT_POLICY))
+    program = [str(BIN / "new-kube-apiserver")]
+    if HAS_BETA_POLICY:
+        program = [
+            str(BIN / "kube-apiserver"),
+            "--feature-gates=MutatingAdmissionPolicy=true",
+            "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
+        ]
     return [
-        str(BIN / "kube-apiserver"),
+        *program,
         "--etcd-servers=http://127.0.0.1:2379",
         f"--advertise-address={ADDRESSES['node-1']}",
         f"--service-cluster-ip-range={SERVICES}",
@@ -89,9 +106,6 @@ def api_server() -> list[str]:
         "--kubelet-preferred-address-types=InternalIP",
         "--authorization-mode=Node,RBAC",
         "--enable-admission-plugins=NodeRestriction",
-        # For `precheck policy --beta`. Kubernetes 1.36 needs neither of these two options.
-        "--feature-gates=MutatingAdmissionPolicy=true",
-        "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
         "--allow-privileged=true",
         f"--audit-policy-file={policy}",
         f"--audit-log-path={AUDIT}",

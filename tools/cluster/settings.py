@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import os
 from pathlib import Path
 
 from tools.servers.paths import cache
@@ -18,6 +19,8 @@ NUMBER = STATE / "number"
 # A file with the PID of the process with which the cluster ends, or 0.
 OWNER = STATE / "owner"
 BIN = cache() / "bin"
+# The cluster runs Kubernetes 1.34. The suite `policy` replaces its API server.
+HAS_BETA_POLICY = os.environ.get("PRECHECK_API_SERVER") != "1.36"
 NODES = ("node-1", "node-2")
 # The address of each node, and the addresses of its pods.
 ADDRESSES = {"node-1": "10.77.0.1", "node-2": "10.77.0.2"}

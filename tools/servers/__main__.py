@@ -53,6 +53,13 @@ def operator() -> None:
     cloudnative_pg.install()
 
 
+def policy() -> None:
+    cluster()
+    debian.install(("git", "redis-server"))
+    conda.install(conda.POLICY)
+    golang.kubernetes("kube-apiserver")
+
+
 def go() -> None:
     """Build the servers that are written in Go, in the order in which CI needs them."""
     golang.coredns()
@@ -78,6 +85,7 @@ SETS = {
     "services": services,
     "cluster": cluster,
     "operator": operator,
+    "policy": policy,
     "docker": docker,
     "go": go,
     "image": image,

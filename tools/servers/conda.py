@@ -41,6 +41,12 @@ CLUSTER = {
         "kube-scheduler",
     ),
 }
+POLICY = {
+    "argocd-cli=3.4.3=ha770c72_0": ("argocd",),
+    # The name `helm` belongs to Helm 3, so the tests use this one in its own folder.
+    "kubernetes-helm=4.2.0=h519d9b9_0": (),
+}
+HELM_4 = cache() / "kubernetes-helm-4.2.0-h519d9b9_0/bin/helm"
 
 
 def install(packages: Mapping[str, tuple[str, ...]]) -> None:

@@ -27,6 +27,8 @@ NATS = "v2.15.3"
 CLOUDNATIVE_PG = "v1.30.2"
 CLOUDNATIVE_PG_MANIFEST = cache() / f"cnpg-{CLOUDNATIVE_PG.removeprefix('v')}.yaml"
 MINIFLUX = "v2.3.5"
+# conda-forge has no Kubernetes in which MutatingAdmissionPolicy is stable.
+KUBERNETES = "v1.36.3"
 # These versions belong to Flux 2.9.
 FLUX = {
     "helm-controller": "v1.6.4",
@@ -48,6 +50,8 @@ FLUX_KINDS = tuple(
 )
 # The compiler is faster without debugging information, and with fewer garbage collections.
 SETTINGS = {"CGO_ENABLED": "0", "GOFLAGS": "-mod=mod -gcflags=all=-dwarf=false", "GOGC": "400"}
+# Some large servers mostly wait, so optimising them would only prolong the build.
+UNOPTIMISED = "-gcflags=all=-N -l -dwarf=false"
 
 
 def coredns() -> None:
@@ -78,6 +82,11 @@ def cloudnative_pg() -> None:
 def miniflux() -> None:
     """Build Miniflux, a feed reader that needs PostgreSQL."""
     _build("miniflux", MINIFLUX, "a minute", _miniflux)
+
+
+def kubernetes(program: str) -> None:
+    """Build a program of Kubernetes 1.36, under a name such as `new-kube-apiserver`."""
+    _build(f"new-{program}", KUBERNETES, "ten minutes", _kubernetes)
 
 
 def flux() -> None:
@@ -143,6 +152,21 @@ def _etcd(go: str, work: Path, name: str) -> None:
     _run(go, work, "build", "-trimpath", "-ldflags", "-s -w", "-o", name, module)
 
 
+def _kubernetes(go: str, work: Path, name: str) -> None:
+    module = "k8s.io/kubernetes"
+    _, minor, patch = KUBERNETES.split(".")
+    _run(go, work, "mod", "init", "wanted")
+    edits = [f"-require={module}@{KUBERNETES}"]
+    # Kubernetes publishes the libraries in its folder `staging` as modules with versions v0.X.Y.
+    for library in _replacements(go, work, module, KUBERNETES):
+        edits.append(f"-replace={library}={library}@v0.{minor}.{patch}")
+    _run(go, work, "mod", "edit", *edits)
+    version = {"gitVersion": KUBERNETES, "gitMajor": "1", "gitMinor": minor}
+    flags = (f"-X k8s.io/component-base/version.{key}={value}" for key, value in version.items())
+    options = (UNOPTIMISED, "-trimpath", f"-ldflags=-s -w {' '.join(flags)}", "-o", name)
+    _run(go, work, "build", *options, f"{module}/cmd/{name.removeprefix('new-')}")
+
+
 def _flux_controller(go: str, work: Path, name: str) -> None:
     # Our module requires both controllers. They then get the same versions of their libraries, and
     # Go compiles these only once.
@@ -154,21 +178,23 @@ def _flux_controller(go: str, work: Path, name: str) -> None:
     # -e ignores missing modules that only the controllers' tests need.
     _run(go, work, "mod", "tidy", "-e")
     module = f"github.com/fluxcd/{name}"
-    # The controllers mostly wait, so optimising them would only prolong the build.
-    unoptimised = "-gcflags=all=-N -l -dwarf=false"
-    _run(go, work, "build", unoptimised, "-trimpath", "-ldflags", "-s -w", "-o", name, module)
+    _run(go, work, "build", UNOPTIMISED, "-trimpath", "-ldflags", "-s -w", "-o", name, module)
 
 
 def _require(go: str, work: Path, module: str, version: str) -> None:
     # Go ignores the `replace` lines of a required module, so our module repeats them.
+    edits = [f"-require={module}@{version}", f"-replace={module}/api={module}/api@{version}"]
+    for old, new in _replacements(go, work, module, version).items():
+        if not new["Path"].startswith("."):
+            edits.append(f"-replace={old}={new['Path']}@{new['Version']}")
+    _run(go, work, "mod", "edit", *edits)
+
+
+def _replacements(go: str, work: Path, module: str, version: str) -> dict[str, dict[str, str]]:
+    """Return the `Path` and the `Version` in each `replace` line of a module, by the old path."""
     source = json.loads(_run(go, work, "mod", "download", "-json", f"{module}@{version}"))["Dir"]
     theirs = json.loads(_run(go, work, "mod", "edit", "-json", str(Path(source, "go.mod"))))
-    edits = [f"-require={module}@{version}", f"-replace={module}/api={module}/api@{version}"]
-    for replacement in theirs["Replace"]:
-        old, new = replacement["Old"], replacement["New"]
-        if not new["Path"].startswith("."):
-            edits.append(f"-replace={old['Path']}={new['Path']}@{new['Version']}")
-    _run(go, work, "mod", "edit", *edits)
+    return {line["Old"]["Path"]: line["New"] for line in theirs["Replace"]}
 
 
 def _build(name: str, version: str, takes: str, build: Callable[[str, Path, str], None]) -> None:
