@@ -25,7 +25,9 @@ def pod_steps(cluster: Cluster, pod: Pod) -> list[Step]:
     if not pod.node:
         return UnscheduledPod(cluster, pod).steps()
     holding = [container for container in containers_of(pod) if container.holds_back]
-    if holding and not pod.condition("Initialized").is_true:
+    # After the restart rule RestartAllContainers, init containers run in an initialized pod.
+    runs_again = any(container.must_end and container.running_since for container in holding)
+    if runs_again or (holding and not pod.condition("Initialized").is_true):
         return _init_steps(cluster, holding[0], holding[1:])
     steps = []
     for container in _down_containers(cluster, pod):
