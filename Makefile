@@ -27,7 +27,7 @@ WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1); \
 
 BIN := .venv/bin
 SUITE :=
-TEST_SUITES := fast slow lowest newest system services image docker cluster operator
+TEST_SUITES := fast slow lowest newest system services image docker cluster policy operator
 BENCH_SUITES := local cluster outages
 # Expands to SUITE, or to the first of the suites $(1) if SUITE is empty.
 suite = $(or $(filter $(or $(SUITE),$(firstword $(1))),$(1)),unknown)
@@ -56,7 +56,8 @@ check: .venv/dev.stamp ## check the format, the linter's rules, types and import
 	$(BIN)/lint-imports
 
 .PHONY: docs
-docs: .venv/dev.stamp ## update the generated parts of the documentation
+docs: .venv/dev.stamp ## update the generated parts of the documentation and of deploy/
+	$(BIN)/python -m tools.deploy
 	$(BIN)/python -m bench.docs_tables $(ARGS)
 	$(BIN)/python -m tools.page_picture
 
@@ -137,7 +138,7 @@ SERVERS = @$(BIN)/python -m tools.servers
 # These options leave out the suites that have folders of their own.
 LOCAL_TESTS = -n $(WORKERS) --dist worksteal \
 	--ignore=tests/image --ignore=tests/docker --ignore=tests/cluster --ignore=tests/operator \
-	--ignore-glob='*/real'
+	--ignore=tests/policy --ignore-glob='*/real'
 # The tests of the code that uses libraries.
 LIBRARY_TESTS = $(LOCAL_TESTS) -m 'not system' tests/cli tests/report tests/stack/shell \
 	tests/net/test_http1.py tests/net/test_http2.py tests/net/test_tls.py \
@@ -176,6 +177,11 @@ test-docker: dist/image.stamp
 test-cluster: dist/image.stamp
 	$(SERVERS) cluster
 	$(PYTEST) tests/cluster -n 3 --dist loadfile -m cluster $(ARGS)
+
+test-policy: dist/image.stamp
+	$(SERVERS) policy
+	PRECHECK_API_SERVER=1.36 $(PYTEST) tests/policy -m policy $(ARGS)
+	PRECHECK_API_SERVER=1.36 $(PYTEST) tests/cluster/test_policy.py -n 3 -m cluster $(ARGS)
 
 test-operator: dist/image.stamp
 	$(SERVERS) operator

@@ -3,6 +3,7 @@ nav:
   - Getting started: README.md
   - Platforms:
       - Kubernetes: guides/kubernetes.md
+      - kustomize: guides/kustomize.md
       - Flux: guides/flux.md
       - Helm with Flux: guides/helm.md
       - Argo CD: guides/argo-cd.md
@@ -26,6 +27,7 @@ nav:
   - Troubleshooting:
       - A workload is not ready: guides/why.md
       - A gate keeps waiting: guides/troubleshooting.md
+      - Runbook for pods: guides/runbook.md
       - reference/causes.md
   - Supported services: schemes
   - Reference:

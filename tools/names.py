@@ -35,6 +35,11 @@ COMMANDS = {
 BEFORE_IMAGE = (
     "image: ",
     "--image ",
+    "--set image=",
+    "newName: ",
+    'orValue("") == "',
+    'image: "',
+    "images:\n  - name: ",
     'image | default "',
     "`image` | `",
     "COPY --from=",
@@ -81,10 +86,17 @@ def changes(root: Path, new: Names) -> dict[Path, str]:
     old = Names(module["REPOSITORY"], module["IMAGE"])
     readme = root / "README.md"
     texts = {}
-    for path in (readme, root / "Dockerfile", *root.glob("docs/**/*"), *root.glob("examples/**/*")):
+    files = (
+        path for folder in ("deploy", "docs", "examples") for path in root.glob(f"{folder}/**/*")
+    )
+    for path in (readme, root / "Dockerfile", *files):
         if path.suffix in SUFFIXES or path.name == "Dockerfile":
             text = _renamed(path.read_text(), old, new)
             texts[path] = _pinned(text, new.image, module["VERSION"])
+    chart = root / "deploy/chart/Chart.yaml"
+    texts[chart] = re.sub(
+        r"(?m)^version: .*", f"version: {_semantic(module['VERSION'])}", texts[chart]
+    )
     texts[readme] = _with_absolute_links(texts[readme], new.repository)
 
     url, site = f"https://github.com/{new.repository}", site_of(new.repository)
@@ -114,6 +126,11 @@ def _renamed(text: str, old: Names, new: Names) -> str:
     return text.replace(" a clone", f" [a clone](https://github.com/{new.repository})")
 
 
+def _semantic(version: str) -> str:
+    """Return a version in the form that Helm requires, such as `1.0.0-rc1` for `1.0.0rc1`."""
+    return re.sub(r"^(\d+\.\d+\.\d+)\.?(?=[a-z])", r"\1-", version)
+
+
 def _replace_name(text: str, old: str, new: str) -> str:
     """Replace a name, unless it is only the start of a longer one."""
     return re.sub(rf"{re.escape(old)}(?![\w-])", new, text)
@@ -121,7 +138,8 @@ def _replace_name(text: str, old: str, new: str) -> str:
 
 def _pinned(text: str, image: str, version: str) -> str:
     """Give an image the tag `VERSION` or `VERSION-full`. Placeholders such as `:TAG` stay."""
-    pattern = rf"{re.escape(image)}(?::\d[\w.]*\b)?(?P<full>[:-]full)?(?![\w:-])"
+    # In a kustomization, `- name:` selects an image with any tag.
+    pattern = rf"(?<!- name: ){re.escape(image)}(?::\d[\w.]*\b)?(?P<full>[:-]full)?(?![\w:-])"
     return re.sub(pattern, lambda old: f"{image}:{version}{'-full' if old['full'] else ''}", text)
 
 

@@ -14,16 +14,17 @@ from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageE
 from service_precheck.core.runtime import Runtime
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import Option
-from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, choice
+from service_precheck.targets.values import DURATION, FLAG, PATH, choice
 
 GATE = "service-precheck"
 VARIABLE_PREFIX = "PRECHECK_"
 # The kubelet reads a container's termination message from this file.
 TERMINATION_LOG = "/dev/termination-log"
 HELP_COLUMNS = 80
-# The policy of `precheck policy` passes this annotation of a pod to the gate, as one argument.
+# The annotations of a pod that a gate with this option reads.
 WAIT_FOR = "service-precheck/wait-for"
-ANNOTATION_PREFIX = "--annotation="
+OPEN = "service-precheck/open"
+ANNOTATIONS_OPTION = "--annotations"
 
 FROM = Option(
     "from", PATH, "read targets from a file, one per line; - means standard input", many=True
@@ -50,10 +51,10 @@ GATE_OPTIONS = (
     Option("quiet", FLAG, "show only failures", False),
     FROM,
     Option(
-        "annotation",
-        TEXT,
-        "read targets from a pod's annotation, and ignore the gate's variables, which belong to "
-        "the application; the admission policy sets this option",
+        "annotations",
+        PATH,
+        "read a pod's annotations from this folder, and ignore the gate's variables, which belong "
+        "to the application; the admission policy and the Component set this option",
     ),
     Option("allow-empty", FLAG, "succeed even if there are no targets", False),
     Option("keep-waiting", FLAG, "do not give up if a Job, a rollout or a query has failed", False),
@@ -277,6 +278,9 @@ def read_gate_arguments(arguments: Sequence[str], environment: Mapping[str, str]
     elif parsed.command and parsed.options["ready-file"]:
         problem = "with --ready-file, the gate keeps running and never starts the command after --"
         parsed.errors.append(InvalidInput(problem, "remove one of them"))
+    elif parsed.options["annotations"] and (parsed.command or parsed.options["ready-file"]):
+        problem = f"{ANNOTATIONS_OPTION} is for an init container, which only exits"
+        parsed.errors.append(InvalidInput(problem, "use --from with --ready-file or a command"))
     return parsed
 
 
@@ -304,6 +308,12 @@ def read_arguments(
         # The command line takes precedence over the variable for the opposite option, too.
         parsed.options["quiet"] = False
     return parsed
+
+
+def opening_reason(annotation: str) -> str:
+    """Return the reason in the annotation OPEN, or "" if its value leaves the gate closed."""
+    reason = annotation.strip()
+    return "" if reason.lower() in ("false", "no", "off", "0", "null") else reason
 
 
 def starts_with_tool(parsed: Arguments) -> bool:

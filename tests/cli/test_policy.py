@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.helpers.process import call, run
+from tests.helpers.process import Gate, call, run
+from tools.deploy import generated
 
 IMAGE = "--image=registry.example:5000/service-precheck@sha256:0123"
 
@@ -43,17 +44,63 @@ def test_invalid_input(arguments: tuple[str, ...]) -> None:
     assert (done.status, done.stdout) == (2, "")
 
 
+def test_the_generated_files_are_current() -> None:
+    """`make docs` writes them."""
+    for path, text in generated().items():
+        assert path.read_text() == text
+
+
+def volume(folder: Path, targets: str, reason: str = "") -> tuple[str, str]:
+    """Write the files that the kubelet gives to a gate, and return the options for them."""
+    for name, text in {"wait-for": targets, "open": reason, "message": ""}.items():
+        (folder / name).write_text(text)
+    return f"--annotations={folder}", f"--termination-log={folder}/message"
+
+
 @pytest.mark.slow
 def test_the_gate_ignores_its_variables(tmp_path: Path) -> None:
     """They belong to the application. Other variables work in targets."""
     variables = {"PRECHECK_TARGETS": "--", "PRECHECK_FROM": "absent", "DIR": str(tmp_path)}
-    assert run("--annotation=# A comment\n\nfile://env(DIR)\n", env=variables).status == 0
+    assert run(*volume(tmp_path, "# A comment\n\nfile://env(DIR)\n"), env=variables).status == 0
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("line", ["--version", "--", "/bin/true", "any(db, EXEC:///bin/true)"])
-def test_a_line_is_only_a_target(line: str) -> None:
+def test_a_line_is_only_a_target(tmp_path: Path, line: str) -> None:
     """The error names the annotation and the line."""
-    done = run(f"--annotation=localhost\n{line}")
+    done = run(*volume(tmp_path, f"localhost\n{line}"))
     assert done.status == 2
     assert "service-precheck/wait-for:2" in done.stderr
+
+
+@pytest.mark.slow
+def test_a_missing_volume_is_not_an_empty_annotation(tmp_path: Path) -> None:
+    """Only the latter opens the gate."""
+    assert run(f"--annotations={tmp_path}").status == 2
+    assert run(*volume(tmp_path, "")).status == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("closed", ["", " \n", "False", "no"])
+def test_open_a_waiting_gate(tmp_path: Path, closed: str) -> None:
+    """A line break in the reason cannot forge a line of the log."""
+    targets = f"file://{tmp_path}/absent#name=db"
+    with Gate(*volume(tmp_path, targets, closed)) as gate:
+        gate.wait_output("waiting: db")
+        (tmp_path / "open").write_text("incident\n42")
+        done = gate.wait()
+    assert done.status == 0
+    for text in (done.stderr, (tmp_path / "message").read_text()):
+        assert '"incident\\x0a42"; started without db\n' in text
+
+
+@pytest.mark.slow
+def test_an_open_gate_skips_invalid_targets(tmp_path: Path) -> None:
+    """It names them without their secrets."""
+    targets = "htpp://app:tulip7@db\nenv(UNSET)\nredis://a#password=tulip7\nhost=a password=tulip7"
+    done = run(*volume(tmp_path, targets, "incident 42"))
+    assert done.status == 0
+    for text in (done.stderr, (tmp_path / "message").read_text()):
+        assert "incident 42" in text
+        assert "env(UNSET)" in text
+        assert "tulip7" not in text

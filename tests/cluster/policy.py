@@ -1,4 +1,4 @@
-"""Install the policy of `precheck policy`, and write annotated pods."""
+"""Write annotated pods, and give them a gate with the policy or with the Component."""
 
 from __future__ import annotations
 
@@ -10,7 +10,23 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from service_precheck.command_line import WAIT_FOR
-from tests.cluster.helpers import IMAGES, Namespace, Object, new, until
+from service_precheck.core.project import DEFAULT_IMAGE
+from service_precheck.stack.model.api.injection import INJECT
+from tests.cluster.helpers import IMAGES, ROOT, Namespace, Object, new, until
+from tests.cluster.test_why import User
+from tests.helpers.deploy import image_fields, with_component
+from tests.helpers.guides import blocks, guide
+from tools.cluster.settings import HAS_BETA_POLICY, kubeconfig
+
+GATE_IMAGE = IMAGES["service-precheck"]
+HARDENED = {
+    "runAsNonRoot": True,
+    "runAsUser": 4321,
+    "allowPrivilegeEscalation": False,
+    "readOnlyRootFilesystem": True,
+    "capabilities": {"drop": ["ALL"]},
+    "seccompProfile": {"type": "RuntimeDefault"},
+}
 
 
 def annotated(targets: str, **spec: object) -> Object:
@@ -18,6 +34,47 @@ def annotated(targets: str, **spec: object) -> Object:
     app = {"name": "app", "image": IMAGES["busybox"], "command": ["sleep", "infinity"]}
     metadata = {"name": "shop", "annotations": {WAIT_FOR: targets}}
     return new("Pod", "shop", metadata=metadata, spec={"containers": [app], **spec})
+
+
+def labelled(pod: Object, kind: str = "Deployment", label: str = "true") -> Object:
+    """Return the workload `shop` with the Component's label, and with a pod as its template."""
+    metadata = {"labels": {"app": "shop"}, "annotations": pod["metadata"]["annotations"]}
+    template = {"metadata": metadata, "spec": pod["spec"]}
+    version = "apps/v1"
+    spec: Object = {"selector": {"matchLabels": {"app": "shop"}}, "template": template}
+    if kind in ("Job", "CronJob"):
+        version = "batch/v1"
+        spec = {"template": template | {"spec": pod["spec"] | {"restartPolicy": "Never"}}}
+    if kind == "CronJob":
+        spec = {"schedule": "@yearly", "jobTemplate": {"spec": spec}}
+    return new(
+        kind, "shop", version, metadata={"name": "shop", "labels": {INJECT: label}}, spec=spec
+    )
+
+
+def through_component(pod: Object, label: str = "true") -> Object:
+    """Return a pod with the gate that the Component gives to its workload."""
+    (workload,) = with_component(labelled(pod, label=label), **image_fields(GATE_IMAGE))
+    return pod | {"spec": workload["spec"]["template"]["spec"]}
+
+
+def repository_of(name: str, parent: Path) -> Path:
+    """Run the first commands of a guide. Return the folder that they fill, with the test images."""
+    clone, repository = parent / "clone", parent / "gitops"
+    clone.mkdir()
+    for folder in ("deploy", "examples"):
+        (clone / folder).symlink_to(ROOT / folder)
+    subprocess.run(["sh", "-ec", blocks(guide(name), "sh")[0]], cwd=clone, check=True)
+    for file in repository.rglob("*.yaml"):
+        text = file.read_text().replace("busybox:1.37", IMAGES["busybox"])
+        file.write_text(text.replace(f"image: {DEFAULT_IMAGE}\n", f"image: {GATE_IMAGE}\n"))
+    return repository
+
+
+def why(namespace: Namespace) -> str:
+    """Return the answer of `precheck why` about a namespace, in one line."""
+    answer = User(namespace.cluster, kubeconfig("admin")).why("-n", namespace.name)
+    return " ".join(answer.stdout.split())
 
 
 def admitted(namespace: Namespace, pod: Object) -> Object:
@@ -32,27 +89,31 @@ def order(pod: Object) -> list[str]:
     return [container["name"] for container in pod["spec"].get("initContainers", ())]
 
 
-def policy_text(namespace: Namespace, *, is_limited: bool) -> str:
-    """Return the policy under the name of a namespace, so that each test can have its own."""
+def policy_text(namespace: Namespace, *options: str) -> str:
+    """Return the policy for one namespace, under its name, so that each test can have its own."""
     precheck = Path(sys.executable).with_name("precheck")
-    words = [str(precheck), "policy", "--beta", f"--image={IMAGES['service-precheck']}"]
-    if is_limited:
-        words += ["--namespace=another", f"--namespace={namespace.name}"]
+    words = [str(precheck), "policy", f"--image={GATE_IMAGE}", *options]
+    words += ["--namespace=another", f"--namespace={namespace.name}"]
+    if HAS_BETA_POLICY:
+        words.append("--beta")
     text = subprocess.check_output(words, text=True)
     return text.replace("ame: service-precheck\n", f"ame: {namespace.name}\n")
 
 
 @contextmanager
-def installed(namespace: Namespace, *, is_limited: bool = True) -> Iterator[None]:
-    """Apply the policy, by default only for one namespace. Wait until each change has an effect."""
-    text = policy_text(namespace, is_limited=is_limited)
+def installed(namespace: Namespace, *options: str) -> Iterator[None]:
+    """Apply the policy for one namespace. Wait until it has an effect."""
+    text = policy_text(namespace, *options)
     namespace.kubectl("apply", "--filename=-", stdin=text)
-    trial = annotated("db")
-    trial["metadata"]["name"] = "trial"
     try:
-        until(lambda: bool(order(admitted(namespace, trial))), "the policy")
+        wait_for_policy(namespace, is_active=True)
         yield
     finally:
         namespace.kubectl("delete", "--filename=-", stdin=text)
-    if not is_limited:
-        until(lambda: not order(admitted(namespace, trial)), "the end of the policy")
+
+
+def wait_for_policy(namespace: Namespace, *, is_active: bool) -> None:
+    """Wait until annotated pods get a gate, or until they no longer do."""
+    trial = annotated("db")
+    trial["metadata"]["name"] = "trial"
+    until(lambda: bool(order(admitted(namespace, trial))) == is_active, "a change of the policy")

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from tests.cluster.helpers import Cluster, Namespace, normalized, until
-from tests.helpers.guides import ROOT, blocks, commands, guide
+from tests.helpers.guides import ROOT, blocks, commands, guide, section
 from tools.cluster.images import REGISTRY
 
 pytestmark = [pytest.mark.timeout(300)]
@@ -134,8 +134,8 @@ def test_the_first_example(namespace: Namespace) -> None:
 def follow_guide(namespace: Namespace, heading: str) -> None:
     """Run the kubectl commands in one section of the Kubernetes guide, and compare the log."""
     page = guide("kubernetes")
-    section = page.partition(f"## {heading}")[2].partition("\n## ")[0]
-    apply, logs, create, wait = (line[1:] for line in commands(section) if line[0] == "kubectl")
+    lines = commands(section(page, heading))
+    apply, logs, create, wait = (line[1:] for line in lines if line[0] == "kubectl")
     namespace.apply(ROOT / apply[-1])
     (shown,) = normalized(blocks(page, "text")[0].replace(".default.", ".namespace."))
 

@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from service_precheck.stack.model.api.injection import COMPONENT_GATE
 from tests.cluster.charts import story
 from tests.cluster.helpers import (
     EXAMPLES,
@@ -30,11 +31,15 @@ from tests.cluster.helpers import (
 )
 from tests.cluster.migrations.deployers import FluxDeployer
 from tests.cluster.migrations.test_recipe import assert_safe_releases
+from tests.cluster.policy import HARDENED, annotated, labelled, order, repository_of
 from tests.cluster.suggested import example, repository
 from tests.cluster.test_describe import wait_for_output
 from tests.cluster.test_kube import workload
+from tests.cluster.test_manifests import RESTRICTED
 from tests.cluster.test_why_not_up import server, why, why_as_viewer
+from tests.helpers.guides import commands, guide
 from tools.cluster.flux import Flux, missing
+from tools.deploy import DEPLOY
 
 pytestmark = [pytest.mark.timeout(900)]
 
@@ -392,3 +397,80 @@ def test_charts_start_without_a_restart(shop: Shop, tmp_path: Path) -> None:
     shop.push(1, story.files_in(tmp_path))
     story.assert_cold_start(namespace, install)
     assert namespace.pod("shop")["metadata"]["labels"]["team"] == "sales"
+
+
+def restrict(namespace: Namespace) -> None:
+    """Enforce Pod Security `restricted`, and a quota, for which each container needs limits."""
+    namespace.cluster.kubectl("label", "namespace", namespace.name, RESTRICTED)
+    hard = {"limits.cpu": "1", "limits.memory": "240Mi"}
+    namespace.apply(new("ResourceQuota", "quota", spec={"hard": hard}))
+    until(lambda: bool(namespace.get("resourcequota", "quota")["status"]), namespace.problems)
+
+
+def restricted_pod(*command: str) -> Object:
+    """Return an annotated pod that a namespace accepts after `restrict`."""
+    pod = annotated("localhost", terminationGracePeriodSeconds=0)
+    resources = {"limits": {"cpu": "200m", "memory": "48Mi"}}
+    pod["spec"]["containers"][0].update(
+        command=command, securityContext=HARDENED, resources=resources
+    )
+    return pod
+
+
+def test_the_component(shop: Shop) -> None:
+    """Flux sees no drift in the gate, removes a variable from it, and finally removes the gate."""
+    namespace = shop.namespace
+    restrict(namespace)
+    shop.create()
+    pod = restricted_pod("sleep", "infinity")
+
+    def release(number: int, components: list[str]) -> Object:
+        texts = story.files_in(DEPLOY, "component/*") | {
+            "shop.yaml": yaml.safe_dump(labelled(pod)),
+            "kustomization.yaml": f"resources: [shop.yaml]\ncomponents: {components}",
+        }
+        revision = shop.push(number, texts)
+        until(lambda: shop.applied(revision), shop.problems)
+        return namespace.get("deployment", "shop")
+
+    pod["spec"]["containers"][0]["env"] = [{"name": "OLD", "value": "1"}]
+    assert "OLD" in str(release(1, ["component"])["spec"]["template"]["spec"]["initContainers"])
+    assert gate_result(namespace.pod("shop"))["exitCode"] == 0
+    del pod["spec"]["containers"][0]["env"]
+    assert "OLD" not in str(release(2, ["component"])["spec"])
+    assert release(3, ["component"])["metadata"]["generation"] == 2
+    assert order(release(4, [])["spec"]["template"]) == []
+
+
+@pytest.mark.parametrize(
+    ("strategy", "in_hook"),
+    [pytest.param(None, [COMPONENT_GATE], marks=pytest.mark.smoke), ("nohooks", [])],
+)
+def test_the_guide_to_helm(
+    shop: Shop, tmp_path: Path, strategy: str | None, in_hook: list[str]
+) -> None:
+    """The shop does not restart. By default, a hook with the label gets a gate, too."""
+    namespace = shop.namespace
+    restrict(namespace)
+    folder = repository_of("helm", tmp_path)
+    hook = labelled(restricted_pod("true"), "Job")
+    hook["metadata"]["annotations"] = {"helm.sh/hook": "pre-install"}
+    hook["spec"]["template"]["metadata"]["labels"] = {"app": "hook"}
+    (folder / "charts/shop/templates/hook.yaml").write_text(yaml.safe_dump(hook))
+    texts = story.files_in(folder)
+    release = yaml.safe_load(texts["flux/shop.yaml"])
+    release["spec"]["chart"]["spec"]["sourceRef"]["namespace"] = namespace.name
+    if strategy:
+        release["spec"]["postRenderStrategy"] = strategy
+    shop.create(path="./flux")
+    revision = shop.push(1, texts | {"flux/shop.yaml": yaml.safe_dump(release)})
+    name = f"{namespace.name}-shop"
+    until(lambda: name in namespace.kubectl("get", "helmcharts", "-o=name"), shop.problems)
+    shop.flux.publish(namespace.name, name, "1.0.0", story.files_in(folder / "charts"), "helmchart")
+    until(lambda: shop.applied(revision), shop.problems)
+
+    _, _, _, *logs = commands(guide("helm"))[-1]
+    assert "GET /hostname returned 200" in namespace.kubectl(*logs)
+    assert set(namespace.restarts().values()) == {0}
+    assert order(namespace.pod("api")) == []
+    assert order(namespace.pod("hook")) == in_hook

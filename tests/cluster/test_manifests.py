@@ -1,7 +1,7 @@
 """Tests of the documented ways to add a gate to a pod.
 
-These are the init containers in `docs/guides/pods.md`, the kustomize component and the Helm library
-chart. The tests replace only the images and the namespace.
+These are the init containers in `docs/guides/pods.md`, and the Helm library chart. The tests
+replace only the images and the namespace.
 """
 
 from __future__ import annotations
@@ -18,7 +18,6 @@ import yaml
 from service_precheck.core.project import DEFAULT_IMAGE
 from tests.cluster.helpers import (
     EXAMPLES,
-    IMAGES,
     ROOT,
     Cluster,
     Namespace,
@@ -166,60 +165,6 @@ def test_each_security_field_is_needed(restricted: Namespace) -> None:
         assert "violates PodSecurity" in error, field
         context[field] = value
     assert "created" in restricted.kubectl(*dry, stdin=json.dumps(pod))
-
-
-def test_kustomize_component(namespace: Namespace, tmp_path: Path) -> None:
-    """The kustomize component adds a gate only to Deployments with the label `gate: precheck`.
-
-    When the list of targets changes, these Deployments roll out again.
-    """
-    shutil.copytree(EXAMPLES / "component", tmp_path, dirs_exist_ok=True)
-    page = (tmp_path / "README.md").read_text()
-    (command,) = re.findall(r"^sed --in-place '.*' targets$", page, re.MULTILINE)
-    command = command.replace("/.shop/", f"/.{namespace.name}/")
-    subprocess.run(command, shell=True, cwd=tmp_path / "shop", check=True)
-    targets = tmp_path / "shop" / "targets"
-    overlay = {
-        "resources": ["../shop"],
-        "namespace": namespace.name,
-        "images": [
-            {"name": name, "newName": new.rpartition(":")[0], "newTag": new.rpartition(":")[2]}
-            for name, new in IMAGES.items()
-        ],
-    }
-    (tmp_path / "overlay").mkdir()
-    (tmp_path / "overlay" / "kustomization.yaml").write_text(json.dumps(overlay))
-
-    def apply() -> dict[str, Object]:
-        built = program("kustomize", "build", str(tmp_path / "overlay"))
-        objects = list(yaml.safe_load_all(built))
-        namespace.apply(*objects)
-        return {
-            f"{resource['kind']}/{resource['metadata']['name']}": resource for resource in objects
-        }
-
-    made = apply()
-    pods = {name: made[name]["spec"]["template"]["spec"] for name in made if "Deployment" in name}
-    gates = [container["name"] for container in pods["Deployment/shop"]["initContainers"]]
-    assert gates == ["precheck", "warm-up"]
-    assert "initContainers" not in pods["Deployment/cache"]
-    namespace.wait_ready()
-    assert set(namespace.restarts().values()) == {0}
-    ready = f"ready: http://cache.{namespace.name}.svc:80/ready: GET /ready returned 200"
-    assert ready in namespace.kubectl("logs", "deployment/shop", "-c", "precheck")
-
-    targets.write_text(targets.read_text() + f"cache.{namespace.name}.svc:80\n")
-    before, after = (
-        resource["Deployment/shop"]["spec"]["template"] for resource in (made, apply())
-    )
-    assert before != after
-    namespace.kubectl("rollout", "status", "deployment/shop", "--timeout=60s")
-    until(
-        lambda: len(namespace.get("pods", "--selector=app=shop")["items"]) == 1, namespace.problems
-    )
-    assert set(namespace.restarts().values()) == {0}
-    output = namespace.kubectl("logs", "deployment/shop", "-c", "precheck")
-    assert "both dependencies are ready" in output
 
 
 @pytest.fixture

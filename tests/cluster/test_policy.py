@@ -1,11 +1,11 @@
-"""The admission policy of `precheck policy`, which adds a gate to annotated pods."""
+"""The admission policy and the Component, which add a gate to annotated pods."""
 
 from __future__ import annotations
 
 import json
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import msgspec
@@ -15,17 +15,33 @@ import yaml
 from service_precheck.command_line import WAIT_FOR
 from service_precheck.stack.model.api import injection
 from service_precheck.stack.model.api.containers import Container
-from service_precheck.stack.model.api.injection import CONTAINER, DEFAULT_CONTAINER
+from service_precheck.stack.model.api.injection import (
+    COMPONENT_GATE,
+    CONTAINER,
+    DEFAULT_CONTAINER,
+    INJECT,
+    VOLUME,
+)
 from service_precheck.stack.model.api.pods import PodTemplate
 from tests.cluster import webhook
 from tests.cluster.charts import story
 from tests.cluster.helpers import EXAMPLES, IMAGES, Namespace, Object, gate_result, new, until
-from tests.cluster.policy import admitted, annotated, installed, order, policy_text
+from tests.cluster.policy import (
+    HARDENED,
+    admitted,
+    annotated,
+    installed,
+    labelled,
+    order,
+    policy_text,
+    through_component,
+    why,
+)
 from tests.cluster.test_basics import BUSYBOX, follow_guide
 from tests.cluster.test_manifests import RESTRICTED
 from tests.cluster.test_webhook import registered
-from tests.cluster.test_why import User
 from tests.helpers.daemon import Daemon
+from tests.helpers.deploy import with_component
 from tests.helpers.ports import free_port
 from tests.helpers.tls import Authority
 from tests.stack.charts import application
@@ -35,14 +51,13 @@ from tools.cluster.settings import BIN, kubeconfig
 pytestmark = pytest.mark.timeout(900)
 
 SIDECAR = {"restartPolicy": "Always"}
-HARDENED = {
-    "runAsNonRoot": True,
-    "runAsUser": 4321,
-    "allowPrivilegeEscalation": False,
-    "readOnlyRootFilesystem": True,
-    "capabilities": {"drop": ["ALL"]},
-    "seccompProfile": {"type": "RuntimeDefault"},
-}
+OWN_MOUNT = {"name": VOLUME, "mountPath": f"/{VOLUME}"}
+# A function that prepares an annotated pod. The policy needs only a copy. It is always installed,
+# so the tests of the Component also show that the policy adds no second gate.
+Prepare = Callable[[Object], Object]
+both_ways = pytest.mark.parametrize(
+    "prepare", [dict, through_component], ids=["policy", "component"]
+)
 
 
 @pytest.fixture(scope="module")
@@ -66,9 +81,11 @@ def container(name: str, **fields: object) -> Object:
 
 def gate_of(namespace: Namespace, pod: Object) -> Object:
     """Return the gate that the API server adds. Fail unless `lint` and `why` predict the same."""
-    gate: Object = admitted(namespace, pod)["spec"]["initContainers"][-1]
+    template = msgspec.convert(pod, PodTemplate)
+    position = injection.future_position(template)
+    gate: Object = admitted(namespace, pod)["spec"]["initContainers"][position]
     actual = msgspec.convert(gate, Container)
-    predicted = injection.future_gate(msgspec.convert(pod, PodTemplate))
+    predicted = injection.future_gate(template)
     assert predicted
     assert injection.is_injected(actual)
     for field in ("name", "args", "env", "env_from"):
@@ -78,13 +95,8 @@ def gate_of(namespace: Namespace, pod: Object) -> Object:
 
 def log(namespace: Namespace) -> str:
     """Return the log of the gate of the pod `shop`, or kubectl's error."""
-    return namespace.kubectl("logs", "shop", "-c", "precheck", check=False)
-
-
-def why(namespace: Namespace) -> str:
-    """Return the answer of `precheck why` about a namespace, in one line."""
-    answer = User(namespace.cluster, kubeconfig("admin")).why("-n", namespace.name)
-    return " ".join(answer.stdout.split())
+    (gate,) = (name for name in order(namespace.get("pod", "shop")) if name.startswith("precheck"))
+    return namespace.kubectl("logs", "shop", "-c", gate, check=False)
 
 
 def wait_running(namespace: Namespace) -> None:
@@ -93,14 +105,15 @@ def wait_running(namespace: Namespace) -> None:
     assert gate_result(namespace.get("pod", "shop"))["exitCode"] == 0
 
 
-@pytest.mark.smoke
-def test_the_guide(namespace: Namespace) -> None:
-    """With the policy for the whole cluster, the guide's pod waits, and then starts."""
-    with installed(namespace, is_limited=False):
-        follow_guide(namespace, "Add the gate with an annotation")
+def test_the_guide(own: Namespace) -> None:
+    """The guide's pod waits, and then starts."""
+    follow_guide(own, "Add the gate with an annotation")
 
 
-def test_the_gate_sees_what_the_application_sees(own: Namespace) -> None:
+@pytest.mark.parametrize(("prepare", "memory"), [(dict, "8Mi"), (through_component, "32Mi")])
+def test_the_gate_sees_what_the_application_sees(
+    own: Namespace, prepare: Prepare, memory: str
+) -> None:
     """It gets variables and a private file under Pod Security `restricted`, as the same user.
 
     The variables for the application's own gate and interpreter have no effect on it.
@@ -123,24 +136,23 @@ def test_the_gate_sees_what_the_application_sees(own: Namespace) -> None:
         envFrom=[{"configMapRef": {"name": "settings"}}],
         volumeMounts=[{"name": "files", "mountPath": "/files"}],
         securityContext=HARDENED,
-        resources={"limits": {"memory": "8Mi"}},
+        resources={"limits": {"memory": memory}},
     )
     targets = "# The cache\n\nenv(URL)\n$(HOST):80  # a port\nfile:///files/URL\n"
     volume = {"name": "files", "secret": {"secretName": "url", "defaultMode": 0o440}}
     pod = annotated(targets, containers=[app], volumes=[volume], securityContext={"fsGroup": 7})
     own.cluster.kubectl("label", "namespace", own.name, RESTRICTED)
-    own.apply(pod)
+    own.apply(prepare(pod))
     until(lambda: "[name-not-found]" in log(own), own.problems)
-    # The example of a cache runs as root.
-    own.cluster.kubectl("label", "namespace", own.name, RESTRICTED.split("=")[0] + "-")
-    own.apply(EXAMPLES / "component/shop/cache.yaml")
+    own.apply(EXAMPLES / "monitor/cache.yaml")
     wait_running(own)
     assert "all 3 dependencies are ready" in log(own)
 
 
-def test_no_line_becomes_an_option_or_a_command(own: Namespace) -> None:
+@both_ways
+def test_no_line_becomes_an_option_or_a_command(own: Namespace, prepare: Prepare) -> None:
     """`kubectl describe pod` shows an error with the number of each line."""
-    own.apply(annotated("localhost\n--version\n--\nexec:///usr/bin/python3\n"))
+    own.apply(prepare(annotated("localhost\n--version\n--\nexec:///usr/bin/python3\n")))
 
     def described() -> str:
         return own.kubectl("describe", "pod", "shop")
@@ -151,7 +163,8 @@ def test_no_line_becomes_an_option_or_a_command(own: Namespace) -> None:
     assert own.get("pod", "shop")["status"]["phase"] == "Pending"
 
 
-def test_a_full_quota_and_a_limit_range(own: Namespace) -> None:
+@both_ways
+def test_a_full_quota_and_a_limit_range(own: Namespace, prepare: Prepare) -> None:
     """The gate fits where nothing is left, and the pod stays Guaranteed."""
     amounts = {"cpu": "200m", "memory": "100Mi"}
     bounds = {"type": "Container", "min": amounts, "max": amounts}
@@ -161,7 +174,7 @@ def test_a_full_quota_and_a_limit_range(own: Namespace) -> None:
         new("ResourceQuota", "quota", spec={"hard": hard}),
     )
     until(lambda: bool(own.get("resourcequota", "quota")["status"]), own.problems)
-    own.apply(annotated("localhost"))
+    own.apply(prepare(annotated("localhost")))
     wait_running(own)
     assert own.get("pod", "shop")["status"]["qosClass"] == "Guaranteed"
 
@@ -180,15 +193,16 @@ def test_other_namespaces_and_why(home: Namespace, namespace: Namespace) -> None
     namespace.apply(annotated("db:5432"))
     namespace.kubectl("wait", "pod/shop", "--for=condition=Ready", "--timeout=120s")
     assert order(namespace.get("pod", "shop")) == []
-    assert "precheck policy" in why(namespace)
+    assert "but no gate" in why(namespace)
 
 
-def test_why_follows_the_annotation(own: Namespace) -> None:
+@both_ways
+def test_why_follows_the_annotation(own: Namespace, prepare: Prepare) -> None:
     """The variable comes from the application, and the Service that it names is missing."""
-    own.apply(annotated("env(WHO):5432", containers=[container("db")]))
+    own.apply(prepare(annotated("env(WHO):5432", containers=[container("db")])))
     until(lambda: "[name-not-found]" in log(own), own.problems)
     until(lambda: "for db:5432" in why(own), lambda: why(own))
-    assert "precheck policy" not in why(own)
+    assert "but no gate" not in why(own)
 
 
 @pytest.mark.parametrize(
@@ -221,7 +235,7 @@ def test_the_gate_comes_last(home: Namespace) -> None:
     others = [
         container("monitor", image=IMAGES["service-precheck"], **SIDECAR),
         container("precheck"),
-        container("tool", args=["--annotation=a=b"]),
+        container("tool", args=["--annotations=a=b"]),
         container("copy", image=IMAGES["service-precheck"], command=["cp"]),
     ]
     pod = annotated("db", initContainers=others)
@@ -251,25 +265,132 @@ def test_a_copy_of_a_pod_does_not_change(home: Namespace) -> None:
     assert admitted(home, once)["spec"] == once["spec"]
 
 
-def test_the_gate_drops_privileges(home: Namespace) -> None:
+@pytest.mark.parametrize(
+    ("prepare", "propagation"), [(dict, "Bidirectional"), (through_component, None)]
+)
+def test_the_gate_drops_privileges(
+    home: Namespace, prepare: Prepare, propagation: str | None
+) -> None:
     """It keeps the user, the restrictions, the mounts and the service account's token."""
     capabilities = {"add": ["NET_ADMIN"], "drop": ["MKNOD"]}
+    context = {"privileged": True, "runAsUser": 0, "capabilities": capabilities}
+    mount: Object = {"name": "a", "mountPath": "/a"}
     app = container(
-        "app",
-        securityContext={"privileged": True, "runAsUser": 0, "capabilities": capabilities},
-        volumeMounts=[{"name": "a", "mountPath": "/a", "mountPropagation": "Bidirectional"}],
+        "app", securityContext=context, volumeMounts=[mount | {"mountPropagation": propagation}]
     )
-    gate = gate_of(home, annotated("db", containers=[app], volumes=[{"name": "a", "emptyDir": {}}]))
+    pod = annotated("db", containers=[app], volumes=[{"name": "a", "emptyDir": {}}])
+    spec = admitted(home, prepare(pod))["spec"]
+    (gate,) = spec["initContainers"]
     assert gate["securityContext"] == {"runAsUser": 0, "capabilities": {"drop": ["MKNOD"]}}
-    own_mount, token = gate["volumeMounts"]
-    assert own_mount == {"name": "a", "mountPath": "/a"}
+    assert spec["containers"][0]["securityContext"] == context
+    copied, own_mount, token = sorted(gate["volumeMounts"], key=lambda item: item["mountPath"])
+    assert (copied, own_mount) == (mount, OWN_MOUNT)
     assert token["mountPath"] == "/var/run/secrets/kubernetes.io/serviceaccount"
 
 
-def test_hostile_text_stays_one_argument(home: Namespace) -> None:
-    """Quotes and line breaks arrive unchanged, and the kubelet inserts no variable."""
-    gate = gate_of(home, annotated('a", "b\n--\n$(WHO)\u2028\U0001f600'))
-    assert gate["args"] == ['--annotation=a", "b\n--\n$$(WHO)\u2028\U0001f600']
+@pytest.mark.parametrize(
+    ("chosen", "expected"),
+    [
+        ("migrate", "copy precheck migrate warm"),
+        ("migrate", "precheck migrate istio-init"),
+        ("app", "copy precheck istio-init"),
+        ("app", "precheck linkerd-init copy"),
+        ("app", "istio-init istio-proxy copy precheck"),
+        ("app", "linkerd-init linkerd-proxy precheck"),
+    ],
+)
+def test_the_position(home: Namespace, chosen: str, expected: str) -> None:
+    """The gate runs just before a chosen init container, or else at the last place with a network.
+
+    When the policy runs again, as after a webhook, it moves the gate there from any other place.
+    """
+    others = [container(name) for name in expected.split() if name != "precheck"]
+    pod = annotated(
+        "db",
+        containers=[container("app")],
+        initContainers=others,
+        automountServiceAccountToken=False,
+    )
+    pod["metadata"]["annotations"][CONTAINER] = chosen
+    gate = gate_of(home, pod)
+    assert gate["env"] == container(chosen)["env"]
+    once = admitted(home, pod)
+    assert order(once) == expected.split()
+    for moved in ([gate, *others], [*others, gate]):
+        again = admitted(home, once | {"spec": once["spec"] | {"initContainers": moved}})
+        assert again["spec"] == once["spec"]
+
+
+@pytest.mark.parametrize("uses_component", [False, True], ids=["policy", "component"])
+def test_a_migration_in_an_init_container(own: Namespace, uses_component: bool) -> None:
+    """It fails before the gate. With the advice of `why`, it waits instead."""
+    migrate = container("migrate", command=["wget", "-qO-", "http://cache/ready"])
+    pod = annotated("http://cache/ready", initContainers=[migrate], terminationGracePeriodSeconds=0)
+    own.apply(through_component(pod) if uses_component else pod)
+    advice = f"{INJECT}: first" if uses_component else f"{CONTAINER}: migrate"
+    until(lambda: advice in why(own), lambda: why(own))
+
+    own.kubectl("delete", "pod", "shop")
+    if uses_component:
+        pod = through_component(pod, "first")
+    else:
+        pod["metadata"]["annotations"][CONTAINER] = "migrate"
+    own.apply(pod)
+    until(lambda: "[name-not-found]" in log(own), own.problems)
+    own.apply(EXAMPLES / "monitor/cache.yaml")
+    own.kubectl("wait", "pod/shop", "--for=condition=Ready", "--timeout=2m")
+    assert set(own.restarts().values()) == {0}
+
+
+@pytest.mark.parametrize(
+    "spec", [{"os": {"name": "windows"}}, {"nodeSelector": {"kubernetes.io/os": "windows"}}]
+)
+def test_windows_pods_get_no_gate(home: Namespace, spec: Object) -> None:
+    """Our image cannot run there."""
+    pod = annotated("db", **spec)
+    assert order(admitted(home, pod)) == []
+    assert injection.future_gate(msgspec.convert(pod, PodTemplate)) is None
+
+
+def test_the_pull_secret(namespace: Namespace) -> None:
+    """A pod gets it once, and keeps the Secrets that it has from its service account."""
+    ours, theirs = {"name": "ours"}, {"name": "theirs"}
+    namespace.apply(new("ServiceAccount", "app", imagePullSecrets=[theirs]))
+
+    def secrets(**spec: object) -> object:
+        return admitted(namespace, annotated("db", **spec))["spec"]["imagePullSecrets"]
+
+    with installed(namespace, "--pull-secret=ours"):
+        assert secrets() == secrets(imagePullSecrets=[ours]) == [ours]
+        assert secrets(serviceAccountName="app") == [theirs, ours]
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob"])
+@pytest.mark.parametrize(("label", "position"), [("true", 1), ("first", 0)])
+def test_the_component_covers_each_kind(
+    home: Namespace, kind: str, label: str, position: int
+) -> None:
+    """Kubernetes accepts the nulls that kustomize writes for the fields that a container lacks."""
+    mount = {"name": "a", "mountPath": "/a", "subPath": "b"}
+    pod = annotated(
+        "db",
+        containers=[container("app", volumeMounts=[mount]), container("other")],
+        initContainers=[container("migrate")],
+        volumes=[{"name": "a", "emptyDir": {}}],
+    )
+    stored = admitted(home, *with_component(labelled(pod, kind, label)))
+    template = stored["spec"].get("jobTemplate", stored)["spec"]["template"]
+    gate = template["spec"]["initContainers"][position]
+    assert (gate["name"], gate["env"]) == (COMPONENT_GATE, container("app")["env"])
+    assert gate["volumeMounts"] == ([OWN_MOUNT] if label == "first" else [OWN_MOUNT, mount])
+
+
+def test_the_component_without_the_annotation(namespace: Namespace) -> None:
+    """Its gate opens."""
+    pod = annotated("")
+    pod["metadata"]["annotations"] = {}
+    namespace.apply(through_component(pod))
+    wait_running(namespace)
 
 
 def test_the_gate_follows_a_webhook(own: Namespace, tmp_path: Path) -> None:
@@ -299,7 +420,7 @@ def test_the_gate_follows_a_webhook(own: Namespace, tmp_path: Path) -> None:
 
 def test_the_policy_does_not_drift(home: Namespace) -> None:
     """The API server adds no defaults, which Argo CD could report as a difference."""
-    text = policy_text(home, is_limited=True)
+    text = policy_text(home)
     stored = json.loads(home.kubectl("get", "--filename=-", "-o=json", stdin=text))["items"]
     assert [item["spec"] for item in stored] == [item["spec"] for item in yaml.safe_load_all(text)]
 

@@ -3,7 +3,6 @@ those that need Kubernetes are in `tests/cluster`."""
 
 from __future__ import annotations
 
-import os
 import re
 import shlex
 import subprocess
@@ -17,7 +16,7 @@ from service_precheck.cli.gate import understand
 from service_precheck.core.project import DEFAULT_IMAGE
 from tests.helpers.guides import DOCS, ROOT, blocks, commands, guide
 from tests.helpers.ports import free_port
-from tests.helpers.process import CLI, Gate, need_cached, run
+from tests.helpers.process import CLI, Gate, run
 
 RUN = re.compile(r"<!-- run -->\n```console\n\$ precheck (.*?)\n(.*?)```", re.DOTALL)
 PAGES = [ROOT / "README.md", *sorted(DOCS.rglob("*.md"))]
@@ -62,7 +61,9 @@ def test_targets_for_pods_are_valid(name: str) -> None:
     """The gate accepts the `args` of each init container on the page, and each annotation."""
     for block in map(yaml.safe_load, blocks(guide(name), "yaml")):
         if annotations := block.get("podAnnotations", block.get("metadata", {}).get("annotations")):
-            arguments = [f"--annotation={annotations['service-precheck/wait-for']}"]
+            arguments = annotations["service-precheck/wait-for"].splitlines()
+        elif "containers" in block:
+            continue
         else:
             (gate,) = block.get("spec", block)["initContainers"]
             arguments = gate["args"]
@@ -92,35 +93,6 @@ def test_repository_for_flux(tmp_path: Path) -> None:
     text = "".join(path.read_text() for path in (tmp_path / "shop").glob("*.yaml"))
     assert set(re.findall(r"\.(\w+)\.svc", text)) == {namespace}
     assert set(re.findall(r"image: (.*precheck.*)", text)) == set(pushed or [DEFAULT_IMAGE])
-
-
-@pytest.mark.system
-@pytest.mark.parametrize(
-    ("name", "result", "content"),
-    [
-        ("helm", "flux/precheck/kustomization.yaml", "postgresql://db:5432#timeout=4m"),
-        ("argo-cd", "argo-cd/policy.yaml", "kind: MutatingAdmissionPolicy"),
-    ],
-)
-def test_gates_for_a_chart(tmp_path: Path, name: str, result: str, content: str) -> None:
-    """Each command prints what the guide shows, and writes the file that delivers the gate."""
-    folders = (Path(sys.executable).parent, Path(need_cached("helm")).parent, os.environ["PATH"])
-    env = {"PATH": os.pathsep.join(map(str, folders)), "HOME": str(tmp_path)}
-    clone, repository = tmp_path / "clone", tmp_path / "gitops"
-    clone.mkdir()
-    (clone / "examples").symlink_to(ROOT / "examples")
-
-    def shell(script: str, folder: Path) -> str:
-        words = ["sh", "-ec", script]
-        return subprocess.check_output(
-            words, cwd=folder, env=env, stderr=subprocess.STDOUT, text=True
-        )
-
-    shell("".join(blocks(guide(name), "sh")), clone)
-    for step in "".join(blocks(guide(name), "console")).split("$ ")[1:]:
-        command, _, shown = step.partition("\n")
-        assert_shown(shell(command, repository), shown)
-    assert content in (repository / result).read_text()
 
 
 def test_recipe_for_migrations_is_the_example() -> None:

@@ -8,18 +8,26 @@ import json
 import math
 import re
 import tarfile
+import tempfile
 from collections.abc import Sequence
 from pathlib import Path, PurePosixPath
 from unittest import mock
 
 from service_precheck.cli import graph, lint, stacks, suggest
+from service_precheck.cli.annotations import TARGETS_FILE, unparsed_targets
 from service_precheck.cli.sources import read_request
-from service_precheck.command_line import ANNOTATION_PREFIX, GATE, WAIT_FOR, read_gate_arguments
+from service_precheck.command_line import (
+    ANNOTATIONS_OPTION,
+    GATE,
+    WAIT_FOR,
+    read_gate_arguments,
+)
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.kubernetes.objects import part
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.probing.migrations.check import check_migrations
 from service_precheck.probing.migrations.tools import BY_NAME
+from service_precheck.report.words import opened_unchecked
 from service_precheck.stack.inputs import editing
 from service_precheck.stack.inputs.argo_cd.patterns import matches_file, matches_folder
 from service_precheck.stack.inputs.boundary import Boundary
@@ -115,14 +123,17 @@ def settings(data: bytes) -> str:
 
 def annotation(data: bytes) -> str:
     """Read an annotation as the gate does. Return the error or the targets."""
-    arguments = [ANNOTATION_PREFIX + _with_password(data).decode(errors="surrogateescape")]
-    parsed = read_gate_arguments(arguments, {})
-    try:
-        request = read_request(
-            GATE, arguments, parsed, _VARIABLES, probed=True, allows_skipping=True
-        )
-    except UsageError as error:
-        return _safe(str(error))
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, TARGETS_FILE).write_bytes(_with_password(data))
+        _safe(opened_unchecked("incident", unparsed_targets(folder)))
+        arguments = [ANNOTATIONS_OPTION, folder]
+        parsed = read_gate_arguments(arguments, {})
+        try:
+            request = read_request(
+                GATE, arguments, parsed, _VARIABLES, probed=True, allows_skipping=True
+            )
+        except UsageError as error:
+            return _safe(str(error))
     assert not request.command
     assert all(leaf.scheme.name != "exec" for leaf in leaves(request.root))
     return _safe(str(request.root))

@@ -15,6 +15,13 @@ def guide(name: str) -> str:
     return (DOCS / "guides" / f"{name}.md").read_text()
 
 
+def section(page: str, heading: str) -> str:
+    """Return the text from a heading of the second level to the next one."""
+    _, found, rest = page.partition(f"\n## {heading}\n")
+    assert found, heading
+    return rest.partition("\n## ")[0]
+
+
 def blocks(page: str, language: str) -> list[str]:
     """Return the page's blocks of code in one language."""
     return re.findall(rf"^```{language}\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)

@@ -24,6 +24,7 @@ class Suite(enum.StrEnum):
     IMAGE = enum.auto()
     DOCKER = enum.auto()
     CLUSTER = enum.auto()
+    POLICY = enum.auto()
     OPERATOR = enum.auto()
 
 
@@ -33,6 +34,7 @@ FOLDERS = {
     "image": Suite.IMAGE,
     "docker": Suite.DOCKER,
     "cluster": Suite.CLUSTER,
+    "policy": Suite.POLICY,
     "operator": Suite.OPERATOR,
 }
 # CI runs every test in these folders and files, as if it had the marker `smoke`.

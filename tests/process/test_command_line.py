@@ -461,7 +461,7 @@ SAMPLES = {
     "verbose": "true",
     "quiet": "true",
     "from": os.devnull,
-    "annotation": "db:5432",
+    "annotations": ".",
     "allow-empty": "true",
     "keep-waiting": "true",
     "ready-file": "/dev/shm/ready",
@@ -470,8 +470,12 @@ SAMPLES = {
 
 
 @pytest.mark.parametrize("option", GATE_OPTIONS, ids=lambda option: option.name)
-def test_every_option_and_its_variable(option: Option) -> None:
+def test_every_option_and_its_variable(
+    option: Option, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Each option of the gate has an environment variable with the same effect."""
+    monkeypatch.chdir(tmp_path)
+    Path("wait-for").touch()
     text = SAMPLES[option.name]
     words = [f"--{option.name}"] if option.kind is FLAG else [f"--{option.name}", text]
     options = understand([*words, READY], {}).options

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck.command_line import WAIT_FOR
+from service_precheck.command_line import OPEN, WAIT_FOR
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.api.injection import CONTAINER
 from tests.helpers.process import call
@@ -77,6 +77,14 @@ def test_lint_reports_an_annotation_without_effect() -> None:
     misplaced["metadata"]["annotations"] = {WAIT_FOR: "db:80"}
     assert verdicts(misplaced, *servers) == ["error annotation"]
     assert verdicts(annotated(workload("web", "db:80"), "db:80"), *servers) == ["error annotation"]
+
+
+@pytest.mark.parametrize(("reason", "expected"), [("incident", ["warning annotation"]), ("", [])])
+def test_lint_warns_about_an_open_gate(reason: str, expected: list[str]) -> None:
+    """Somebody has to remove the annotation after the incident."""
+    web = annotated(workload("web"), "db:80")
+    web["spec"]["template"]["metadata"]["annotations"][OPEN] = reason
+    assert verdicts(web, workload("db"), service("db")) == expected
 
 
 def test_graph_shows_the_wait(tmp_path: Path) -> None:

@@ -16,6 +16,7 @@ from service_precheck.core.project import VERSION
 from tests.helpers.guides import ROOT
 from tests.helpers.process import need_cached
 from tools import names
+from tools.deploy import generated
 
 pytestmark = pytest.mark.slow
 
@@ -32,7 +33,7 @@ OUTDATED = re.compile(
 def copy(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a copy of the project that first got other names, and then those above."""
     root = tmp_path_factory.mktemp("names")
-    for folder in ("docs", "examples", "src"):
+    for folder in ("deploy", "docs", "examples", "src"):
         shutil.copytree(ROOT / folder, root / folder, ignore=shutil.ignore_patterns("__pycache__"))
     for file in ("Dockerfile", "README.md", "pyproject.toml", "zensical.toml"):
         shutil.copy(ROOT / file, root)
@@ -65,10 +66,17 @@ def test_no_old_name_remains(copy: Path) -> None:
     assert f"(https://github.com/{REPOSITORY})" in (copy / "docs/guides/helm.md").read_text()
 
 
+def test_the_generated_files_stay_current(copy: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The files in `deploy` get the image in each place where their generator writes it."""
+    monkeypatch.setattr("tools.deploy.DEFAULT_IMAGE", f"{IMAGE}:{VERSION}")
+    for path, text in generated().items():
+        assert (copy / path.relative_to(ROOT)).read_text() == text
+
+
 def tags(root: Path) -> set[str]:
     """Return the tags of the image in the pages and examples. A missing tag is an empty text."""
     places = (root / name for name in ("Dockerfile", "README.md", "docs", "examples"))
-    pattern = re.compile(rf"{re.escape(IMAGE)}:?([\w.-]*)")
+    pattern = re.compile(rf"(?<!- name: ){re.escape(IMAGE)}:?([\w.-]*)")
     return set(pattern.findall("\n".join(lines_with(pattern, *places))))
 
 

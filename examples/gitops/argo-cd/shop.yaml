@@ -1,5 +1,4 @@
 ---
-# An Application without a gate, for docs/guides/argo-cd.md.
 apiVersion: argoproj.io/v1alpha1
 kind: Application
 metadata:
@@ -7,5 +6,14 @@ metadata:
   namespace: argocd
 spec:
   project: default
-  source: {repoURL: "https://git.example/shop.git", path: charts/shop}
+  source:
+    repoURL: https://git.example/shop.git
+    path: charts/shop
+    helm:
+      valuesObject:
+        podAnnotations:
+          service-precheck/wait-for: env(API_URL)
   destination: {server: "https://kubernetes.default.svc", namespace: shop}
+  syncPolicy:
+    automated: {prune: true, selfHeal: true}
+    syncOptions: [CreateNamespace=true]

@@ -1,1 +1,3 @@
+---
 resources: [shop.yaml]
+components: [../service-precheck]

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, NoReturn
 
 from service_precheck.command_line import (
+    ANNOTATIONS_OPTION,
     GATE,
     GATE_OPTIONS,
     HELP_COLUMNS,
@@ -27,6 +28,7 @@ from service_precheck.engine.gate import Gate
 from service_precheck.engine.state import ExitStatus, Outcome, Settings
 from service_precheck.report import formats, output
 from service_precheck.report.termination import TerminationLog
+from service_precheck.report.words import opened_unchecked
 from service_precheck.system import cleanup
 from service_precheck.system.environment import detect_runtime
 from service_precheck.targets import schemes
@@ -35,6 +37,7 @@ from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 from service_precheck.targets.target import Target
 
 from . import ready_file
+from .annotations import reason_to_open, unparsed_targets
 from .handover import candidates, execute
 from .sources import Request, read_request
 from .syntax import Syntax
@@ -104,7 +107,7 @@ def exit_after(gate: Callable[[], ExitStatus]) -> NoReturn:
 
 def run(arguments: list[str], environment: Mapping[str, str], program: str = GATE) -> ExitStatus:
     """Run the gate and return its exit status, unless COMMAND replaces the process."""
-    if any(word.startswith("--annotation") for word in before_command(arguments)):
+    if any(word.startswith(ANNOTATIONS_OPTION) for word in before_command(arguments)):
         # These variables configure a gate or a monitor in the application's own container.
         environment = {name: text for name, text in environment.items() if name not in VARIABLES}
     parsed = read_gate_arguments(arguments, environment)
@@ -112,6 +115,8 @@ def run(arguments: list[str], environment: Mapping[str, str], program: str = GAT
         text = help_text(program) if parsed.wants_help else f"{GATE} {VERSION}\n"
         output.write(output.STDOUT, text)
         return ExitStatus.OPEN
+    if not parsed.errors and (reason := reason_to_open(parsed.options["annotations"])):
+        return _open_unchecked(reason, parsed.options)
     _note_misspelled_variables(environment)
     try:
         _check_first_word(program, parsed, environment)
@@ -124,6 +129,14 @@ def run(arguments: list[str], environment: Mapping[str, str], program: str = GAT
     except TimeoutError as error:
         output.write(output.STDERR, f"{GATE}: {error}\n")
         return ExitStatus.TIMED_OUT
+
+
+def _open_unchecked(reason: str, options: Mapping[str, Any]) -> ExitStatus:
+    """Open without even parsing the targets, so that nothing about them can be in the way."""
+    line = opened_unchecked(reason, unparsed_targets(options["annotations"]))
+    output.write_log(output.STDERR, [line])
+    TerminationLog(options["termination-log"]).write(line)
+    return ExitStatus.OPEN
 
 
 def _wait_and_open(request: Request, arguments: list[str]) -> ExitStatus:
@@ -145,6 +158,7 @@ def wait(
     root: Group, options: Mapping[str, Any], advise: Callable[[Target], str] | None = None
 ) -> Outcome:
     """Wait for the targets and show the progress. `options` has the values of GATE_OPTIONS."""
+    folder = options["annotations"]
     return Gate(
         root,
         Settings(options["timeout"], options["interval"], options["keep-waiting"]),
@@ -153,6 +167,7 @@ def wait(
         ),
         on_defect=output.write_traceback,
         advise=advise,
+        reason_to_open=(lambda: reason_to_open(folder)) if folder else None,
     ).run()
 
 

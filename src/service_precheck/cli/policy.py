@@ -31,12 +31,23 @@ def _namespace(text: str) -> str:
     return text
 
 
+def _secret(text: str) -> str:
+    if not re.fullmatch(r"[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?", text):
+        raise invalid("this is not the name of a Secret", "write one name, without its namespace")
+    return text
+
+
 OPTIONS = (
     Option(
         "image",
         ValueKind("IMAGE", _image),
         "the image of the gate",
         DEFAULT_IMAGE if IS_PUBLISHED else None,
+    ),
+    Option(
+        "pull-secret",
+        ValueKind("NAME", _secret),
+        "add this Secret to the imagePullSecrets of each pod with a gate",
     ),
     Option(
         "namespace",
@@ -67,11 +78,21 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         advice = "build one, and add --image REGISTRY/service-precheck:TAG"
         raise invalid(problem, advice)
 
-    text = files(__package__).joinpath("policy.yaml").read_text("utf-8")
-    text = text.replace("{{API_VERSION}}", "v1beta1" if parsed.options["beta"] else "v1")
-    text = text.replace("{{NAMESPACES}}", json.dumps(_selector(parsed.options["namespace"])))
-    print(text.replace("{{IMAGE}}", parsed.options["image"]), end="")
+    text = render(
+        api_version="v1beta1" if parsed.options["beta"] else "v1",
+        selector=json.dumps(_selector(parsed.options["namespace"])),
+        image=parsed.options["image"],
+        pull_secret=parsed.options["pull-secret"] or "",
+    )
+    print(text, end="")
     return 0
+
+
+def render(*, api_version: str, selector: str, image: str, pull_secret: str) -> str:
+    """Return the YAML of the policy and its binding. The files in `deploy` come from here, too."""
+    text = files(__package__).joinpath("policy.yaml").read_text("utf-8")
+    text = text.replace("{{API_VERSION}}", api_version).replace("{{NAMESPACES}}", selector)
+    return text.replace("{{IMAGE}}", image).replace("{{PULL_SECRET}}", pull_secret)
 
 
 def _selector(namespaces: tuple[str, ...]) -> dict[str, object]:

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from service_precheck.command_line import (
+    ANNOTATIONS_OPTION,
     GATE,
     WAIT_FOR,
     Arguments,
@@ -21,6 +22,8 @@ from service_precheck.system import extras, threads
 from service_precheck.targets.groups import Group
 from service_precheck.targets.masking import mask
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
+
+from .annotations import TARGETS_FILE
 
 MAX_FILE_BYTES = 4 * 1024 * 1024
 
@@ -48,11 +51,14 @@ def read_request(
     `allows_skipping` are as in `parse_all`.
     """
     texts, errors = list(parsed.operands), list(parsed.errors)
+    timeout = parsed.options.get("timeout")
     for path in parsed.options["from"]:
-        texts += _read_file(path, parsed.options.get("timeout"), errors)
+        texts += lines(_read_file(path, "--from", timeout, errors), _source_name(path))
     texts += lines(environment.get(TARGETS_VARIABLE, ""), TARGETS_VARIABLE)
-    annotation = parsed.options.get("annotation") or ""
-    texts += lines(annotation, WAIT_FOR)
+    annotations = parsed.options.get("annotations")
+    if annotations:
+        path = os.path.join(annotations, TARGETS_FILE)
+        texts += lines(_read_file(path, ANNOTATIONS_OPTION, timeout, errors), WAIT_FOR)
     root = None
     try:
         root = parse_all(
@@ -60,14 +66,14 @@ def read_request(
             environment,
             probed=probed,
             allows_skipping=allows_skipping,
-            allows_exec=not annotation,
+            allows_exec=not annotations,
         )
     except UsageError as error:
         errors += error.errors
-    if not (texts or errors or parsed.options.get("allow-empty")):
+    if not (texts or errors or annotations or parsed.options.get("allow-empty")):
         errors.append(_no_targets(program, parsed, environment))
     errors = foreign_exec(parsed) or errors or misplaced_commands(parsed)
-    may_be_foreign = not annotation and (errors or starts_with_tool(parsed))
+    may_be_foreign = not annotations and (errors or starts_with_tool(parsed))
     if may_be_foreign and (suggestion := _suggest(arguments, parsed, {} if texts else environment)):
         raise UsageError(suggestion)
     if errors or root is None:
@@ -107,20 +113,17 @@ def _source_name(path: str) -> str:
     return "standard input" if path == "-" else escaped(path)
 
 
-def _read_file(
-    path: str, timeout: float | None, errors: list[InvalidInput]
-) -> list[tuple[str, str]]:
-    """Return the targets in a file, each with its place. Raises TimeoutError."""
-    source = _source_name(path)
+def _read_file(path: str, option: str, timeout: float | None, errors: list[InvalidInput]) -> str:
+    """Return the text of the file that an option names, or add an error. Raises TimeoutError."""
     try:
-        return list(lines(threads.call(lambda: _read_text(path), "read", timeout), source))
+        return threads.call(lambda: _read_text(path), "read", timeout)
     except TimeoutError:
-        after = seconds(timeout or 0)
+        after, source = seconds(timeout or 0), _source_name(path)
         raise TimeoutError(f"gave up after {after}, while reading targets from {source}") from None
     except ValueError as error:
         # The path may be a target, if somebody forgot the value of the option.
-        errors.append(InvalidInput(str(error), given=mask(path), place="--from"))
-        return []
+        errors.append(InvalidInput(str(error), given=mask(path), place=option))
+        return ""
 
 
 def _read_text(path: str) -> str:

@@ -38,6 +38,8 @@ OPTIONAL_GRACE_SECONDS = 0.2
 LAST_ATTEMPT_SECONDS = 1.0
 # The loop never sleeps for longer than this many seconds, even if nothing happens.
 MAX_SLEEP_SECONDS = 60.0
+# If somebody can open the gate by hand, the loop asks this often whether they have.
+REASON_POLL_SECONDS = 1.0
 REFUSED_LOGIN_NOTE = (
     "the gate waits longer after each refused login, up to 30 s, because servers lock accounts; "
     "if the account will be created later and this server never locks accounts, add #interval=1s"
@@ -49,7 +51,8 @@ class Gate:
 
     If a defect in a probe ends an attempt, the gate passes the exception to `on_defect`, once for
     each defect. The verdict on the target describes the defect, and the gate keeps waiting. If the
-    first attempt on a target fails, `advise` may return a note about the target.
+    first attempt on a target fails, `advise` may return a note about the target. As soon as
+    `reason_to_open` returns a text, the gate opens, whatever the targets' states are.
     """
 
     def __init__(
@@ -62,8 +65,10 @@ class Gate:
         shared: Shared | None = None,
         on_defect: Callable[[BaseException], None] | None = None,
         advise: Callable[[Target], str] | None = None,
+        reason_to_open: Callable[[], str] | None = None,
     ) -> None:
         self._advise = advise
+        self._reason_to_open = reason_to_open
         self.settings = settings
         self.begun = clock.monotonic()
         self._report = report
@@ -124,7 +129,8 @@ class Gate:
             was_suspended = now - sleeping_until > SUSPENDED_SECONDS
             if was_suspended and self._deadlines.postpone(sleeping_until, now):
                 self._retry_all(now)
-            status = self._judge(now)
+            reason = self._reason_to_open() if self._reason_to_open else ""
+            status = ExitStatus.OPEN if reason else self._judge(now)
             if status is not None:
                 break
             for leaf in self._prober.due(now):
@@ -145,7 +151,7 @@ class Gate:
                 sleeping_until = FOREVER
             if reaping:
                 cleanup.reap_orphans()
-        outcome = Outcome(status, self.waited(), self.states())
+        outcome = Outcome(status, self.waited(), self.states(), opened_by_hand=reason)
         self._prober.close()
         self._report.end(outcome)
         return outcome
@@ -153,7 +159,7 @@ class Gate:
     def _next_event(self, now: float) -> float:
         """Return the time at which the loop must run again, even if no verdict arrives."""
         times = (
-            now + MAX_SLEEP_SECONDS,
+            now + (REASON_POLL_SECONDS if self._reason_to_open else MAX_SLEEP_SECONDS),
             self._report.wake,
             self._changes.next_lasting,
             self._prober.next_due,

@@ -106,12 +106,18 @@ class State(Immutable):
 
 
 class Outcome(Immutable):
-    """The end of a wait: its exit status, its seconds, and the state of each dependency."""
+    """The end of a wait: its exit status, its seconds, and the state of each dependency.
 
-    def __init__(self, status: ExitStatus, waited: float, states: tuple[State, ...]) -> None:
+    `opened_by_hand` is the reason in the pod's annotation, if that has ended the wait.
+    """
+
+    def __init__(
+        self, status: ExitStatus, waited: float, states: tuple[State, ...], opened_by_hand: str = ""
+    ) -> None:
         self.status: Final = status
         self.waited: Final = waited
         self.states: Final = states
+        self.opened_by_hand: Final = opened_by_hand
 
     @property
     def ready(self) -> bool:
@@ -120,9 +126,11 @@ class Outcome(Immutable):
 
     @property
     def started_without(self) -> tuple[State, ...]:
-        """The dependencies that `#on-timeout=start` has skipped, if the gate has opened."""
+        """The dependencies that `#on-timeout=start` or a person has skipped in an open gate."""
         if not self.ready:
             return ()
+        if self.opened_by_hand:
+            return tuple(state for state in self.states if not (state.ready or state.optional))
         return tuple(state for state in self.states if state.skipped)
 
     def __bool__(self) -> bool:

@@ -117,8 +117,8 @@ class Plain:
 
     def end(self, outcome: Outcome) -> None:
         signals.before_exit.remove(self._ended_by)
-        if outcome.started_without:
-            write_log(self._descriptor, [sentence(outcome)])
+        if outcome.started_without or outcome.opened_by_hand:
+            write_log(self._descriptor, [sentence(outcome), *reasons(outcome.states, for_log=True)])
             return
         if outcome.ready:
             # With a single dependency, the line about it already says that it is ready.

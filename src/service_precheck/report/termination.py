@@ -2,7 +2,7 @@
 
 The kubelet reads `/dev/termination-log` when the container ends, even if a timeout, the OOM
 killer or an eviction ended it. So the file always contains what blocks the gate now, in at most 1
-KiB. It is updated at most every 10 seconds, and is empty once the gate is open.
+KiB. It is updated at most every 10 seconds, and is empty once the gate has opened on its own.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ class TerminationLog:
 
     def end(self, outcome: Outcome) -> None:
         lines = []
-        if not outcome.ready:
+        if outcome.opened_by_hand or not outcome.ready:
             lines = [sentence(outcome), *reasons(outcome.states, "", for_log=True)]
         self.write("\n".join(lines))
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import signal
 from collections.abc import Iterable
 
+from service_precheck.command_line import OPEN
 from service_precheck.core.causes import Cause
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import escaped, seconds
@@ -135,6 +136,9 @@ def sentence(outcome: Outcome) -> str:
     took = "at once" if outcome.waited < 0.05 else f"after {seconds(outcome.waited)}"
     if not outcome.states:
         return "open: no target was given"
+    if outcome.opened_by_hand:
+        result = _result_with_skips(outcome) if outcome.started_without else _result(outcome.states)
+        return f"open {took}: {_by_hand(outcome.opened_by_hand)}; {result}"
     if outcome.started_without:
         return f"open {took}: {_result_with_skips(outcome)}"
     if outcome.ready:
@@ -148,6 +152,16 @@ def sentence(outcome: Outcome) -> str:
     names = listed(failed or blocked, MAX_NAMED)
     ending = "failed" if outcome.status == ExitStatus.FAILED and failed else "gave up"
     return f"{ending} {took}: {names} {_are(failed or blocked)} not ready"
+
+
+def opened_unchecked(why: str, targets: list[str]) -> str:
+    """Return the sentence of a gate that was opened by hand before it started."""
+    names = ", ".join(escaped(target, MAX_NAME_LENGTH) for target in targets)
+    return f"open at once: {_by_hand(why)}; started without checking {names or 'anything'}"
+
+
+def _by_hand(why: str) -> str:
+    return f'opened by hand with {OPEN}="{escaped(why, MAX_NAME_LENGTH)}"'
 
 
 def passed(states: tuple[State, ...]) -> str:

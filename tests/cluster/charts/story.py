@@ -15,6 +15,7 @@ from pathlib import Path
 
 import yaml
 
+from service_precheck.command_line import WAIT_FOR
 from tests.cluster.helpers import IMAGES, Namespace, Object, gate_result, new, until
 from tools.cluster.settings import BIN
 
@@ -85,7 +86,7 @@ def assert_cold_start(namespace: Namespace, install: Callable[[str, str], None])
     pod = namespace.pod("shop")
     (gate,) = pod["spec"]["initContainers"]
     (argument,) = gate["args"]
-    target = argument.removeprefix("--annotation=").strip()
+    target = pod["metadata"].get("annotations", {}).get(WAIT_FOR, argument).strip()
     assert target == "mysql://database:3306#timeout=4m#on-timeout=start"
     assert gate_result(pod)["exitCode"] == 0
     assert restarts("shop") == 0

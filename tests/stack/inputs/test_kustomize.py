@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import shutil
 import threading
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -22,7 +21,6 @@ from tests.stack.inputs.trees import flux, manifest, read, services
 
 pytestmark = pytest.mark.system
 COMPONENT = {"apiVersion": "kustomize.config.k8s.io/v1alpha1", "kind": "Component"}
-EXAMPLE = Path(__file__).parents[3] / "examples/kubernetes/component/precheck"
 
 
 @pytest.fixture(autouse=True)
@@ -163,29 +161,6 @@ def test_errors_of_kustomize(capsys: pytest.CaptureFixture[str]) -> None:
     output = "".join(capsys.readouterr())
     assert "a/kustomization.yaml" in output
     assert "secret99" not in output
-
-
-def test_our_component_in_two_folders() -> None:
-    """The Deployments of each folder get the targets of that folder."""
-    shutil.copytree(EXAMPLE, "precheck")
-    files: dict[str, object] = {"./": {"resources": ["a", "b"]}}
-    for name in "ab":
-        metadata = {"name": name, "labels": {"gate": "precheck"}}
-        files[f"{name}/app.yaml"] = workload(name) | {"metadata": metadata}
-        files[f"{name}/targets"] = f"{name}-db:80\ncache:80\n"
-        files[f"{name}/"] = {
-            "resources": ["app.yaml"],
-            "components": ["../precheck"],
-            "configMapGenerator": [{"name": "precheck", "files": ["targets"]}],
-        }
-    (stack,) = read(files).stacks
-    found = [item.pod.init_containers[0].env[0].value for item in stack.workloads]
-    assert found == [files["a/targets"], files["b/targets"]]
-
-
-def test_the_example_is_clean() -> None:
-    """`lint` accepts the gate that the component adds."""
-    assert lint.run(["--namespace=namespace", str(EXAMPLE.parent)], {}) == 0
 
 
 REMOTE = "https://example.com/a.yaml"

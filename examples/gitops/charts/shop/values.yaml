@@ -1,1 +1,11 @@
-image: shop:1
+image: busybox:1.37
+# The annotations of the shop's pods.
+podAnnotations: {}
+resources:
+  limits: {cpu: 200m, memory: 48Mi}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  allowPrivilegeEscalation: false
+  capabilities: {drop: [ALL]}
+  seccompProfile: {type: RuntimeDefault}

@@ -52,7 +52,7 @@ class Rule(StrEnum):
 
 DESCRIPTIONS = {
     Rule.ADDRESSES: "A gate waits for more IP addresses than a Service can have.",
-    Rule.ANNOTATION: "The annotation for the admission policy is invalid or has no effect.",
+    Rule.ANNOTATION: "An annotation for the gate is invalid, or does not have its effect.",
     Rule.COMMAND_LINE: "Kubernetes or Flux puts a password into a gate's command line.",
     Rule.CYCLE: "Workloads or releases wait for each other.",
     Rule.JOB: "A long-running workload waits for a Job, which may be deleted or outdated.",

@@ -16,6 +16,7 @@ from service_precheck.stack.lint.gates.programs import check_programs
 from service_precheck.stack.lint.gates.renamed import renamed_service
 from service_precheck.stack.lint.gates.sources import check_sources
 from service_precheck.stack.lint.upgrades.check import check_upgrades
+from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.model.containers.resolved import resolved_containers
 from service_precheck.stack.model.needs.edges import Edge, needs
 from service_precheck.stack.model.objects.base import IGNORE, Object
@@ -86,7 +87,7 @@ def _of_workload(workload: Workload, stack: Stack) -> Iterator[Finding]:
         yield from _of_edge(workload, edge, stack)
     yield from check_chart_gates(workload, stack)
     for container in containers:
-        # The policy's gate has only the sources of the application.
-        if container.spec is not workload.injected_gate:
+        # An injected gate has only the sources of the application.
+        if not is_injected(container.spec):
             yield from check_sources(container)
     yield from check_upgrades(workload, stack)

@@ -59,7 +59,9 @@ class Decisions:
         containers = resolved_containers(self._workload, stack)
         applications = [container for container in containers if container.where is Where.MAIN]
         gates = filter(is_gate, self._workload.containers)
-        present = {text for gate in gates for text in written_targets(gate)}
+        present = {
+            text for gate in gates for text in written_targets(gate, self._workload.template)
+        }
         for target in {target.text: target for target in self._wait_for}.values():
             container = _best_container(target, applications)
             if container is None:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from service_precheck.stack.model.api.charts import Installer
-from service_precheck.stack.model.api.injection import has_targets
+from service_precheck.stack.model.api.injection import annotated_targets
 from service_precheck.stack.model.api.unknown import has_unknown_part
 from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.stack import Stack
@@ -75,7 +75,7 @@ def delivery_of(workload: Workload, stack: Stack) -> Delivery:
 
 def patch_target_of(resource: Object, stack: Stack) -> Object | None:
     """Return the object to patch in order to change another: itself, its HelmRelease, or None."""
-    if isinstance(resource, Workload) and has_targets(resource.template):
+    if isinstance(resource, Workload) and annotated_targets(resource.template):
         # A gate from a patch would make the policy ignore the annotation.
         return None
     if _is_patchable(resource):

@@ -116,7 +116,8 @@ def _is_variable_in_gate(suggestion: Suggestion) -> bool:
     for check in suggestion.checks.values():
         names.update(_ADDRESS_VARIABLE.findall(check.target))
     for container in filter(is_gate, suggestion.workload.containers):
-        if names.intersection(REFERENCE.findall(" ".join(written_targets(container)))):
+        targets = written_targets(container, suggestion.workload.template)
+        if names.intersection(REFERENCE.findall(" ".join(targets))):
             return True
     return False
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.core.causes import Cause
+from service_precheck.stack.model.api.injection import ARGUMENT
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.clients.causes import meaning
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
@@ -167,8 +168,19 @@ def test_an_invalid_line_in_the_annotation() -> None:
     """The admission policy writes the gate's arguments, so the user must correct the annotation."""
     snapshot = Snapshot.of("78")
     gate = snapshot.manifest("Pod", "shop")["spec"]["initContainers"][0]
-    gate.update(name="precheck", args=["--annotation=htpp://orders"])
+    gate.update(name="precheck", args=[ARGUMENT])
     fault = Fault(CauseKind.TARGET, "deployment/shop", "service-precheck/wait-for")
     found = expect(snapshot, "shop", fault)
     assert "annotation" in found.advice
     assert "arguments" not in found.text
+
+
+def test_a_gate_that_runs_again() -> None:
+    """After RestartAllContainers, the kubelet of 1.36 leaves the condition Initialized true."""
+    line = "api:80: connection refused [refused]"
+    snapshot = waiting_for_api(line)
+    expected = waiting_for_api(line).answer("web").causes
+    for item in snapshot.manifest("Pod", "web")["status"]["conditions"]:
+        if item["type"] == "Initialized":
+            item["status"] = "True"
+    assert snapshot.answer("web").causes == expected

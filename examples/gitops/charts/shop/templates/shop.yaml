@@ -1,4 +1,5 @@
 ---
+# The shop exits if it cannot reach its API.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -9,41 +10,42 @@ spec:
   template:
     metadata:
       labels: {app: shop}
+      annotations: {{ toJson .Values.podAnnotations }}
     spec:
+      terminationGracePeriodSeconds: 1
       containers:
         - name: shop
           image: "{{ .Values.image }}"
+          command: [sh, -c, 'wget -qO- "$API_URL" && exec sleep infinity']
           env:
-            - {name: DB_HOST, value: db}
-            - {name: DB_NAME, value: shop}
-            - {name: DB_USER, value: app}
-            - name: DB_PASSWORD
-              valueFrom: {secretKeyRef: {name: db, key: password}}
+            - {name: API_URL, value: "http://api/hostname"}
+          resources: {{ toJson .Values.resources }}
+          securityContext: {{ toJson .Values.securityContext }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: db
+  name: api
 spec:
-  selector: {app: db}
-  ports: [{port: 5432}]
+  selector: {app: api}
+  ports: [{port: 80, targetPort: 8000}]
 ---
+# The API needs 15 seconds to start.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: db
+  name: api
 spec:
   selector:
-    matchLabels: {app: db}
+    matchLabels: {app: api}
   template:
     metadata:
-      labels: {app: db}
+      labels: {app: api}
     spec:
+      terminationGracePeriodSeconds: 1
       containers:
-        - name: db
-          image: postgres:17
-          env:
-            - {name: POSTGRES_DB, value: shop}
-            - {name: POSTGRES_USER, value: app}
-            - name: POSTGRES_PASSWORD
-              valueFrom: {secretKeyRef: {name: db, key: password}}
+        - name: api
+          image: "{{ .Values.image }}"
+          command: [sh, -c, sleep 15 && exec httpd -f -p 8000 -h /etc]
+          resources: {{ toJson .Values.resources }}
+          securityContext: {{ toJson .Values.securityContext }}

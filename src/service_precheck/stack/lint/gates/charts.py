@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api.containers import Container
+from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.model.api.sources import Source
 from service_precheck.stack.model.containers.gates import is_gate
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
@@ -38,7 +39,7 @@ def check_chart_gates(workload: Workload, stack: Stack) -> Iterator[Finding]:
     for container in resolved_containers(workload, stack):
         if container.where is not Where.INIT or not is_gate(container.spec):
             others.append(container)
-        elif container.spec is not workload.injected_gate:
+        elif not is_injected(container.spec):
             gates.append(container.spec)
 
     for gate in gates:

@@ -1,4 +1,4 @@
-"""Predict the gate that the policy of `precheck policy` adds to an annotated pod.
+"""Recognise the gates that read a pod's annotations, and predict the one that the policy adds.
 
 tests/cluster/test_policy.py compares each prediction with the result of a real API server.
 """
@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from posixpath import basename
 
-from service_precheck.command_line import ANNOTATION_PREFIX, WAIT_FOR
+from service_precheck.command_line import ANNOTATIONS_OPTION, WAIT_FOR
 from service_precheck.targets.parsing.grammar import lines
 
 from .containers import Container
@@ -18,21 +18,35 @@ CONTAINER = "service-precheck/container"
 DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
 # The names of our commands, and of our image.
 GATES = ("precheck", "service-precheck")
+# The label that selects a workload for the Component, and the name of the Component's gate.
+INJECT = "service-precheck/inject"
+COMPONENT_GATE = "precheck-injected"
+# The volume with the annotations, and the only argument of a gate that reads them.
+VOLUME = "precheck-annotations"
+ARGUMENT = f"{ANNOTATIONS_OPTION}=/{VOLUME}"
+# After a mesh's init container, the pod has no network until the mesh's proxy runs.
+_MESH_INITS = {"istio-init", "linkerd-init"}
+_MESH_PROXIES = {"istio-proxy", "linkerd-proxy"}
 
 
-def has_targets(template: PodTemplate) -> bool:
-    """Return True if the annotation has a line that is neither blank nor a comment."""
-    return any(lines(template.metadata.annotations.get(WAIT_FOR, ""), WAIT_FOR))
+def annotated_targets(template: PodTemplate) -> list[tuple[str, str]]:
+    """Return the text of each target in the annotation, with its place."""
+    return list(lines(template.metadata.annotations.get(WAIT_FOR, ""), WAIT_FOR))
 
 
 def is_injected(container: Container) -> bool:
-    """Return True if the policy has added a container."""
-    first_argument = container.args[0] if container.args else ""
-    return container.name.startswith("precheck") and first_argument.startswith(ANNOTATION_PREFIX)
+    """Return True if the policy or the Component has added a container."""
+    return container.args[:1] == (ARGUMENT,)
+
+
+def component_gate(template: PodTemplate) -> Container | None:
+    """Return the init container that the Component has added, or None."""
+    by_name = {container.name: container for container in template.spec.init_containers}
+    return by_name.get(COMPONENT_GATE)
 
 
 def own_gate(template: PodTemplate) -> Container | None:
-    """Return the init container because of which the policy leaves a pod alone, or None."""
+    """Return a hand-written gate, because of which the policy leaves a pod alone, or None."""
     for container in template.spec.init_containers:
         program = basename(container.command[0]) if container.command else container.image_name
         if program in GATES and not container.restart_policy and not is_injected(container):
@@ -45,15 +59,16 @@ def chosen_container(template: PodTemplate) -> Container | None:
     annotations = template.metadata.annotations
     by_name = {container.name: container for container in template.spec.containers}
     if CONTAINER in annotations:
+        by_name |= {container.name: container for container in template.spec.init_containers}
         return by_name.get(annotations[CONTAINER])
     first = next(iter(by_name.values()), None)
     return by_name.get(annotations.get(DEFAULT_CONTAINER, ""), first)
 
 
 def future_gate(template: PodTemplate) -> Container | None:
-    """Return the last init container that the policy would add to a pod, or None."""
+    """Return the init container that the policy would add to a pod, or None."""
     pod, application = template.spec, chosen_container(template)
-    if application is None or not has_targets(template):
+    if application is None or pod.needs_windows or not annotated_targets(template):
         return None
     if own_gate(template) or any(map(is_injected, pod.init_containers)):
         return None
@@ -61,8 +76,19 @@ def future_gate(template: PodTemplate) -> Container | None:
     return Container(
         name="precheck-gate" if "precheck" in names else "precheck",
         image="service-precheck",
-        args=(ANNOTATION_PREFIX + template.metadata.annotations[WAIT_FOR].replace("$", "$$"),),
+        args=(ARGUMENT,),
         env=application.env,
         env_from=application.env_from,
         volume_mounts=application.volume_mounts,
     )
+
+
+def future_position(template: PodTemplate) -> int:
+    """Return the index among the init containers at which the policy would insert its gate."""
+    names = [container.name for container in template.spec.init_containers]
+    chosen = template.metadata.annotations.get(CONTAINER, "")
+    if chosen in names:
+        return names.index(chosen)
+    if _MESH_PROXIES.isdisjoint(names):
+        return min(map(names.index, _MESH_INITS.intersection(names)), default=len(names))
+    return len(names)

@@ -41,6 +41,12 @@ class Affinity(Fields, frozen=True):
     pod_anti_affinity: AntiAffinity = AntiAffinity()
 
 
+class OperatingSystem(Fields, frozen=True):
+    """The operating system of a pod's containers."""
+
+    name: str = ""
+
+
 class PodSpec(Fields, frozen=True):
     """The spec of a pod."""
 
@@ -62,11 +68,17 @@ class PodSpec(Fields, frozen=True):
     dns_policy: str = "ClusterFirst"
     enable_service_links: bool = True
 
+    os: OperatingSystem = OperatingSystem()
     node_name: str = ""
     node_selector: Labels = {}
     affinity: Affinity = Affinity()
     scheduler_name: str = ""
     scheduling_gates: tuple[SchedulingGate, ...] = ()
+
+    @property
+    def needs_windows(self) -> bool:
+        """True if the pod runs only on Windows nodes."""
+        return (self.os.name or self.node_selector.get("kubernetes.io/os")) == "windows"
 
     def volume(self, name: str) -> Volume:
         """Return the volume with a name, or an empty one."""

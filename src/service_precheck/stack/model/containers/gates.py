@@ -8,9 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from service_precheck.command_line import (
-    ANNOTATION_PREFIX,
     NON_BLOCKING_SUBCOMMANDS,
-    WAIT_FOR,
     before_command,
     foreign_exec,
     misplaced_commands,
@@ -22,7 +20,8 @@ from service_precheck.command_line import (
 from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageError
 from service_precheck.core.runtime import Runtime
 from service_precheck.stack.model.api.containers import Container
-from service_precheck.stack.model.api.injection import GATES, is_injected
+from service_precheck.stack.model.api.injection import GATES, annotated_targets, is_injected
+from service_precheck.stack.model.api.pods import PodTemplate
 from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.shell.suggestions import suggest
 from service_precheck.targets.groups import Node, leaves
@@ -104,20 +103,15 @@ def has_gate_image(container: Container) -> bool:
     return container.image_name in GATES or is_injected(container)
 
 
-def written_targets(container: Container) -> list[str]:
-    """Return the texts in a gate's own spec that may be targets, without reading them."""
+def written_targets(container: Container, template: PodTemplate) -> list[str]:
+    """Return the texts in a gate's pod that may be its targets, without reading them."""
     if is_injected(container):
-        return [text for text, _ in _annotation_lines(container)]
+        return [text for text, _ in annotated_targets(template)]
     texts = list(before_command(container.words))
     for variable in container.env:
         if variable.name == TARGETS_VARIABLE:
             texts += (text for text, _ in lines(variable.value or "", TARGETS_VARIABLE))
     return texts
-
-
-def _annotation_lines(container: Container) -> Iterator[_Entry]:
-    annotation = container.args[0].removeprefix(ANNOTATION_PREFIX)
-    return lines(annotation.replace("$$", "$"), WAIT_FOR)
 
 
 def _arguments(container: Container) -> list[str]:
@@ -188,7 +182,7 @@ class _Reader:
     def _all_entries(self) -> Iterator[_Entry]:
         container = self._container
         if is_injected(container.spec):
-            yield from _annotation_lines(container.spec)
+            yield from annotated_targets(container.workload.template)
             return
         yield from self._parsed.operands
         for path in self._parsed.options["from"]:

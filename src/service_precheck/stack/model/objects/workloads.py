@@ -12,7 +12,7 @@ import msgspec
 
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.documents import Document
-from service_precheck.stack.model.api.injection import future_gate
+from service_precheck.stack.model.api.injection import future_gate, future_position
 from service_precheck.stack.model.api.meta import Labels, Reference
 from service_precheck.stack.model.api.pods import PodLists, PodSpec, PodTemplate
 from service_precheck.stack.model.api.sources import Source, SourceKind
@@ -120,11 +120,12 @@ class Workload(Object):
     @cached_property
     def containers(self) -> Mapping[Container, Where]:
         """The containers in the order of their start, each with INIT, SIDECAR or MAIN."""
-        found: dict[Container, Where] = {}
-        for container in self.pod.init_containers:
-            found[container] = Where.SIDECAR if container.restart_policy == "Always" else Where.INIT
+        init_containers = list(self.pod.init_containers)
         if self.injected_gate:
-            found[self.injected_gate] = Where.INIT
+            init_containers.insert(future_position(self.template), self.injected_gate)
+        found: dict[Container, Where] = {}
+        for container in init_containers:
+            found[container] = Where.SIDECAR if container.restart_policy == "Always" else Where.INIT
         return found | dict.fromkeys(self.pod.containers, Where.MAIN)
 
     def container(self, name: str) -> Container:

@@ -8,7 +8,12 @@ from textwrap import indent
 
 from service_precheck.command_line import WAIT_FOR
 from service_precheck.stack.model.api.containers import Container
-from service_precheck.stack.model.api.injection import CONTAINER, chosen_container, own_gate
+from service_precheck.stack.model.api.injection import (
+    CONTAINER,
+    chosen_container,
+    is_injected,
+    own_gate,
+)
 from service_precheck.stack.model.containers.resolved import resolved_container
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
@@ -76,7 +81,7 @@ def _values(workload: Workload, gate: list[Suggestion], stack: Stack) -> str:
     for container, where in workload.containers.items():
         if where is Where.INIT and container.name in clients:
             body += comment(f"The init container {container.name} runs before this gate.")
-    if workload.injected_gate:
+    if any(map(is_injected, workload.containers)):
         body += comment("Add these targets to the pod's existing annotation.")
     body += f"{WAIT_FOR}: |\n" + indent("".join(f"{item.target}\n" for item in gate), "  ")
     if chosen is not chosen_container(workload.template):
@@ -96,7 +101,7 @@ def _container_for(gate: list[Suggestion], stack: Stack) -> Container | None:
     """Return a container with all the variables and files that the targets need, or None."""
     workload = gate[0].workload
     candidates = [chosen_container(workload.template)]
-    if not workload.injected_gate:
+    if not any(map(is_injected, workload.containers)):
         candidates += workload.pod.containers
     for container in filter(None, candidates):
         if all(_has_inputs_of(suggestion, container, stack) for suggestion in gate):

@@ -3,9 +3,15 @@
 from collections import Counter
 from collections.abc import Iterator
 
-from service_precheck.command_line import WAIT_FOR
+from service_precheck.command_line import OPEN, WAIT_FOR, opening_reason
 from service_precheck.stack.inputs.schema_errors import wrong_fields
-from service_precheck.stack.model.api.injection import future_gate
+from service_precheck.stack.model.api.injection import (
+    COMPONENT_GATE,
+    CONTAINER,
+    INJECT,
+    future_gate,
+    is_injected,
+)
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.applications import Application
@@ -17,7 +23,11 @@ from service_precheck.stack.why.answer.answer import Explanation
 from service_precheck.stack.why.answer.words import times
 from service_precheck.stack.why.producers import operators
 from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import STABLE_SECONDS, containers_of
+from service_precheck.stack.why.reading.containers import (
+    STABLE_SECONDS,
+    LiveContainer,
+    containers_of,
+)
 from service_precheck.stack.why.reading.requests import only
 from service_precheck.stack.why.traffic import routers, services
 from service_precheck.stack.why.waits import calls
@@ -26,6 +36,8 @@ from .walk import Walk, find_causes, is_symptom, only_broken
 
 # The note about other causes names at most this many.
 MAX_OTHERS = 3
+# A command names at most this many pods.
+MAX_PODS = 20
 # The singular, the plural and the examined aspects of each kind of object.
 _CHECKS = {
     Workload: ("workload", "workloads", "status, restarts"),
@@ -118,9 +130,55 @@ def missing_gates(cluster: Cluster, examined: list[Object]) -> list[str]:
     names = sorted({pod.name for pod in pods if future_gate(pod.template)})
     title = (
         f"These pods have the annotation {WAIT_FOR} but no gate, because the admission policy was "
-        "missing when they were created; apply the output of `precheck policy`, and recreate them"
+        "missing when they were created; install it or the Component, and recreate them"
     )
     return _note(title, names)
+
+
+def about_injected_gates(cluster: Cluster, shown: list[Explanation]) -> list[str]:
+    """Return how to move the gates that come too late, and how to open those that wait."""
+    moves: set[str] = set()
+    waiting: dict[str, set[str]] = {}
+    resources = [resource for explanation in shown for resource in explanation.resources]
+    for workload in only(Workload, resources):
+        for pod in cluster.current_pods(workload):
+            ahead = [container for container in containers_of(pod) if container.holds_back]
+            gate = next((container for container in ahead if is_injected(container.spec)), None)
+            if gate is None:
+                continue
+            if gate is not ahead[0]:
+                if ahead[0].must_end and ahead[0].is_crashing(cluster.now):
+                    moves.add(_way_to_move(gate, ahead[0], workload))
+            elif _can_be_opened(gate):
+                waiting.setdefault(pod.namespace, set()).add(pod.name)
+    return [*sorted(moves), *(_way_to_open(cluster, *pods) for pods in waiting.items())]
+
+
+def _can_be_opened(gate: LiveContainer) -> bool:
+    """Return False for a gate that is open already, or that cannot start, as without its image."""
+    has_run = bool(gate.running_since or gate.ended)
+    return has_run and not opening_reason(gate.pod.annotations.get(OPEN, ""))
+
+
+def _way_to_move(gate: LiveContainer, failing: LiveContainer, workload: Workload) -> str:
+    change = f"add the annotation {CONTAINER}: {failing.name} to the pods of {workload}"
+    effect = f"copies the variables and mounts of {failing.name}"
+    if gate.name == COMPONENT_GATE:
+        change = f"set the label {INJECT}: first on {workload}"
+        effect = "lacks the application's mounts"
+    return (
+        f"The init container {failing.name} fails before the gate runs. "
+        f"If it needs the gate's targets, {change}. The gate then runs before it, and {effect}."
+    )
+
+
+def _way_to_open(cluster: Cluster, namespace: str, pods: set[str]) -> str:
+    names = " ".join(sorted(pods)[:MAX_PODS])
+    which = "the waiting pods"
+    if len(pods) > MAX_PODS:
+        which = f"{MAX_PODS} of the {len(pods)} waiting pods"
+    command = cluster.command(namespace, f'annotate pods {names} --overwrite {OPEN}="REASON"')
+    return f"To start {which} without their dependencies: {command}"
 
 
 def mistyped_fields(examined: list[Object]) -> list[str]:

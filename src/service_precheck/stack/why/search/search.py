@@ -134,7 +134,12 @@ def _answer(
         down=tuple(down),
         ready_pods=tuple(_count_serving(cluster, resource) for resource in down),
         explanations=tuple(explanations),
-        notes=(*doubts, *notes.missing_gates(cluster, examined), *notes.mistyped_fields(examined)),
+        notes=(
+            *doubts,
+            *notes.missing_gates(cluster, examined),
+            *notes.mistyped_fields(examined),
+            *notes.about_injected_gates(cluster, explanations),
+        ),
         checked=tuple(notes.checked(examined)),
         exists=not isinstance(topic, Reference),
         blind_spots=tuple(unread),

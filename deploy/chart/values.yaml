@@ -1,0 +1,11 @@
+# The image of the gate. Each annotated pod must be able to pull it.
+image: service-precheck
+# The policy adds this Secret to the imagePullSecrets of each pod that gets a gate.
+# The Secret must exist in the pod's namespace.
+pullSecret: ""
+# The policy changes only the pods in these namespaces. An empty list means all namespaces.
+namespaces: []
+# Use the beta API of Kubernetes 1.34 and 1.35, which the API server must have enabled.
+beta: false
+# With false, new pods get no gate. The policy stays in the cluster, so this needs no pruning.
+enabled: true

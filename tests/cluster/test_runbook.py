@@ -1,0 +1,135 @@
+"""The commands in docs/guides/runbook.md, with the policy and with the Component.
+
+tests/policy switches the policy off under Argo CD, and uninstalls it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack
+
+import pytest
+
+from service_precheck.command_line import OPEN
+from service_precheck.stack.model.api.injection import COMPONENT_GATE
+from tests.cluster.helpers import Namespace, Object, gate_result, until
+from tests.cluster.policy import (
+    GATE_IMAGE,
+    annotated,
+    installed,
+    labelled,
+    order,
+    wait_for_policy,
+    why,
+)
+from tests.helpers.deploy import image_fields, with_component
+from tests.helpers.guides import commands, guide, section
+
+pytestmark = pytest.mark.timeout(600)
+
+MISSING_IMAGE = "127.0.0.1:1/service-precheck:1"
+
+
+class Incident:
+    """The Deployment `shop`, whose gate has the name `gate`, and the person on call."""
+
+    def __init__(self, namespace: Namespace, gate: str) -> None:
+        self.namespace = namespace
+        self.gate = gate
+        self.installation = ExitStack()
+
+    def deploy(self, targets: str, image: str = GATE_IMAGE) -> None:
+        """Apply the Deployment with a gate. Closing `installation` switches the gates off."""
+        shop = labelled(annotated(targets, terminationGracePeriodSeconds=0))
+        if self.gate == COMPONENT_GATE:
+            self.namespace.apply(*with_component(shop, **image_fields(image)))
+            self.installation.callback(self.namespace.apply, shop)
+        else:
+            self.installation.enter_context(installed(self.namespace, f"--image={image}"))
+            self.namespace.apply(shop)
+
+    def run(self, heading: str, number: int = 0) -> str:
+        """Run one of the commands below a heading, and return its output."""
+        _, *words = commands(section(guide("runbook"), heading))[number]
+        own = {
+            "precheck": self.gate,
+            "precheck=registry.example/service-precheck:1": f"{self.gate}={GATE_IMAGE}",
+        }
+        return self.namespace.kubectl(*(own.get(word, word) for word in words))
+
+    def wait_for_status(self, status: str) -> None:
+        """Wait until `kubectl get pods` shows a status."""
+        until(lambda: status in self.namespace.kubectl("get", "pods"), self.namespace.problems)
+
+    def wait_for_log(self, text: str) -> None:
+        """Wait until the log of a gate contains a text."""
+        words = ("logs", "--selector=app=shop", f"--container={self.gate}")
+        until(lambda: text in self.namespace.kubectl(*words, check=False), self.namespace.problems)
+
+    def started(self) -> Object:
+        """Wait until the rollout is complete, and return the only pod."""
+        self.namespace.kubectl("rollout", "status", "deployment/shop", "--timeout=2m")
+        until(lambda: len(self.namespace.pods()) == 1, self.namespace.problems)
+        return self.namespace.pod("shop")
+
+
+@pytest.fixture(params=["precheck", COMPONENT_GATE], ids=["policy", "component"])
+def incident(namespace: Namespace, request: pytest.FixtureRequest) -> Iterator[Incident]:
+    made = Incident(namespace, request.param)
+    with made.installation:
+        yield made
+
+
+@pytest.mark.smoke
+def test_open_a_waiting_gate(incident: Incident) -> None:
+    """The log and the termination message have the reason, and the target that was not ready."""
+    incident.deploy("localhost\ndb:5432")
+    incident.wait_for_log("[name-not-found]")
+    assert "db:5432" in incident.run("See why a gate waits")
+    name = incident.namespace.pod("shop")["metadata"]["name"]
+    answer = why(incident.namespace)
+    assert answer.index("Next:") < answer.index(f"kubectl annotate pods {name} --overwrite {OPEN}=")
+
+    incident.run("Open a gate")
+    message = gate_result(incident.started())["message"]
+    for text in (message, incident.run("See why a gate waits")):
+        assert '"incident 42"; started without db:5432' in text
+    incident.run("Remove the annotation")
+    assert OPEN not in incident.namespace.pod("shop")["metadata"]["annotations"]
+
+
+def test_open_the_gates_of_new_pods(incident: Incident) -> None:
+    """Even an invalid target is skipped, until somebody removes the annotation."""
+    incident.deploy("htpp://db")
+    incident.wait_for_log("1 error in the input")
+    incident.run("Open the gates of new pods")
+    assert "incident 42" in gate_result(incident.started())["message"]
+    incident.run("Remove the annotation", 1)
+    incident.wait_for_log("1 error in the input")
+
+
+def test_open_all_waiting_gates(incident: Incident) -> None:
+    """The command selects the pods by their phase. A failed gate opens at its next restart."""
+    incident.deploy("htpp://db")
+    incident.wait_for_log("1 error in the input")
+    incident.run("Switch all gates off")
+    assert "gates are off" in gate_result(incident.started())["message"]
+
+
+def test_an_image_from_another_registry(incident: Incident) -> None:
+    """`why` does not offer the annotation, which cannot help."""
+    incident.deploy("localhost", MISSING_IMAGE)
+    incident.wait_for_status("ImagePull")
+    assert OPEN not in why(incident.namespace)
+    incident.run("If the gate's image cannot be pulled")
+    assert gate_result(incident.started())["exitCode"] == 0
+
+
+def test_no_image_at_all(incident: Incident) -> None:
+    """The pod's replacement has no gate."""
+    incident.deploy("localhost", MISSING_IMAGE)
+    incident.wait_for_status("ImagePull")
+    incident.installation.close()
+    wait_for_policy(incident.namespace, is_active=False)
+    incident.run("If the gate's image cannot be pulled", 1)
+    assert order(incident.started()) == []

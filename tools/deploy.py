@@ -1,0 +1,136 @@
+"""Write the generated files in `deploy`: `python -m tools.deploy`.
+
+The policy comes from `precheck policy`. The Component needs the same patches for two places of a
+pod template, and all of them again for Flux's post-renderer. kustomize has no loops for that.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from textwrap import indent
+
+from service_precheck.cli.policy import render
+from service_precheck.core.project import DEFAULT_IMAGE
+from service_precheck.stack.model.api.injection import ARGUMENT, COMPONENT_GATE, INJECT, VOLUME
+
+DEPLOY = Path(__file__).parents[1] / "deploy"
+NOTICE = "# `make docs` generates this file in the repository of service-precheck.\n"
+# The path of the pod's spec in each kind of workload.
+POD_SPECS = {
+    "Deployment|StatefulSet|DaemonSet|Job": "/spec/template/spec",
+    "CronJob": "/spec/jobTemplate/spec/template/spec",
+}
+
+NEW_GATE = f"""\
+initContainers:
+  - name: {COMPONENT_GATE}
+    image: {COMPONENT_GATE}
+    imagePullPolicy: IfNotPresent
+    args: [{ARGUMENT}]
+"""
+FINISHED_GATE = f"""\
+initContainers:
+  - name: {COMPONENT_GATE}
+    securityContext: {{privileged: null, capabilities: {{add: null}}}}
+    volumeMounts:
+      - {{name: {VOLUME}, mountPath: /{VOLUME}}}
+volumes:
+  - name: {VOLUME}
+    downwardAPI:
+      items:
+        - path: wait-for
+          fieldRef: {{apiVersion: v1, fieldPath: "metadata.annotations['service-precheck/wait-for']"}}
+        - path: open
+          fieldRef: {{apiVersion: v1, fieldPath: "metadata.annotations['service-precheck/open']"}}
+"""  # noqa: E501 these are lines of YAML
+COMPONENT = """\
+# This Component adds a gate to each workload with the label service-precheck/inject. The gate waits
+# for the targets in the pod's annotation service-precheck/wait-for.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+configurations: [images.yaml]
+{patches}
+  # Flux applies the same patches to the workloads of a chart, after your own post-renderers.
+  - target: {{kind: HelmRelease, labelSelector: "service-precheck/inject in (true,first)"}}
+    path: post-renderer.yaml
+"""
+POST_RENDERER = """\
+- op: add
+  path: /spec/postRenderers/-
+  value:
+    kustomize:
+"""
+
+
+def generated() -> dict[Path, str]:
+    """Return the text of each generated file."""
+    patches = f"images:\n  - name: {COMPONENT_GATE}\n    newName: {DEFAULT_IMAGE}\npatches:\n"
+    for kinds, pod in POD_SPECS.items():
+        patches += indent(_patches(kinds, pod), "  ")
+    texts = {
+        "policy.yaml": render(api_version="v1", selector="{}", image=DEFAULT_IMAGE, pull_secret=""),
+        "chart/templates/policy.yaml": render(
+            api_version='{{ ternary "v1beta1" "v1" .Values.beta }}',
+            selector='{{ include "service-precheck.namespaceSelector" . }}',
+            image="{{ .Values.image }}",
+            pull_secret="{{ .Values.pullSecret }}",
+        ),
+        "component/kustomization.yaml": COMPONENT.format(patches=patches),
+        "component/post-renderer.yaml": POST_RENDERER + indent(patches, " " * 6),
+    }
+    return {DEPLOY / name: NOTICE + text for name, text in texts.items()}
+
+
+def _patches(kinds: str, pod: str) -> str:
+    """Return the items of `patches` for the kinds whose pod spec has this path."""
+    gate = f"{pod}/initContainers/0"
+    # A merge patch would remove repeated ports, variables and host aliases from the whole pod.
+    # It leaves them alone in a field that it does not know.
+    hidden = f"{pod}Hidden"
+
+    def move(source: str, path: str) -> str:
+        return f"- {{op: move, from: {source}, path: {path}}}\n"
+
+    def copy(*fields: str) -> str:
+        text = f"- {{op: test, path: {gate}/name, value: {COMPONENT_GATE}}}\n"
+        for field in fields:
+            text += f"- {{op: copy, from: {hidden}/containers/0/{field}, path: {gate}/{field}}}\n"
+        return text
+
+    both = "true,first"
+    hide = move(pod, hidden) + f"- {{op: add, path: {pod}, value: {{}}}}\n"
+    restore = copy("env", "envFrom")
+    for name in ("initContainers", "volumes"):
+        hide += f"- {{op: copy, from: {hidden}/{name}, path: {pod}/{name}}}\n"
+        restore += move(f"{pod}/{name}", f"{hidden}/{name}")
+    restore += move(hidden, pod)
+    steps = (
+        ("Show the merge patches only the two lists that they extend.", both, hide),
+        ("Add the gate before all init containers.", both, _merge_patch(pod, NEW_GATE)),
+        ("Copy settings. Missing ones become null.", both, copy("securityContext", "resources")),
+        ("Copy the mounts, unless the gate stays first.", "true", copy("volumeMounts")),
+        ("Drop privileges, and mount the annotations.", both, _merge_patch(pod, FINISHED_GATE)),
+        ("Copy the variables, and put the other fields back.", both, restore),
+        ("Move the gate to the end.", "true", move(gate, f"{pod}/initContainers/-")),
+    )
+    return "".join(
+        f"# {comment}\n"
+        f"- target:\n"
+        f"    group: apps|batch\n"
+        f"    kind: {kinds}\n"
+        f"    labelSelector: {INJECT} in ({labels})\n"
+        f"  patch: |\n{indent(patch, '    ')}"
+        for comment, labels, patch in steps
+    )
+
+
+def _merge_patch(pod: str, fields: str) -> str:
+    """Return a strategic merge patch for a pod spec. kustomize ignores its kind and its name."""
+    for key in reversed(pod.strip("/").split("/")):
+        fields = f"{key}:\n{indent(fields, '  ')}"
+    return f"apiVersion: v1\nkind: Any\nmetadata: {{name: any}}\n{fields}"
+
+
+if __name__ == "__main__":
+    for path, content in generated().items():
+        path.write_text(content)
