@@ -1,6 +1,6 @@
 """Release the files in `dist`, which `make release-dry-run` builds.
 
-    python -m image.release check     check that all versions agree, and write dist/SHA256SUMS
+    python -m image.release check     check that all versions agree, pack `deploy`, write SHA256SUMS
     python -m image.release image     check, then push the images and sign them
     python -m image.release dry-run   check, then push the images to a temporary local registry
 
@@ -11,7 +11,9 @@ the commands that a release would run. $RELEASE_TAG is the tag of the release, i
 from __future__ import annotations
 
 import contextlib
+import gzip
 import hashlib
+import io
 import json
 import os
 import re
@@ -60,7 +62,7 @@ def main() -> int:
 
 
 def check() -> None:
-    """Check that all versions agree, then write and print the checksums.
+    """Check that all versions agree, pack `deploy`, then write and print the checksums.
 
     Raise Failed if they differ.
     """
@@ -92,9 +94,32 @@ def check() -> None:
         problems += _metadata(version)
     if problems:
         raise Failed("; ".join(problems))
+    artefacts += pack_deploy(version, DIST)
     sums = [f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}" for path in artefacts]
     (DIST / "SHA256SUMS").write_text("\n".join(sums) + "\n")
     print(*sums, sep="\n")
+
+
+def pack_deploy(version: str, destination: Path) -> list[Path]:
+    """Write the release's files for the folder `deploy`, and return their paths."""
+    deploy = ROOT / "deploy"
+    contents = {path.name: path.read_bytes() for path in sorted(deploy.glob("*.yaml"))}
+    for name in ("chart", "component"):
+        contents[f"service-precheck-{name}-{version}.tgz"] = _archive(deploy / name)
+    for name, data in contents.items():
+        (destination / name).write_bytes(data)
+    return [destination / name for name in contents]
+
+
+def _archive(folder: Path) -> bytes:
+    """Return a folder in the format of a Helm chart's archive, with the same bytes each time."""
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w") as archive:
+        for path in sorted(filter(Path.is_file, folder.rglob("*"))):
+            entry = tarfile.TarInfo(f"service-precheck/{path.relative_to(folder)}")
+            entry.size = path.stat().st_size
+            archive.addfile(entry, io.BytesIO(path.read_bytes()))
+    return gzip.compress(packed.getvalue(), mtime=0)
 
 
 def release() -> None:

@@ -39,6 +39,8 @@ jobs:
             dist/*.tar.gz
             dist/*.tar
             dist/*.json
+            dist/*.tgz
+            dist/*.yaml
             dist/SHA256SUMS
 
   build-site:

@@ -1,0 +1,44 @@
+# promtool runs these tests of deploy/alerts.yaml.
+rule_files: [../../deploy/alerts.yaml]
+tests:
+  - name: a gate that waits, fails and backs off has one alert
+    interval: 1m
+    input_series:
+      - series: kube_pod_status_phase{namespace="shop", pod="a", phase="Pending"}
+        values: 1+0x15
+      - series: kube_pod_init_container_status_running{namespace="shop", pod="a", container="precheck-injected"}
+        values: 1+0x3 0+0x11
+      - series: kube_pod_init_container_status_terminated_reason{namespace="shop", pod="a", container="precheck-injected", reason="Error"}
+        values: _ _ _ _ 1 stale
+      - series: kube_pod_init_container_status_waiting_reason{namespace="shop", pod="a", container="precheck-injected", reason="CrashLoopBackOff"}
+        values: _ _ _ _ _ 1+0x10
+    alert_rule_test:
+      - {alertname: GateBlocksPod, eval_time: 9m, exp_alerts: []}
+      - alertname: GateBlocksPod
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {namespace: shop, pod: a, severity: warning}
+            exp_annotations:
+              summary: A gate has blocked the pod a for 10 minutes.
+              description: To find the cause, run `precheck why -n shop`.
+  - name: other init containers and a monitor's sidecar have none
+    interval: 1m
+    input_series:
+      - series: kube_pod_status_phase{namespace="shop", pod="before", phase="Pending"}
+        values: 1+0x15
+      - series: kube_pod_init_container_status_running{namespace="shop", pod="before", container="migrate"}
+        values: 1+0x15
+      - series: kube_pod_init_container_status_waiting_reason{namespace="shop", pod="before", container="precheck", reason="PodInitializing"}
+        values: 1+0x15
+      - series: kube_pod_status_phase{namespace="shop", pod="after", phase="Pending"}
+        values: 1+0x15
+      - series: kube_pod_init_container_status_terminated_reason{namespace="shop", pod="after", container="precheck", reason="Completed"}
+        values: 1+0x15
+      - series: kube_pod_status_phase{namespace="shop", pod="sidecar", phase="Pending"}
+        values: 1+0x15
+      - series: kube_pod_init_container_info{namespace="shop", pod="sidecar", container="precheck", restart_policy="Always"}
+        values: 1+0x15
+      - series: kube_pod_init_container_status_running{namespace="shop", pod="sidecar", container="precheck"}
+        values: 1+0x15
+    alert_rule_test:
+      - {alertname: GateBlocksPod, eval_time: 15m, exp_alerts: []}

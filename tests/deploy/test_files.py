@@ -1,0 +1,136 @@
+"""The files in `deploy`, with the tools that read them. tests/cluster applies them."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+
+from image.release import pack_deploy
+from service_precheck.core.project import DEFAULT_IMAGE, VERSION
+from service_precheck.stack.model.api.injection import COMPONENT_GATE, CONTAINER, INJECT
+from tests.helpers.deploy import Object, helm_template, with_component
+from tests.helpers.guides import blocks, guide
+from tests.helpers.process import call, need
+from tests.stack.builders import service, with_pod, workload
+from tests.stack.test_annotation import annotated, verdicts
+
+pytestmark = [pytest.mark.system, pytest.mark.smoke]
+
+SERVERS = workload("db"), service("db")
+APP = {"name": "app", "image": "x", "env": [{"name": "HOST", "value": "db"}]}
+
+
+def objects(text: str) -> list[Object]:
+    return list(yaml.safe_load_all(text))
+
+
+def labelled(targets: str = "env(HOST):80", **pod: object) -> Object:
+    """Return a Deployment that is marked for the Component."""
+    web = annotated(with_pod(workload("web"), containers=[APP], **pod), targets)
+    web["metadata"]["labels"] = {INJECT: "true"}
+    return web
+
+
+def test_the_defaults_agree(tmp_path: Path) -> None:
+    """The file, the release's chart and the command give the same objects."""
+    pack_deploy(VERSION, tmp_path)
+    from_chart = helm_template(chart=tmp_path / f"service-precheck-chart-{VERSION}.tgz")
+    from_command = call("policy", f"--image={DEFAULT_IMAGE}").stdout
+    assert objects(from_chart) == objects(from_command)
+    assert objects((tmp_path / "policy.yaml").read_text()) == objects(from_command)
+
+
+def test_each_value_is_an_option() -> None:
+    """The chart and the command also agree with other settings."""
+    from_chart = helm_template("--set=image=a/b:1,pullSecret=c,beta=true,namespaces={no,d}")
+    options = ("--image=a/b:1", "--pull-secret=c", "--beta", "-n", "no", "-n", "d")
+    assert objects(from_chart) == objects(call("policy", *options).stdout)
+
+
+@pytest.mark.parametrize("value", ["namespace=shop", 'image=a"b', "image.tag=1", "beta=yes"])
+def test_invalid_values(value: str, capfd: pytest.CaptureFixture[str]) -> None:
+    """Helm would ignore a misspelled value, and a quote would end a string in the policy."""
+    with pytest.raises(subprocess.CalledProcessError):
+        helm_template(f"--set={value}")
+    assert "schema" in capfd.readouterr().err
+
+
+def test_the_guide_to_the_component() -> None:
+    """The guide's workload gets a gate with the guide's image. Other workloads get none."""
+    shop, _, images = map(yaml.safe_load, blocks(guide("kustomize"), "yaml"))
+    shop["spec"]["template"]["spec"] = {"containers": [APP]}
+    other, changed = with_component(workload("db"), shop, **images)
+    (gate,) = changed["spec"]["template"]["spec"]["initContainers"]
+    assert (gate["name"], gate["image"]) == (COMPONENT_GATE, "registry.example/service-precheck:1")
+    assert not other["spec"]["template"]["spec"].get("initContainers")
+
+
+def test_the_component_in_a_base_and_in_an_overlay() -> None:
+    """The second run changes nothing."""
+    once = with_component(labelled(initContainers=[{"name": "migrate", "image": "x"}]))
+    assert with_component(*once) == once
+
+
+def test_the_application_stays_the_same() -> None:
+    """A merge patch would keep only one of two ports, variables or aliases with the same key."""
+    ports = [{"name": name, "containerPort": 80} for name in ("http", "metrics")]
+    env = [{"name": "A", "value": value} for value in ("on", "$(A) 2")]
+    app = APP | {"ports": ports, "env": env}
+    aliases = [{"ip": "10.0.0.1", "hostnames": [name]} for name in "ab"]
+    (web,) = with_component(with_pod(labelled(), containers=[app], hostAliases=aliases))
+    assert web["spec"]["template"]["spec"]["hostAliases"] == aliases
+    assert web["spec"]["template"]["spec"]["containers"] == [app]
+    assert web["spec"]["template"]["spec"]["initContainers"][0]["env"] == env
+
+
+def test_lint_reports_a_label_without_effect() -> None:
+    """It has another value, or is on the pod template."""
+    web = labelled()
+    web["metadata"]["labels"] = {INJECT: "yes"}
+    assert verdicts(*with_component(web, *SERVERS)) == ["error annotation"]
+    web["metadata"]["labels"] = {}
+    web["spec"]["template"]["metadata"]["labels"][INJECT] = "true"
+    assert verdicts(*with_component(web, *SERVERS)) == ["error annotation"]
+
+
+def test_lint_and_graph_read_the_gate(tmp_path: Path) -> None:
+    """They take its targets from the annotation, with the annotation's restrictions."""
+    stack = with_component(labelled(), *SERVERS)
+    assert verdicts(*stack) == []
+    (tmp_path / "stack.yaml").write_text(yaml.safe_dump_all(stack))
+    assert "waits for db:80" in call("graph", str(tmp_path)).stdout
+    assert verdicts(*with_component(labelled("exec:///bin/true"), *SERVERS)) == ["error target"]
+    assert verdicts(*with_component(labelled(""), *SERVERS)) == []
+
+
+@pytest.mark.parametrize(
+    ("path", "value"),
+    [
+        ("spec/containers/0/env/0/value", "localhost"),
+        ("spec/containers/0/envFrom", [{"secretRef": {"name": "a", "optional": True}}]),
+        (f"metadata/annotations/{CONTAINER.replace('/', '~1')}", "other"),
+    ],
+)
+def test_lint_reports_a_gate_with_other_settings(path: str, value: object) -> None:
+    """kustomize runs a Component before the patches of the same kustomization."""
+    patch = json.dumps([{"op": "add", "path": f"/spec/template/{path}", "value": value}])
+    patches = [{"target": {"name": "web"}, "patch": patch}]
+    assert verdicts(*with_component(labelled(), *SERVERS, patches=patches)) == ["error annotation"]
+
+
+def test_a_hand_written_gate_stays() -> None:
+    """`lint` reports that the pod has two gates."""
+    own = {"name": "precheck", "image": "service-precheck", "args": ["db:80"]}
+    (web,) = with_component(labelled(initContainers=[own]))
+    assert web["spec"]["template"]["spec"]["initContainers"][0] == own
+    assert verdicts(web, *SERVERS) == ["warning annotation"]
+
+
+def test_the_alert() -> None:
+    """promtool runs the tests in `alerts.yaml`, next to this file."""
+    command = [need("promtool", "prometheus"), "test", "rules", "alerts.yaml"]
+    subprocess.run(command, cwd=Path(__file__).parent, check=True)
