@@ -1,0 +1,114 @@
+"""The guide to Argo CD, under a real Argo CD. Only the images and the repository's URL differ."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+import yaml
+
+from service_precheck.stack.model.api.injection import COMPONENT_GATE
+from tests.cluster.helpers import Cluster, Namespace, Object, gate_result, until
+from tests.cluster.policy import (
+    GATE_IMAGE,
+    annotated,
+    labelled,
+    order,
+    repository_of,
+    wait_for_policy,
+)
+from tests.helpers.deploy import image_fields
+from tests.helpers.guides import commands, guide
+from tools.cluster import argo_cd
+from tools.deploy import DEPLOY
+
+pytestmark = pytest.mark.timeout(900)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _argo_cd(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    for kind in ("Application", "AppProject"):
+        cluster.kubectl("apply", "--filename=-", stdin=json.dumps(argo_cd.definition(kind)))
+    cluster.kubectl("create", "namespace", "argocd")
+    until(lambda: "appprojects" in cluster.kubectl("api-resources", check=False), "Argo CD's kinds")
+    cluster.kubectl("apply", "--filename=-", stdin=argo_cd.SETTINGS)
+    with argo_cd.running(cluster.inside(), tmp_path_factory.mktemp("argo-cd")):
+        yield
+    cluster.kubectl("delete", "namespace", "argocd")
+    cluster.kubectl("delete", "crd", "applications.argoproj.io", "appprojects.argoproj.io")
+
+
+@pytest.fixture(autouse=True)
+def _repository(
+    namespace: Namespace, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> Iterator[None]:
+    """Work in the guide's repository. Afterwards, remove the Applications and the policy."""
+    monkeypatch.chdir(repository_of("argo-cd", tmp_path))
+    for file in Path("argo-cd").iterdir():
+        file.write_text(
+            file.read_text().replace("https://git.example/shop.git", Path.cwd().as_uri())
+        )
+    commit()
+    yield
+    namespace.cluster.kubectl("-n=argocd", "delete", "applications", "--all")
+    namespace.kubectl("delete", "--ignore-not-found", f"--filename={DEPLOY}/policy.yaml")
+    wait_for_policy(namespace, is_active=False)
+
+
+def commit() -> None:
+    git = ("git", "-c", "user.name=Test", "-c", "user.email=test@example.org")
+    for words in (("init", "--quiet"), ("add", "."), ("commit", "--quiet", "--message=Change")):
+        subprocess.run([*git, *words], check=True)
+
+
+def application(name: str) -> Object:
+    found: Object = yaml.safe_load(Path("argo-cd", f"{name}.yaml").read_text())
+    return found
+
+
+def sync(shop: Object, namespace: Namespace) -> Object:
+    """Apply the Application `shop`. Return the shop's pod once it runs, and is in sync."""
+    shop["spec"]["destination"]["namespace"] = namespace.name
+    namespace.cluster.kubectl("apply", "--filename=-", stdin=json.dumps(shop))
+    namespace.kubectl("wait", "deployment/shop", "--for=create", "--timeout=5m")
+    namespace.wait_ready()
+    synced = "--for=jsonpath={.status.sync.status}=Synced"
+    namespace.cluster.kubectl("-n=argocd", "wait", "application/shop", synced, "--timeout=2m")
+    return namespace.pod("shop")
+
+
+def test_the_guide(cluster: Cluster, namespace: Namespace) -> None:
+    """The shop does not restart. The runbook's value then switches the policy off."""
+    steps = [words[1:] for words in commands(guide("argo-cd")) if words[0] == "kubectl"]
+    *_, log = (cluster.kubectl(*words) for words in steps)
+    assert "GET /hostname returned 200" in log
+    restarts = "--output=jsonpath={..restartCount}"
+    assert set(cluster.kubectl("-n=shop", "get", "pods", restarts).split()) == {"0"}
+
+    policy = application("policy")
+    policy["spec"]["source"]["helm"]["valuesObject"]["enabled"] = False
+    cluster.kubectl("apply", "--filename=-", stdin=json.dumps(policy))
+    wait_for_policy(namespace, is_active=False)
+
+
+def test_one_application_with_the_policy(namespace: Namespace) -> None:
+    """Because of the policy's sync wave, the pods of the first sync get a gate."""
+    shop = application("shop")
+    shop["spec"]["sources"] = [shop["spec"].pop("source"), application("policy")["spec"]["source"]]
+    assert gate_result(sync(shop, namespace))["exitCode"] == 0
+
+
+def test_the_component(namespace: Namespace) -> None:
+    """Argo CD does not take the nulls in the gate for a drift."""
+    shutil.copytree(DEPLOY / "component", "app/component")
+    Path("app/shop.yaml").write_text(yaml.safe_dump(labelled(annotated("localhost"))))
+    fields = {"resources": ["shop.yaml"], "components": ["component"], **image_fields(GATE_IMAGE)}
+    Path("app/kustomization.yaml").write_text(yaml.safe_dump(fields))
+    commit()
+    shop = application("shop")
+    shop["spec"]["source"] = {"repoURL": Path.cwd().as_uri(), "path": "app"}
+    assert order(sync(shop, namespace)) == [COMPONENT_GATE]
