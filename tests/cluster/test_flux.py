@@ -151,7 +151,7 @@ def test_revision_is_ready_with_all_its_workloads(shop: Shop) -> None:
     pods = {pod["metadata"]["name"]: pod["metadata"]["uid"] for pod in namespace.pods()}
     assert shop.ready()["lastTransitionTime"] >= max(ready_since(p) for p in namespace.pods())
 
-    cache = (EXAMPLES / "component" / "shop" / "cache.yaml").read_text()
+    cache = (EXAMPLES / "monitor" / "cache.yaml").read_text()
     known = '            - "mysql-read.namespace.svc"\n'
     assert known in first["shop.yaml"]
     more = first["shop.yaml"].replace(

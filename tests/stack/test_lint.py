@@ -67,7 +67,7 @@ def test_the_examples_in_single_files() -> None:
     sorted(
         example
         for example in EXAMPLES.iterdir()
-        if example.is_dir() and example.name not in ("component", "helm", "migrations")
+        if example.is_dir() and example.name not in ("helm", "migrations")
     ),
     ids=lambda folder: folder.name,
 )
