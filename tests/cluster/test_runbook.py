@@ -113,7 +113,8 @@ def test_open_all_waiting_gates(incident: Incident) -> None:
     incident.deploy("htpp://db")
     incident.wait_for_log("1 error in the input")
     incident.run("Switch all gates off")
-    assert "gates are off" in gate_result(incident.started())["message"]
+    (gate,) = incident.started()["status"]["initContainerStatuses"]
+    assert "gates are off" in gate["state"]["terminated"]["message"]
 
 
 def test_an_image_from_another_registry(incident: Incident) -> None:
