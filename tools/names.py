@@ -86,10 +86,10 @@ def changes(root: Path, new: Names) -> dict[Path, str]:
     old = Names(module["REPOSITORY"], module["IMAGE"])
     readme = root / "README.md"
     texts = {}
-    files = (
-        path for folder in ("deploy", "docs", "examples") for path in root.glob(f"{folder}/**/*")
-    )
-    for path in (readme, root / "Dockerfile", *files):
+    files = [readme, root / "Dockerfile"]
+    for folder in ("deploy", "docs", "examples"):
+        files += root.glob(f"{folder}/**/*")
+    for path in files:
         if path.suffix in SUFFIXES or path.name == "Dockerfile":
             text = _renamed(path.read_text(), old, new)
             texts[path] = _pinned(text, new.image, module["VERSION"])

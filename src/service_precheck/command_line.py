@@ -21,7 +21,7 @@ VARIABLE_PREFIX = "PRECHECK_"
 # The kubelet reads a container's termination message from this file.
 TERMINATION_LOG = "/dev/termination-log"
 HELP_COLUMNS = 80
-# The annotations of a pod that a gate with this option reads.
+# With the option `--annotations`, the gate reads these two annotations of its pod.
 WAIT_FOR = "service-precheck/wait-for"
 OPEN = "service-precheck/open"
 ANNOTATIONS_OPTION = "--annotations"

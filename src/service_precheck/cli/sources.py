@@ -70,7 +70,8 @@ def read_request(
         )
     except UsageError as error:
         errors += error.errors
-    if not (texts or errors or annotations or parsed.options.get("allow-empty")):
+    may_be_empty = annotations or parsed.options.get("allow-empty")
+    if not (texts or errors or may_be_empty):
         errors.append(_no_targets(program, parsed, environment))
     errors = foreign_exec(parsed) or errors or misplaced_commands(parsed)
     may_be_foreign = not annotations and (errors or starts_with_tool(parsed))
