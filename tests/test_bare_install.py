@@ -94,7 +94,7 @@ def test_modules_load(bare: Environment) -> None:
     assert set(done.stdout.split()) == {
         *("cli.completion", "cli.demo", "cli.demo_services", "cli.graph", "cli.lint"),
         *("cli.stacks", "cli.suggest", "cli.why"),
-        *("kubernetes.kubeconfig", "kubernetes.kubeconfig_fields", "kubernetes.yaml"),
+        *("kubernetes.kubeconfig", "kubernetes.kubeconfig_fields", "net.yaml"),
         *("report.display", "report.live", "report.table"),
         *("net.aws.chain", "protocols.mysql.rsa", "protocols.nats.nkeys", "protocols.sql.worker"),
     }

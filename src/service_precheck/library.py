@@ -18,6 +18,7 @@ from contextlib import closing, contextmanager
 from service_precheck.core.errors import InvalidInput, Masked, PrecheckError, UsageError, invalid
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.gate import Gate
+from service_precheck.engine.plan import expanded
 from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import ExitStatus, Outcome, Settings, State
 from service_precheck.engine.workers import Workers
@@ -191,8 +192,13 @@ def _is_positive(name: str, seconds: float) -> bool:
         raise TypeError(f"{name} must be a number of seconds, not {seconds!r}") from None
 
 
-def parsed(targets: tuple[object, ...], *, allows_skipping: bool = False) -> Group:
-    """Return the group of all targets, and log their notes. Raises UsageError."""
+def parsed(
+    targets: tuple[object, ...], *, allows_skipping: bool = False, is_monitor: bool = False
+) -> Group:
+    """Return the group of all targets, and log their notes. Raises UsageError.
+
+    For the monitor, the targets that `auto` finds are optional.
+    """
     if not targets:
         raise invalid("no target was given", 'write wait("db:5432", ...)')
     texts = []
@@ -207,12 +213,17 @@ def parsed(targets: tuple[object, ...], *, allows_skipping: bool = False) -> Gro
             raise TypeError(f"a target must be a str, not {type(target).__name__}; {advice}")
         texts.append((target, f"target {place}"))
     root = parse_all(texts, os.environ, allows_skipping=allows_skipping)
+    root = expanded(root, os.environ, optional=is_monitor)
     log_notes(root)
     return root
 
 
 def log_notes(root: Group) -> None:
     """Write the notes about targets, such as an unknown parameter, to the application's log."""
+    for note in root.notes:
+        # Without any target, the caller must learn that nothing was checked.
+        level = logging.INFO if root.members else logging.WARNING
+        logging.getLogger("service_precheck").log(level, "auto: %s", note)
     for leaf in leaves(root):
         for note in leaf.notes:
             logging.getLogger("service_precheck").warning("%s: %s", leaf.name, note)

@@ -100,6 +100,7 @@ class KnownService(NamedTuple):
     urls_name_servers: False if its URLs may be links, or start with a bucket or another name.
     has_other_protocols: True if its other ports may expect TLS, WebSocket or a native protocol.
     port_depends_on_driver: True if drivers disagree about the default port.
+    negotiates_tls: True if its probe needs no option for a server that requires TLS.
     serves_http: True if its own port also serves HTTP.
     has_quorum: True if its cluster serves as long as a majority of the members does.
     login: without these rules, `suggest` checks only a whole URL or the port.
@@ -121,6 +122,7 @@ class KnownService(NamedTuple):
     urls_name_servers: bool = True
     has_other_protocols: bool = False
     port_depends_on_driver: bool = False
+    negotiates_tls: bool = False
     serves_http: bool = False
     has_quorum: bool = False
     login: LoginRules | None = None

@@ -42,6 +42,7 @@ SERVICES = (
         url_reader=UrlReader("mysql.urls", ("mysql",)),
         aliases=("mysql2", "mysqli", "mariadb", "trilogy", "mysqlgis", "mysql-connector"),
         ports=(3306,),
+        negotiates_tls=True,
         login=LoginRules(is_optional=True, negotiates_tls=True, database_needs_login=True),
         handshake_limit=HandshakeLimit(
             # A short packet with the number 0, the protocol version 10 and a server version.
@@ -60,6 +61,7 @@ SERVICES = (
         ),
         products=("cnpg", "pgbouncer", "pgvector"),
         ports=(5432, 6432),
+        negotiates_tls=True,
         login=LoginRules(is_optional=True, negotiates_tls=True, database_needs_login=True),
     ),
     # This row precedes Redis, because `redis+sentinel://` leads to a sentinel.
@@ -210,7 +212,7 @@ SERVICES = (
     ),
     # These have no probe of their own.
     KnownService("cockroachdb", Category.DATABASE, products=("cockroach",), ports=(26257,)),
-    KnownService("couchdb", Category.DATABASE, ports=(5984,)),
+    KnownService("couchdb", Category.DATABASE, ports=(5984,), serves_http=True),
     KnownService("firebird", Category.DATABASE, shared_ports=(3050,)),
     KnownService("mssql", Category.DATABASE, products=("sqlserver",), ports=(1433,)),
     KnownService(
@@ -226,10 +228,16 @@ SERVICES = (
         ports=(7687,),
     ),
     KnownService("oracle", Category.DATABASE, ports=(1521,)),
-    KnownService("meilisearch", Category.DATABASE, shared_ports=(7700,), serves_http=True),
+    KnownService(
+        "meilisearch",
+        Category.DATABASE,
+        products=("meili",),
+        shared_ports=(7700,),
+        serves_http=True,
+    ),
     KnownService("qdrant", Category.DATABASE, shared_ports=(6333, 6334), serves_http=True),
     KnownService("typesense", Category.DATABASE, shared_ports=(8108,), serves_http=True),
-    KnownService("solr", Category.DATABASE, ports=(8983,)),
+    KnownService("solr", Category.DATABASE, ports=(8983,), serves_http=True),
     KnownService(
         "consul",
         Category.COORDINATION,

@@ -26,7 +26,8 @@ SYNTAX = Syntax("precheck check", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     """Probe the targets once, print the results, and return the exit status."""
     request = SYNTAX.read_targets(arguments, environment, probed=True)
-    outcome = look(request.root, output.write_traceback)
+    root = SYNTAX.expand(request.root, environment, optional=False)
+    outcome = look(root, output.write_traceback)
     if request.options["output"] == "json":
         print(json.dumps(results.document(outcome), indent=2))
     else:

@@ -8,8 +8,11 @@ from collections.abc import Mapping
 from service_precheck.command_line import FROM
 from service_precheck.core.errors import invalid
 from service_precheck.net.dns.config import Files
-from service_precheck.report.explanation import explained
+from service_precheck.probing.auto import discover_here
+from service_precheck.report.explanation import explained, explained_auto
+from service_precheck.targets.groups import is_auto
 from service_precheck.targets.masking import mask
+from service_precheck.targets.parsing.auto import merged
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import PATH
 
@@ -35,6 +38,10 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
             raise invalid(f"cannot read {mask(path)}")
         # The /etc/hosts of this machine does not matter for the pod.
         files = Files(path, os.devnull)
-    blocks = ["\n".join(explained(member, files)) for member in request.root.members]
+    root = request.root
+    blocks = ["\n".join(explained(node, files)) for node in root.members if not is_auto(node)]
+    if root.has_auto:
+        found = discover_here(root, environment)
+        blocks.append("\n".join(explained_auto(merged(root.members), found)))
     print(*blocks, sep="\n\n")
     return 0

@@ -25,6 +25,7 @@ from service_precheck.core.project import VERSION
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import counted, escaped
 from service_precheck.engine.gate import Gate
+from service_precheck.engine.plan import expanded
 from service_precheck.engine.state import ExitStatus, Outcome, Settings
 from service_precheck.report import formats, output
 from service_precheck.report.termination import TerminationLog
@@ -50,6 +51,7 @@ Wait until every TARGET is ready, and report which ones are not, and why.
 Then exit with 0, or run COMMAND.
 
 targets:
+  auto                          the servers in the environment variables
   mysql-0.mysql.shop.svc        a name that must resolve
   mysql-read.shop.svc:3306      a port that must accept connections
   http://api.shop.svc/healthz   an endpoint that must return a 2xx status
@@ -123,7 +125,7 @@ def run(arguments: list[str], environment: Mapping[str, str], program: str = GAT
         request = read_request(
             GATE, arguments, parsed, environment, probed=True, allows_skipping=True
         )
-        return _wait_and_open(request, arguments)
+        return _wait_and_open(request._replace(root=expanded(request.root, environment)), arguments)
     except UsageError as error:
         return report_errors(error, parsed.options)
     except TimeoutError as error:

@@ -8,6 +8,7 @@ from service_precheck.command_line import SUBCOMMANDS
 from service_precheck.core.errors import closest, invalid
 from service_precheck.report.scheme_help import scheme_help
 from service_precheck.targets import schemes
+from service_precheck.targets.groups import AUTO
 from service_precheck.targets.masking import mask
 from service_precheck.targets.parsing.foreign_schemes import our_scheme
 
@@ -47,6 +48,10 @@ def _page(topic: str) -> str:
     name = topic.lower().removesuffix("//").removesuffix(":")
     if name == "wait":
         return gate.help_text(gate.WAIT)
+    if name == AUTO:
+        from service_precheck.targets.parsing import auto  # noqa: PLC0415 the gate loads this module
+
+        return scheme_help(auto.SCHEME)
     if name in SUBCOMMANDS:
         syntax: Syntax = subcommands.load(name).SYNTAX
         return syntax.parser().format_help()

@@ -68,7 +68,8 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     given, every = request.options["port"], request.options["every"]
     host, port = given if isinstance(given, tuple) else ("", given)
     output.find_closed_descriptors()
-    return _watch(Settings(request.root, every), Site(port, host))
+    root = SYNTAX.expand(request.root, environment, optional=True)
+    return _watch(Settings(root, every), Site(port, host))
 
 
 def _watch(settings: Settings, site: Site) -> int:

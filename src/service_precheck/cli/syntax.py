@@ -6,7 +6,8 @@ from typing import NamedTuple
 from service_precheck.command_line import FROM, GATE, Arguments, Parser, read_arguments, variable
 from service_precheck.core.errors import InvalidInput, Masked, UsageError
 from service_precheck.core.text import escaped
-from service_precheck.targets.groups import leaves
+from service_precheck.engine.plan import expanded
+from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.target import Option
 
 from .printing import print_error
@@ -70,6 +71,13 @@ class Syntax(NamedTuple):
             for note in target.notes:
                 print_error(f"{self.program}: note: {target.name}: {escaped(note)}\n")
         return request
+
+    def expand(self, root: Group, environment: Mapping[str, str], *, optional: bool) -> Group:
+        """Replace `auto` with the targets that it finds, and print its notes."""
+        root = expanded(root, environment, optional=optional)
+        for note in root.notes:
+            print_error(f"{self.program}: note: auto: {note}\n")
+        return root
 
     def _parse(self, arguments: list[str], environment: Mapping[str, str]) -> Arguments:
         parsed = read_arguments(arguments, self.program, self.options, environment)

@@ -2,11 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from enum import Enum, auto
 from typing import Final
 
 from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
+
+
+def expanded(root: Group, environment: Mapping[str, str], *, optional: bool = False) -> Group:
+    """Return the targets with the discovered ones in place of `auto`."""
+    if not root.has_auto:
+        return root
+    from service_precheck.probing import auto  # noqa: PLC0415 only auto needs it
+
+    return auto.expand(root, environment, optional=optional)
 
 
 class Value(Enum):

@@ -151,6 +151,9 @@ class Leaf(_BaseNode):
             return True
         if self.verdict is None:
             return False
+        if self.plan.target.found_in and self.verdict.cause is Cause.MESH:
+            # The mesh's proxy may start only after the gate.
+            return True
         return self.verdict.final or self.plan.target.unusable is not None
 
     def outlook(self, ignore_deadline: bool) -> Outlook:

@@ -14,10 +14,10 @@ from pathlib import Path
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
+from service_precheck.net.yaml import read
 from service_precheck.system.files import read_whole
 
 from .objects import Json, part, parts, text
-from .yaml import read
 
 # The most bytes that a kubeconfig file may have. Even one with hundreds of clusters and their
 # certificates has only about 1 MiB.

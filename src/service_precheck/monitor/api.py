@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, overload
 
 from service_precheck.core.errors import Masked, UsageError, closest, invalid
+from service_precheck.engine.plan import expanded
 from service_precheck.engine.state import ExitStatus, Outcome, State
 from service_precheck.engine.state import Settings as WaitSettings
 from service_precheck.library import log_notes, look, parsed, require_positive, wait_for
@@ -448,12 +449,13 @@ def _require(kind: ValueKind, given: str, value: object) -> None:
 def _parse_targets(targets: tuple[str, ...]) -> Group:
     """Return the targets in the arguments, or else in the environment."""
     if targets:
-        return parsed(targets)
+        return parsed(targets, is_monitor=True)
     text = os.environ.get(TARGETS_VARIABLE, "")
     if not text.strip():
         advice = f'write Monitor("db:5432"), or set {TARGETS_VARIABLE}'
         raise _error("", "no target was given", advice)
     root = parse_all(lines(text, TARGETS_VARIABLE), os.environ)
+    root = expanded(root, os.environ, optional=True)
     log_notes(root)
     return root
 

@@ -33,6 +33,9 @@ SETTLE_SECONDS = 0.1
 # lifetime, but not longer than the second number.
 LIFETIME_FACTOR = 4
 MAX_SETTLE_SECONDS = 1.0
+# The proxy of a service mesh accepts every connection. If the server's port is closed, the proxy
+# closes the connection within this many seconds, even if it retries.
+MESH_SETTLE_SECONDS = 2.0
 # A stream buffers at most this many bytes before the caller reads them.
 MAX_BUFFERED_BYTES = 65_536
 PROXY_HINT = (

@@ -12,6 +12,8 @@ from .stream import Stream
 # A message shows this much of the reply, if it arrives within this time.
 MAX_SHOWN_BYTES = 60
 READ_TIMEOUT_SECONDS = 0.2
+# An alert or a handshake message, and the major version (RFC 8446 section 5.1).
+TLS_RECORDS = (b"\x15\x03", b"\x16\x03")
 
 
 def explain(stream: Stream, start: bytes, name: str, tls: str = "") -> NotReady:
@@ -28,8 +30,7 @@ def explain(stream: Stream, start: bytes, name: str, tls: str = "") -> NotReady:
             and (more := stream.read_some(MAX_SHOWN_BYTES))
         ):
             start += more
-    # TLS: an alert or a handshake message, and the major version (RFC 8446 section 5.1).
-    if start[:2] in (b"\x15\x03", b"\x16\x03"):
+    if start.startswith(TLS_RECORDS):
         return blocked(Cause.PROTOCOL, f"{stream.peer} replied in TLS to a plain-text request", tls)
     # HTTP/2: a server begins with a SETTINGS frame (RFC 9113 section 4.1).
     if start[:1] == b"\0" and start[3:9] == b"\x04\0\0\0\0\0":

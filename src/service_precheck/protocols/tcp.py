@@ -13,7 +13,7 @@ from service_precheck.core.text import seconds
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect, connect_any
-from service_precheck.net.stream import Stream
+from service_precheck.net.stream import MESH_SETTLE_SECONDS, Stream
 from service_precheck.probing import hosts
 from service_precheck.targets.target import Form, Option, Scheme, Target, enclosed
 from service_precheck.targets.values import DURATION, FLAG, ValueKind
@@ -22,10 +22,6 @@ from service_precheck.targets.values import DURATION, FLAG, ValueKind
 MAX_REPLY_BYTES = 4096
 # With `each`, wait this many seconds for IPv6 addresses after the IPv4 addresses have arrived.
 IPV6_WAIT_SECONDS = 0.5
-# The proxy of a service mesh accepts every connection. If the server's port is closed, the proxy
-# closes the connection within this many seconds, even if it retries. A server that sends something
-# is ready at once.
-MESH_SETTLE_SECONDS = 2.0
 
 _ESCAPES = {b"r": b"\r", b"n": b"\n", b"t": b"\t", b"0": b"\0", b"\\": b"\\"}
 _ESCAPE = rb"\\(?:x(?P<hex>[0-9a-fA-F]{2})|(?P<letter>.?))"

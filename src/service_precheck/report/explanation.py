@@ -11,7 +11,8 @@ from collections.abc import Iterable, Iterator
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady
-from service_precheck.core.text import seconds
+from service_precheck.core.text import counted, seconds
+from service_precheck.discovery.guesses import Discovery
 from service_precheck.engine import schedule
 from service_precheck.net.addresses import is_address
 from service_precheck.net.dns.config import DNS_PORT, Config, Files
@@ -19,7 +20,7 @@ from service_precheck.net.dns.plan import Candidate, Frequency, plan
 from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
 from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
 from service_precheck.targets.groups import GROUP_OPTIONS, Group, Node, leaves
-from service_precheck.targets.target import COMMON, Option, Target, masked_query
+from service_precheck.targets.target import Option, Target, masked_query
 from service_precheck.targets.values import write_duration
 
 # Show the delay between two attempts after these waiting times, in seconds.
@@ -45,6 +46,22 @@ def explained(node: Node, files: Files) -> Iterator[str]:
     for member in node.members:
         yield ""
         yield from (f"    {line}" if line else "" for line in explained(member, files))
+
+
+def explained_auto(auto: Target, found: Discovery) -> Iterator[str]:
+    """Yield the lines about the servers that `auto` has found, and the settings that it skips."""
+    yield str(auto)
+    for node in found.targets:
+        yield _line("found", node.name)
+        yield _line("", f"in {', '.join(next(leaves(node)).found_in)}")
+    if not found.targets:
+        yield _line("found", "nothing; if the addresses are in a file, write auto#file=PATH")
+    for name, reason in found.skipped.items():
+        yield _line("skipped", f"{name}: {reason}")
+    if found.service_links:
+        yield _line("skipped", f"{counted(found.service_links, 'variable')} of service links")
+    yield _line("ready proves", "each server answers; the gate sends no credentials")
+    yield from _options(auto)
 
 
 def _condition(group: Group) -> str:
@@ -135,7 +152,7 @@ def _parts(target: Target) -> Iterator[str]:
 
 def _options(target: Target) -> Iterator[str]:
     """Yield the options that have a value, then the names of the others."""
-    options = (*target.scheme.options, *COMMON)
+    options = target.scheme.options + target.scheme.common
     texts = {option.name: _given(option, target) or _default(option, target) for option in options}
     yield from _lines("options", filter(None, texts.values()))
     if unset := [name for name, text in texts.items() if not text]:

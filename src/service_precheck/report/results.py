@@ -17,7 +17,7 @@ MAX_NAME_COLUMNS = 44
 def table(outcome: Outcome) -> Iterator[str]:
     """Yield the lines about each target: its state, name and result, and below that a hint."""
     rows = list(_rows(outcome.states, ""))
-    width = min(MAX_NAME_COLUMNS, max(len(name) for name, _ in rows))
+    width = min(MAX_NAME_COLUMNS, max((len(name) for name, _ in rows), default=0))
     for name, state in rows:
         mark = f"{'ready' if state.ready else 'optional' if state.optional else 'not ready':10}"
         if len(name) <= width:

@@ -3,7 +3,7 @@
 import shlex
 from textwrap import fill
 
-from service_precheck.targets.target import COMMON, Option, Scheme
+from service_precheck.targets.target import Option, Scheme
 from service_precheck.targets.values import FLAG
 
 COLUMNS = 80
@@ -18,9 +18,10 @@ def scheme_help(scheme: Scheme) -> str:
         facts += f" The default port is {scheme.port}."
     parts = [f"example:\n  precheck {shlex.quote(scheme.example)}", _wrapped(facts)]
     if scheme.options:
-        parts.append("\n".join((f"options of {scheme.name}://", *map(_row, scheme.options))))
-    common = ", ".join(f"#{option.name}" for option in COMMON)
-    parts.append(_wrapped(f"Every target also has {common}."))
+        heading = f"options of {scheme.name}://" if scheme.common else "options"
+        parts.append("\n".join((heading, *map(_row, scheme.options))))
+    if common := ", ".join(f"#{option.name}" for option in scheme.common):
+        parts.append(_wrapped(f"Every target also has {common}."))
     return "\n\n".join(parts) + "\n"
 
 

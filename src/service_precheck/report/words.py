@@ -135,7 +135,7 @@ def sentence(outcome: Outcome) -> str:
     # Milliseconds would not help the reader here.
     took = "at once" if outcome.waited < 0.05 else f"after {seconds(outcome.waited)}"
     if not outcome.states:
-        return "open: no target was given"
+        return "open: there is nothing to wait for"
     if outcome.opened_by_hand:
         result = _result_with_skips(outcome) if outcome.started_without else _result(outcome.states)
         return f"open {took}: {_by_hand(outcome.opened_by_hand)}; {result}"

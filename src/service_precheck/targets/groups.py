@@ -11,6 +11,8 @@ from service_precheck.core.text import escaped
 
 from .target import NAME, ON_TIMEOUT, OUTERMOST, TIMEOUT, Given, Target, quoted
 
+# This target stands for the servers in the application's settings.
+AUTO = "auto"
 GROUP_OPTIONS = (NAME, TIMEOUT, ON_TIMEOUT, *OUTERMOST)
 _OPTIONS = {option.name: option for option in GROUP_OPTIONS}
 
@@ -31,13 +33,20 @@ GROUP_START = re.compile(rf"({'|'.join(GroupKind)})\(")
 class Group(NamedTuple):
     """Several targets or groups, of which at least `need` must be ready.
 
-    The member of a `not` group must be gone. `given` contains the group's options.
+    The member of a `not` group must be gone. `given` contains the group's options. The group of
+    all targets may have `notes` for the start of the log, which describe what `auto` has found.
     """
 
     kind: GroupKind
     need: int
     members: tuple[Node, ...]
     given: Given = ()
+    notes: tuple[str, ...] = ()
+
+    @property
+    def has_auto(self) -> bool:
+        """True if `auto` is among the members."""
+        return any(map(is_auto, self.members))
 
     def option(self, name: str) -> object:
         """Return the value of an option, or its default."""
@@ -76,6 +85,11 @@ class Group(NamedTuple):
 
 
 Node = Target | Group
+
+
+def is_auto(node: Node) -> bool:
+    """Return True for the target `auto`, with any options."""
+    return isinstance(node, Target) and node.scheme.name == AUTO
 
 
 def may_start_without(node: Node) -> bool:

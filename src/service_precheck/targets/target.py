@@ -181,6 +181,7 @@ class Scheme(NamedTuple):
     looks_inside: returns True if a target is about something inside its server in another way than
         through `objects`, for example through its path. In both cases, the causes in NOBODY prove
         nothing.
+    common: the options of all targets that the user may write, too. The others keep their defaults.
     """
 
     name: str
@@ -210,6 +211,7 @@ class Scheme(NamedTuple):
     objects: tuple[str, ...] = ()
     looks_inside: Callable[[Target], bool] = lambda _: False
     needs_login: tuple[str, ...] = ()
+    common: tuple[Option, ...] = COMMON
 
     @property
     def has_driver(self) -> bool:
@@ -265,6 +267,7 @@ class Target(Immutable):
     notes: sentences for the start of the log.
     unusable: the problem with a variable, if `#on-timeout=start` skips it. Such a target has no
         address, and its probe only reports this problem.
+    found_in: the settings in which `auto` has found the target; none if the user has written it.
     """
 
     def __init__(
@@ -284,6 +287,7 @@ class Target(Immutable):
         secrets: tuple[str, ...] = (),
         notes: tuple[str, ...] = (),
         unusable: InvalidInput | None = None,
+        found_in: tuple[str, ...] = (),
     ) -> None:
         self.scheme: Final = scheme
         self.host: Final = host
@@ -298,6 +302,7 @@ class Target(Immutable):
         self.apart: Final = apart
         self.notes: Final = notes
         self.unusable: Final = unusable
+        self.found_in: Final = found_in
         found = {*secrets, password, *query_secrets(query, scheme.query)}
         if len(user) > MAX_UNMASKED_LENGTH and self.user_may_be_token():
             found.add(user)

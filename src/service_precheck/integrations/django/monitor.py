@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import os
+
 from django.db import connections
 from django.utils.functional import SimpleLazyObject
 
 from service_precheck.core.errors import UsageError
+from service_precheck.engine.plan import expanded
 from service_precheck.library import log_notes
 from service_precheck.monitor.api import Monitor
 from service_precheck.monitor.changes import warn
@@ -56,7 +59,7 @@ class ProjectMonitor(Monitor):
         return self._error is not None or (name in self._project.unwatched and name not in self)
 
     def _read_targets(self, _targets: tuple[str, ...], /) -> Group:
-        root = self._project.root()
+        root = expanded(self._project.root(), os.environ, optional=True)
         members = (noticing_writes(node) if node.name in WRITTEN else node for node in root.members)
         return root._replace(members=tuple(members))
 
@@ -70,7 +73,7 @@ class ProjectMonitor(Monitor):
         if self._runner.worker is None:
             self._queries.install()
             RequestMiddleware.recorder = self.request_recorder()
-            log_notes(self._project.root())
+            log_notes(self._settings.targets)
             for note in self._project.notes:
                 warn(note)
 

@@ -18,6 +18,7 @@ from textwrap import fill
 from typing import TextIO, cast
 
 from service_precheck.core.errors import UsageError, invalid
+from service_precheck.engine.plan import expanded
 from service_precheck.engine.state import Outcome, Settings, blocking
 from service_precheck.library import DependencyError, log_notes, wait_for
 from service_precheck.report import words
@@ -43,8 +44,10 @@ def wait_once(
     except UsageError as error:
         found = error.errors[0]
         raise invalid(f"the timeout of {source}: {found.problem}", found.correction) from None
-    nodes = parse_all(places.items(), os.environ, allows_skipping=True).members
-    by_key = {_key(node, seconds): node for node in nodes}
+    root = expanded(parse_all(places.items(), os.environ, allows_skipping=True), os.environ)
+    if root.notes and not root.members:
+        show(f"precheck: auto: {root.notes[-1]}")
+    by_key = {_key(node, seconds): node for node in root.members}
     with ExitStack() as stack:
         # All processes take the locks in the same order, so they cannot deadlock.
         files = {key: stack.enter_context(_locked(folder / key)) for key in sorted(by_key)}

@@ -56,7 +56,9 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
 def _query(target: Target, attempt: Attempt, query: str) -> tuple[str, list[object]]:
     """Return the server's address and the first row, which may be empty. Raises NotReady."""
     user, password = target.login_user, credentials.password(target)
-    login = [("Authorization", credentials.basic(user or "default", password))]
+    login = []
+    if user or password:
+        login = [("Authorization", credentials.basic(user or "default", password))]
     path = f"/?default_format=JSONCompact&query={quote(query)}"
     if database := percent_decoded(target.path[1:]):
         path += f"&database={quote(database)}"

@@ -21,6 +21,7 @@ late reply before it logs in again.
 
 import secrets
 from collections.abc import Iterator
+from contextlib import suppress
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.causes import TLS_CAUSES, Cause
@@ -100,6 +101,12 @@ def probe(target: Target, attempt: Attempt) -> Verdict:
         finally:
             if login_finished:
                 _unfinished_logins.pop((target.host, target.port), None)
+
+
+def finish_handshake(connection: Stream) -> None:
+    """Have a login refused on another probe's connection, so that the server counts no error."""
+    with suppress(ServerError, NotReady), Client(connection) as server:
+        log_in_as_unknown_user(server, UNKNOWN_USER)
 
 
 def _connect(target: Target, attempt: Attempt) -> Stream:

@@ -6,11 +6,11 @@ import re
 from collections.abc import Iterable, Iterator
 
 from service_precheck.core.errors import invalid
+from service_precheck.discovery.keys import names_scheme, products_in
 from service_precheck.stack.inputs.settings import FILE_NAME, Pattern, Settings, WrittenTarget
 from service_precheck.stack.model.api.sources import EnvFrom, EnvVar
 from service_precheck.stack.model.containers.gates import is_gate, written_targets
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_containers
-from service_precheck.stack.model.names.keys import names_scheme, products_in
 from service_precheck.stack.model.needs.evidence import Evidence, Origin
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Where, Workload

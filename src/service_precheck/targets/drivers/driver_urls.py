@@ -162,6 +162,11 @@ def as_settings(text: str) -> str:
     return text.replace("%", "%25").replace("#", "%23").replace("$", "%24").replace("%", _ESCAPE)
 
 
+def has_reader(text: str) -> bool:
+    """Return True if `translate` knows the driver of a server's URL or connection string."""
+    return text.startswith((*SQL_SERVER, "jdbc:oracle:")) or _driver(text)[1] in schemes.DRIVERS
+
+
 def is_dotnet(text: str) -> bool:
     """Return True if a target starts like a connection string of .NET."""
     address = text.partition("#")[0]

@@ -11,7 +11,15 @@ from functools import partial
 
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid, suggestion
 from service_precheck.targets.drivers import driver_urls, userinfo
-from service_precheck.targets.groups import GROUP_START, Group, GroupKind, Node, leaves, map_leaves
+from service_precheck.targets.groups import (
+    AUTO,
+    GROUP_START,
+    Group,
+    GroupKind,
+    Node,
+    leaves,
+    map_leaves,
+)
 from service_precheck.targets.masking import for_display, redacted, secrets_in
 from service_precheck.targets.options.security import LOGIN
 from service_precheck.targets.target import MAX_TARGET_LENGTH, Given, Target
@@ -49,7 +57,8 @@ def parse_all(
     options name must then be valid, unless the probes run `elsewhere`.
 
     With `allows_skipping`, a missing or unusable value is not an error under `#on-timeout=start`.
-    See `Target.unusable`. Without `allows_exec`, no target may run a program.
+    See `Target.unusable`. Without `allows_exec`, no target may run a program. The target `auto`
+    stays as it is, until the caller passes the result to `probing.auto.expand`.
     """
     read = _read_with_skips if allows_skipping else _read_argument
     members: list[Node] = []
@@ -100,6 +109,12 @@ def _read_argument(argument: str, environment: Mapping[str, str], *, probed: boo
     _check_length(text)
     reject_bare_percent(text)
     expanded = variables.expand(text, environment)
+    if text.partition("#")[0] == AUTO:
+        from . import auto  # noqa: PLC0415 other targets do not need it
+
+        # The output shows all its options, so this rejects a secret variable.
+        variables.secret_values(text, environment, shown=str)
+        return auto.read(expanded)
     secrets = variables.secret_values(text, environment, _shown)
     try:
         node = _read_or_correct(expanded, environment if probed else None)

@@ -8,6 +8,7 @@ from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, in
 from service_precheck.net.addresses import one_spelling
 from service_precheck.targets.drivers.driver_urls import is_dotnet
 from service_precheck.targets.groups import (
+    AUTO,
     GROUP_START,
     Group,
     GroupKind,
@@ -108,6 +109,9 @@ class GroupReader:
         if not text:
             advice = "add one, or remove the comma"
             raise invalid("a member of the group is missing", advice, part=self._rest)
+        if text.partition("#")[0] == AUTO:
+            advice = "write it as a target of its own, or dns://auto for a host with this name"
+            raise invalid("auto cannot be a member of a group", advice, part=text)
         self._rest = self._rest.lstrip()
         self._check_password(text)
         self._check_body(text)

@@ -10,7 +10,7 @@ from service_precheck.catalogue.services import SERVICES
 from service_precheck.core.errors import ErrorKind, InvalidInput, closest
 from service_precheck.system import extras
 from service_precheck.targets import dialects, schemes
-from service_precheck.targets.groups import GroupKind
+from service_precheck.targets.groups import AUTO, GroupKind
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import COMMON, Form, Option, Scheme
 from service_precheck.targets.values import FLAG
@@ -200,7 +200,9 @@ def _meant_scheme(name: str, names: tuple[str, ...]) -> str:
 def unknown_option(text: str, table: Mapping[str, Option], scheme: Scheme | None) -> InvalidInput:
     """Return the problem of an option that is not in the table. A group has no `scheme`."""
     name = re.split("[=:]", text, maxsplit=1)[0]
-    owner = f"{scheme.name}://" if scheme else "a group"
+    owner = "a group"
+    if scheme:
+        owner = AUTO if scheme.name == AUTO else f"{scheme.name}://"
     advice = _option_advice(name, table, scheme) if re.fullmatch("[A-Za-z_-]+", name) else ""
     if name in table:
         message = f"#{name} needs a = before its value"

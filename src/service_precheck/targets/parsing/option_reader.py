@@ -23,7 +23,7 @@ from .guesses import unknown_option
 
 def read_options(texts: list[str], scheme: Scheme | None) -> Given:
     """Return the options with their values. A group has no `scheme`. Raises UsageError."""
-    options = (*scheme.options, *COMMON) if scheme else GROUP_OPTIONS
+    options = scheme.options + scheme.common if scheme else GROUP_OPTIONS
     table = {option.name: option for option in options}
     given: list[tuple[str, object]] = []
     problems: list[InvalidInput] = []

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from service_precheck.discovery.keys import key_named
 from service_precheck.stack.lint.findings import Finding, Level, Rule, action_of, either
 from service_precheck.stack.model.containers.gates import has_gate_image
 from service_precheck.stack.model.containers.resolved import resolved_containers
 from service_precheck.stack.model.names.hosts import Place, intended_place
-from service_precheck.stack.model.names.keys import key_named
 from service_precheck.stack.model.needs.edges import Edge, address_edges, wait_edges
 from service_precheck.stack.model.needs.servers import server_of
 from service_precheck.stack.model.objects.stack import Stack

@@ -11,10 +11,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
 
+from service_precheck.discovery.keys import Meaning, key_named
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind, Volume
 from service_precheck.stack.model.api.unknown import MARK_VARIABLE, Unknown
-from service_precheck.stack.model.names.keys import Meaning, key_named
 from service_precheck.stack.model.objects.configs import Config, ConfigMap, Secret
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Where, Workload

@@ -10,9 +10,9 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
+from service_precheck.discovery.keys import Meaning, key_named
 from service_precheck.stack.model.api.unknown import MARK, Unknown, has_unknown_part
 from service_precheck.stack.model.names.hosts import service_at
-from service_precheck.stack.model.names.keys import Meaning, key_named
 from service_precheck.stack.model.objects.configs import Secret
 from service_precheck.stack.model.objects.stack import Stack, once_per_instance
 from service_precheck.stack.shell.expansion import SECRET_NAME

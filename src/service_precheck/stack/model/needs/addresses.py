@@ -10,6 +10,7 @@ from itertools import chain
 from pathlib import PurePosixPath
 
 from service_precheck.catalogue.lookup import BACKING_SERVICES
+from service_precheck.discovery.keys import ADDRESSES, Key, key_named, products_in
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.containers.gates import has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import (
@@ -25,7 +26,6 @@ from service_precheck.stack.model.containers.settings import (
     in_variables,
 )
 from service_precheck.stack.model.names.hosts import place_of, service_at, set_with_pod
-from service_precheck.stack.model.names.keys import ADDRESSES, Key, key_named, products_in
 from service_precheck.stack.model.names.spelling import is_typo, lookalikes
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.routers import Router

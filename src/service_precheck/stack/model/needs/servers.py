@@ -12,16 +12,16 @@ from service_precheck.catalogue.lookup import (
 )
 from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.catalogue.services import SERVICES
-from service_precheck.stack.model.api.networking import ServicePort
-from service_precheck.stack.model.containers.resolved import resolved_containers
-from service_precheck.stack.model.containers.settings import port_in
-from service_precheck.stack.model.names.keys import (
+from service_precheck.discovery.keys import (
     Meaning,
     backing_service_in,
     key_named,
     names_scheme,
     products_in,
 )
+from service_precheck.stack.model.api.networking import ServicePort
+from service_precheck.stack.model.containers.resolved import resolved_containers
+from service_precheck.stack.model.containers.settings import port_in
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.ports import service_port

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 
 from service_precheck.catalogue.lookup import BACKING_SERVICES
 from service_precheck.catalogue.rows import Category, KnownService
+from service_precheck.discovery.keys import Meaning, key_named, products_in
 from service_precheck.stack.model.api.sources import EnvVar
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
 from service_precheck.stack.model.containers.settings import port_in
-from service_precheck.stack.model.names.keys import Meaning, key_named, products_in
 from service_precheck.stack.suggest.targets.sharing import application_containers
 
 _URL_START = re.compile(r"([a-z][\w+:]*)://")

@@ -6,11 +6,11 @@ import re
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.catalogue.rows import Category
+from service_precheck.discovery.keys import Meaning, words_in
 from service_precheck.stack.model.api.sources import EnvVar
 from service_precheck.stack.model.containers.resolved import VARIABLE, ResolvedContainer, as_started
 from service_precheck.stack.model.containers.settings import port_in
 from service_precheck.stack.model.names.hosts import LOCAL
-from service_precheck.stack.model.names.keys import Meaning, words_in
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.start.membership import owner_chain
 from service_precheck.stack.suggest.risks.backing_services import has_database_proxy

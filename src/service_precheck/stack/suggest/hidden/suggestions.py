@@ -8,6 +8,7 @@ from dataclasses import replace
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.catalogue.rows import Category
 from service_precheck.core.errors import UsageError
+from service_precheck.discovery.keys import Meaning, key_named
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind
 from service_precheck.stack.model.api.unknown import Unknown
 from service_precheck.stack.model.containers.gates import has_gate_image, is_gate
@@ -15,7 +16,6 @@ from service_precheck.stack.model.containers.resolved import ResolvedContainer, 
 from service_precheck.stack.model.containers.secrets import SecretValue
 from service_precheck.stack.model.containers.settings import candidates
 from service_precheck.stack.model.names.hosts import LOCAL
-from service_precheck.stack.model.names.keys import Meaning, key_named
 from service_precheck.stack.model.needs.addresses import doubted_variables
 from service_precheck.stack.model.needs.evidence import Evidence, Origin
 from service_precheck.stack.model.needs.servers import Server

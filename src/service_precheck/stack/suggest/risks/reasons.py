@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from service_precheck.discovery.keys import Meaning
 from service_precheck.stack.model.containers.resolved import ResolvedContainer, resolved_container
 from service_precheck.stack.model.names.hosts import Place, intended_place, lacking_svc
-from service_precheck.stack.model.names.keys import Meaning
 from service_precheck.stack.model.names.spelling import namesakes
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin

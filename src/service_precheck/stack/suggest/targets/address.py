@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from service_precheck.discovery.keys import Meaning
 from service_precheck.stack.model.containers.resolved import resolved_container
 from service_precheck.stack.model.names.hosts import place_of
-from service_precheck.stack.model.names.keys import Meaning
 from service_precheck.stack.model.needs.edges import Edge, address_edges
 from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.needs.servers import Server, server_of

@@ -10,9 +10,9 @@ from dataclasses import replace
 
 from service_precheck.catalogue.lookup import login_rules, service_named
 from service_precheck.core.errors import UsageError
+from service_precheck.discovery.keys import names_scheme
 from service_precheck.stack.model.containers.resolved import VARIABLE, ResolvedContainer
 from service_precheck.stack.model.containers.secrets import revealed
-from service_precheck.stack.model.names.keys import names_scheme
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin
 from service_precheck.stack.model.needs.servers import Server

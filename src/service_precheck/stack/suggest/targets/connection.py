@@ -8,8 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import cached_property
 
+from service_precheck.discovery.keys import Key, Meaning, key_named
 from service_precheck.stack.model.containers.resolved import ResolvedContainer
-from service_precheck.stack.model.names.keys import Key, Meaning, key_named
 from service_precheck.stack.model.needs.servers import Server
 from service_precheck.targets.drivers.demands import OFF
 

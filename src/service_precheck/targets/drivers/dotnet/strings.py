@@ -53,14 +53,18 @@ def read(text: str) -> ConnectionString:
         protocol, text = named[1], text[named.end() :]
         if protocol not in PROTOCOLS:
             raise invalid("the protocol after dotnet: is unknown", _HOW_TO_NAME)
-    settings = _split_at_commas(text) if is_redis else _split_at_semicolons(text)
+    settings = _split_at_commas(text) if is_redis else split_at_semicolons(text)
     if any(setting.keyword in OF_OTHER_APIS for setting in settings):
         raise invalid(
             "the gate does not read the connection strings of ODBC or OLE DB",
             "write a URL like SCHEME://USER@HOST:PORT/DATABASE#password-env=VARIABLE",
         )
     if not protocol:
-        protocol = _infer(settings, {"redis": REDIS} if is_redis else DATABASES)
+        protocol = protocol_of(settings, {"redis": REDIS} if is_redis else DATABASES)
+    if not protocol:
+        raise invalid(
+            "this .NET connection string does not show which kind of server it is for", _HOW_TO_NAME
+        )
     return _interpret(settings, protocol)
 
 
@@ -80,7 +84,8 @@ def plain(word: str) -> str:
     return re.sub("[ _-]", "", word.lower())
 
 
-def _split_at_semicolons(text: str) -> list[Setting]:
+def split_at_semicolons(text: str) -> list[Setting]:
+    """Return the settings in a string for a database."""
     settings: list[Setting] = []
     rest = literal(text).lstrip("; ")
     while rest:
@@ -123,8 +128,8 @@ def _split_at_commas(text: str) -> list[Setting]:
     return [*settings, Setting("host", ",".join(hosts), 1)]
 
 
-def _infer(settings: list[Setting], protocols: Mapping[str, Keywords]) -> str:
-    """Return the only protocol that fits all settings, if at least one setting is evidence."""
+def protocol_of(settings: list[Setting], protocols: Mapping[str, Keywords] = DATABASES) -> str:
+    """Return the only protocol that fits all settings if one of them is evidence, or else ""."""
     possible = set(protocols)
     has_evidence = False
     for setting in settings:
@@ -135,11 +140,7 @@ def _infer(settings: list[Setting], protocols: Mapping[str, Keywords]) -> str:
         elif accepting:
             possible &= accepting
             has_evidence |= setting.keyword not in WIDESPREAD
-    if len(possible) != 1 or not has_evidence:
-        raise invalid(
-            "this .NET connection string does not show which kind of server it is for", _HOW_TO_NAME
-        )
-    return possible.pop()
+    return possible.pop() if len(possible) == 1 and has_evidence else ""
 
 
 def _is_sign(setting: Setting, keywords: Keywords) -> bool:

@@ -14,6 +14,7 @@ from django.db import DEFAULT_DB_ALIAS, connections
 from service_precheck.cli import gate
 from service_precheck.command_line import GATE, GATE_OPTIONS, read_gate_arguments
 from service_precheck.core.errors import UsageError
+from service_precheck.engine.plan import expanded
 from service_precheck.engine.state import ExitStatus
 from service_precheck.integrations.django.databases import check_migrations
 from service_precheck.integrations.django.project import as_target, read_project, require_known
@@ -75,4 +76,4 @@ def _wait(options: Mapping[str, Any]) -> ExitStatus:
     if options["migrations"]:
         check = partial(check_migrations, options["database"])
         project.targets.append(as_target(check, "migrations"))
-    return gate.wait(project.root(), parsed.options).status
+    return gate.wait(expanded(project.root(), os.environ), parsed.options).status

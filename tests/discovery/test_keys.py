@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.model.names.keys import Meaning, key_named
+from service_precheck.discovery.keys import Meaning, key_named
 
 
 @pytest.mark.parametrize(

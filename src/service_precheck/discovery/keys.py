@@ -7,9 +7,9 @@ is for: `SHOP_DB_HOST` is the host of the connection `shopdb`, which leads to a 
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass, replace
 from enum import Enum, auto
-from functools import cached_property, lru_cache
+from functools import lru_cache
+from typing import NamedTuple
 
 from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.catalogue.services import SERVICES
@@ -39,6 +39,19 @@ def _endings(meaning: Meaning, words: str, *suffixes: str) -> dict[str, Meaning]
 
 MAX_NAME_LENGTH = 200
 ADDRESSES = (Meaning.URL, Meaning.HOST, Meaning.ADDRESS)
+DRIVER_ENDINGS = (
+    *(
+        "adapter",
+        "backend",
+        "client",
+        "connection",
+        "dialect",
+        "driver",
+        "engine",
+        "type",
+        "vendor",
+    ),
+)
 _PLURALS = ("s", "list", "slist")
 _ENDINGS = {
     **_endings(Meaning.URL, "url uri dsn datasource", *_PLURALS),
@@ -50,8 +63,7 @@ _ENDINGS = {
     **_endings(Meaning.PORT, "port", "number", "value"),
     **_endings(Meaning.CREDENTIAL, "pass passphrase pw pwd salt secret token key", "s", "file"),
     **_endings(Meaning.CREDENTIAL, "auth credential credentials user username login", "s", "file"),
-    **_endings(Meaning.DRIVER, "adapter backend client connection dialect driver engine"),
-    **_endings(Meaning.DRIVER, "type vendor"),
+    **dict.fromkeys(DRIVER_ENDINGS, Meaning.DRIVER),
     **_endings(Meaning.SWITCH, "enable enabled"),
     **_endings(Meaning.DATABASE_NAME, "db database", "name"),
     "id": Meaning.NAME,
@@ -63,7 +75,7 @@ _WHOLE_NAMES = {"h": Meaning.HOST, "u": Meaning.CREDENTIAL, "chown": Meaning.CRE
 _PROXY_DIRECTIVES = ("ProxyPass", "fastcgi_pass", "grpc_pass", "proxy_pass", "uwsgi_pass")
 
 _PRODUCTS = {word: known for known in SERVICES for word in (*known.words, *known.nicknames)}
-_CATEGORIES = {
+CATEGORIES = {
     **dict.fromkeys(("db", "database", "databases", "datasource"), Category.DATABASE),
     **dict.fromkeys(("jdbc", "rds", "sql"), Category.DATABASE),
     **dict.fromkeys(("broker", "mq"), Category.QUEUE),
@@ -89,8 +101,7 @@ _NO_DESTINATION = re.compile(
 )
 
 
-@dataclass(frozen=True)
-class Key:
+class Key(NamedTuple):
     """What the name of a setting says.
 
     subject: the words that say what an address, a port, a driver or a switch is for.
@@ -105,24 +116,30 @@ class Key:
     ending: str = ""
     is_doubtful: bool = False
 
-    @cached_property
+    @property
     def connection(self) -> str:
         """What a host shares with its port, its driver and its switch, such as `db`; or ""."""
         return "".join(self.subject)
 
-    @cached_property
+    @property
+    def connections(self) -> tuple[str, ...]:
+        """The connection, and then a more general one: `DB_READ_HOST` may use `DB_PORT`."""
+        general = "".join(word for word in self.subject if not _QUALIFIER.fullmatch(word))
+        return tuple(filter(None, (self.connection, general)))
+
+    @property
     def backing_service(self) -> KnownService | None:
         """The product that the subject names: in `REDIS_URL`, but not in `REDIS_BACKUP_URL`."""
         return backing_service_in(" ".join(self.subject))
 
-    @cached_property
+    @property
     def category(self) -> Category | None:
         """The category that the subject names with a general word, as in `DB_HOST`."""
         # Error trackers and mailers have a DSN, too, but they say so.
         if self.name == "DSN" or self.words[-1:] == ("datasource",):
             return Category.DATABASE
         words = [word for word in self.subject if not _QUALIFIER.fullmatch(word)]
-        return _CATEGORIES.get(words[-1]) if words else None
+        return CATEGORIES.get(words[-1]) if words else None
 
     @property
     def names_backing_service(self) -> bool:
@@ -130,7 +147,7 @@ class Key:
         product = self.backing_service
         return self.category is Category.DATABASE or bool(product and not product.serves_http)
 
-    @cached_property
+    @property
     def is_no_destination(self) -> bool:
         """True for an address to which a program does not connect, such as `LISTEN_ADDR`."""
         # In `PUBLIC_API_DATABASE_URL`, the end outranks the word `public`.
@@ -176,7 +193,7 @@ class Key:
         """Return True if it starts like an address, or has a word for this kind of server."""
         if address.connection and "".join(self.words).startswith(address.connection):
             return True
-        if category is Category.DATABASE and category in map(_CATEGORIES.get, self.words):
+        if category is Category.DATABASE and category in map(CATEGORIES.get, self.words):
             return True
         return names_scheme(self.name, scheme)
 
@@ -187,26 +204,26 @@ def key_named(name: str) -> Key:
     key = Key(name, words_in(name[-MAX_NAME_LENGTH:].removeprefix("-D")))
     letters = "".join(key.words)
     if name in _PROXY_DIRECTIVES:
-        return replace(key, meaning=Meaning.ADDRESS, subject=key.words)
+        return key._replace(meaning=Meaning.ADDRESS, subject=key.words)
     if letters in _WHOLE_NAMES:
-        return replace(key, meaning=_WHOLE_NAMES[letters])
+        return key._replace(meaning=_WHOLE_NAMES[letters])
     found = _by_ending(key, _ENDINGS, after=re.compile(r"\d+"))
     if found.meaning in (*ADDRESSES, Meaning.PORT):
         return found
     if found.meaning is Meaning.CREDENTIAL or "passw" in letters:
-        return replace(key, meaning=Meaning.CREDENTIAL)
+        return key._replace(meaning=Meaning.CREDENTIAL)
     if key.words[:1] in (("enable",), ("use",)):
-        return replace(key, meaning=Meaning.SWITCH, subject=key.words[1:])
+        return key._replace(meaning=Meaning.SWITCH, subject=key.words[1:])
     if found.meaning in (Meaning.DRIVER, Meaning.SWITCH):
         return found
     if found.is_name:
-        return replace(key, meaning=found.meaning)
+        return key._replace(meaning=found.meaning)
     # A backing service's address has more forms, such as `DB_CONN` and `DB_HOST_READ`.
     found = _by_ending(key, _ENDINGS | _BACKING_ENDINGS, after=_QUALIFIER)
     is_backing_service = found.meaning in ADDRESSES and (found.backing_service or found.category)
     if is_backing_service and not _NAME.search(key.words[-1]):
-        return replace(found, is_doubtful=True)
-    return replace(key, meaning=Meaning.NAME) if _NAME.search(letters) else key
+        return found._replace(is_doubtful=True)
+    return key._replace(meaning=Meaning.NAME) if _NAME.search(letters) else key
 
 
 def _by_ending(key: Key, endings: dict[str, Meaning], after: re.Pattern[str]) -> Key:
@@ -224,7 +241,7 @@ def _by_ending(key: Key, endings: dict[str, Meaning], after: re.Pattern[str]) ->
     if len(last) < len(ending):
         last = words.pop() + last
     joined = last.removesuffix(ending)
-    is_doubtful = joined not in ("", "mail", *_CATEGORIES, *_PRODUCTS)
+    is_doubtful = joined not in ("", "mail", *CATEGORIES, *_PRODUCTS)
     subject = (*words, *words_in(joined), *key.words[end:])
     return Key(key.name, key.words, endings[ending], subject, ending, is_doubtful)
 
@@ -250,10 +267,11 @@ def names_scheme(name: str, scheme: str) -> bool:
     return any(known.name == scheme for known in products_in(name))
 
 
+@lru_cache(maxsize=8192)
 def backing_service_in(name: str) -> KnownService | None:
     """Return the backing service at the end of a name such as `shop-postgres16-rw`, or None."""
     for word in reversed(words_in(name)):
-        if word not in _CATEGORIES and not _QUALIFIER.fullmatch(word):
+        if word not in CATEGORIES and not _QUALIFIER.fullmatch(word):
             known = _product(word)
             return known if known and known.category.is_backing_service else None
     return None

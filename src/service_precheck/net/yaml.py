@@ -1,4 +1,4 @@
-"""Parse a kubeconfig file, which is YAML or JSON.
+"""Parse a configuration file, which is YAML or JSON.
 
 This module uses only PyYAML's events. Its loaders would turn some names into dates or numbers, and
 the fast one crashes on deep nesting. Here, a word without quotes becomes null, a boolean, an
@@ -13,9 +13,8 @@ import yaml
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
-from service_precheck.net import json
 
-from .objects import Json, part
+from . import json
 
 _WORDS = {
     spelling: value
@@ -46,7 +45,7 @@ def read(text: str, path: str) -> object:
 
 
 def _value(
-    start: yaml.NodeEvent, events: Iterator[yaml.Event], anchors: Json, depth: int
+    start: yaml.NodeEvent, events: Iterator[yaml.Event], anchors: dict[str, object], depth: int
 ) -> object:
     """Return the value that begins with an event. Raises ValueError if it is nested too deeply."""
     if depth > json.MAX_DEPTH:
@@ -66,13 +65,14 @@ def _value(
     return value
 
 
-def _mapping(items: list[object]) -> Json:
+def _mapping(items: list[object]) -> dict[str, object]:
     """Return the mapping whose keys and values alternate in a list."""
-    mapping: Json = {}
+    mapping: dict[str, object] = {}
     for key, value in zip(items[::2], items[1::2], strict=True):
         if key == "<<":
             for merged in value if isinstance(value, list) else [value]:
-                mapping = part(merged) | mapping
+                if isinstance(merged, dict):
+                    mapping = merged | mapping
         else:
             mapping[str(key)] = value
     return mapping

@@ -1,0 +1,165 @@
+"""Turn settings into targets, and leave out those that the user or the pod rules out."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping
+from fnmatch import fnmatchcase
+from typing import NamedTuple
+
+from service_precheck.core.text import escaped
+from service_precheck.net.addresses import host_port, is_address, one_spelling
+from service_precheck.targets.groups import Group, GroupKind, Node, is_auto, leaves
+from service_precheck.targets.parsing.target_reader import read_target
+from service_precheck.targets.target import Given, Target
+
+from .servers import Settings, is_service_link
+from .values import Address, Skip
+
+MAX_TARGETS = 50
+# A longer list of hosts is cut.
+MAX_ALTERNATIVES = 10
+MAX_NAME_LENGTH = 100
+
+_Place = tuple[str, int | None]
+
+
+class Discovery(NamedTuple):
+    """The result for `auto`. It contains no part of any value but hosts and ports.
+
+    targets: a target or an `any` group for each server. `Target.found_in` has the evidence.
+    skipped: the reason for each setting that seems to be about a server, but yields no target.
+    service_links: how many variables Kubernetes has set for Services.
+    """
+
+    targets: tuple[Node, ...]
+    skipped: dict[str, str]
+    service_links: int
+
+
+class _Guess(NamedTuple):
+    """Some addresses of which one must answer, and the settings that name them."""
+
+    addresses: list[Address]
+    settings: list[str]
+
+    @property
+    def places(self) -> set[_Place]:
+        return {(address.host, address.port) for address in self.addresses}
+
+
+def discover(
+    values: Mapping[str, str], auto: Target, written: Iterable[Node], pod: Collection[str] | None
+) -> Discovery:
+    """Return the targets for the backing services in some settings. This raises no errors.
+
+    `auto` has the user's options, and the `written` targets replace the guesses for their servers.
+    `pod` contains the name and the addresses of the application's pod, or is None outside a pod.
+    """
+    own = {name: value for name, value in values.items() if not is_service_link(name, value)}
+    settings = Settings({name: own[name] for name in own if not name.startswith("PRECHECK_")})
+    explicit = _places_of(written)
+    ignored = auto.texts("ignore")
+    guesses: list[_Guess] = []
+    skipped = {}
+    for name in sorted(settings.values):
+        try:
+            for addresses in _by_server(settings.servers(name)):
+                guess = _Guess(_wanted(name, addresses, ignored, pod), [_shown(name)])
+                if guess.places & explicit:
+                    raise Skip("an explicit target replaces it")
+                _add(guess, guesses)
+        except Skip as reason:
+            skipped[_shown(name)] = str(reason)
+    targets = tuple(_node(guess, auto) for guess in guesses)
+    return Discovery(targets, skipped, len(values) - len(own))
+
+
+def _shown(name: str) -> str:
+    return escaped(name, MAX_NAME_LENGTH)
+
+
+def _places_of(written: Iterable[Node]) -> set[_Place]:
+    targets = (leaf for node in written if not is_auto(node) for leaf in leaves(node))
+    return {(one_spelling(host), port) for target in targets for host, port in target.hosts}
+
+
+def _by_server(addresses: list[Address]) -> Iterable[list[Address]]:
+    """Group the addresses that are alternatives. A value may also name unrelated servers."""
+    groups = defaultdict(list)
+    for address in dict.fromkeys(addresses):
+        groups[None if address.is_assumed else address.service].append(address)
+    return groups.values()
+
+
+def _wanted(
+    name: str, addresses: list[Address], ignored: tuple[str, ...], pod: Collection[str] | None
+) -> list[Address]:
+    """Return the alternatives that the gate should probe. Raises Skip if there are none."""
+    wanted = [address for address in addresses if not _is_ignored(name, address, ignored)]
+    if not wanted:
+        raise Skip("#ignore= drops it")
+    for host in (address.host for address in wanted):
+        if host in ("0.0.0.0", "::"):
+            raise Skip("it is an address to listen on")
+        if pod is not None and (_is_loopback(host) or host in pod or host.partition(".")[0] in pod):
+            raise Skip("it names this pod")
+    return wanted[:MAX_ALTERNATIVES]
+
+
+def _is_ignored(name: str, address: Address, patterns: tuple[str, ...]) -> bool:
+    texts = (name.lower(), address.host, host_port(address.host, address.port or 0))
+    # In a pattern, brackets enclose an IPv6 address, not a set of characters.
+    globs = (pattern.lower().replace("[", "[[]") for pattern in patterns)
+    return any(fnmatchcase(text, glob) for glob in globs for text in texts)
+
+
+def _is_loopback(host: str) -> bool:
+    if is_address(host):
+        return host == "::1" or host.startswith("127.")
+    return host.removesuffix(".") == "localhost"
+
+
+def _add(guess: _Guess, guesses: list[_Guess]) -> None:
+    """Add a guess, or merge it with one for the same server. Raises Skip if there are too many."""
+    for index, other in enumerate(guesses):
+        if guess.places <= other.places or other.places <= guess.places:
+            better = min(other, guess, key=_vagueness)
+            guesses[index] = _Guess(better.addresses, other.settings + guess.settings)
+            return
+    if sum(len(other.addresses) for other in (*guesses, guess)) > MAX_TARGETS:
+        raise Skip(f"auto checks at most {MAX_TARGETS} addresses")
+    guesses.append(guess)
+
+
+def _vagueness(guess: _Guess) -> tuple[int, bool]:
+    return len(guess.places), guess.addresses[0].service is None
+
+
+def _node(guess: _Guess, auto: Target) -> Node:
+    options: Given = (("timeout", auto.option("timeout")), ("on-timeout", "start"))
+    if auto.flag("optional"):
+        options = (("optional", True),)
+    targets = tuple(
+        read_target(_text(address), None).replace(found_in=tuple(guess.settings))
+        for address in guess.addresses
+    )
+    if len(targets) > 1:
+        return Group(GroupKind.ANY, 1, targets, options)
+    return targets[0].replace(given=targets[0].given + options)
+
+
+def _text(address: Address) -> str:
+    """Return the target without credentials that proves the most about an address."""
+    assert address.port
+    place, service = host_port(address.host, address.port), address.service
+    if service is None or not service.probe:
+        return place
+    if service.native and address.port in service.native.ports:
+        return place
+    # The probe sends no secret, so it need not know who receives it.
+    if address.is_srv:
+        return f"mongodb://{address.host}#srv#tls#insecure"
+    if not address.uses_tls or service.negotiates_tls:
+        return f"{service.name}://{place}"
+    if service.tls:
+        return f"{service.tls.name}://{place}#insecure"
+    return f"{service.name}://{place}#tls#insecure"

@@ -1,0 +1,79 @@
+"""Replace `auto` with the servers in this process's settings. `discovery` does the guessing."""
+
+from collections.abc import Mapping
+from functools import partial
+
+from service_precheck.core.errors import NotReady
+from service_precheck.core.runtime import Runtime
+from service_precheck.core.text import escaped
+from service_precheck.discovery.guesses import Discovery, discover
+from service_precheck.discovery.values import Skip
+from service_precheck.net.dns.config import Files
+from service_precheck.system import threads
+from service_precheck.system.environment import detect_runtime
+from service_precheck.system.files import read_bytes
+from service_precheck.targets.groups import Group, is_auto, leaves, map_leaves
+from service_precheck.targets.parsing.auto import merged
+
+from .lenient import with_lenient_probe
+
+MAX_FILE_BYTES = 256 * 1024
+FILE_TIMEOUT_SECONDS = 5.0
+MAX_NOTES = 100
+NOTHING_FOUND = (
+    "found no database, cache, queue or search server to check; if the addresses are in a "
+    "file, write auto#file=PATH"
+)
+
+
+def discover_here(
+    root: Group, environment: Mapping[str, str], *, optional: bool = False
+) -> Discovery:
+    """Return what `auto` finds. A file that it cannot read is among the skipped settings."""
+    auto = merged(root.members)
+    if optional:
+        auto = auto.replace(given=(*auto.given, ("optional", True)))
+    settings: dict[str, str] = {}
+    unreadable = {}
+    for path in auto.texts("file"):
+        try:
+            settings |= _settings_in(path)
+        except Skip as reason:
+            unreadable[escaped(path)] = escaped(str(reason))
+    found = discover({**settings, **environment}, auto, root.members, _own_pod(environment))
+    return found._replace(skipped=unreadable | found.skipped)
+
+
+def expand(root: Group, environment: Mapping[str, str], *, optional: bool = False) -> Group:
+    """Return the written targets followed by the discovered ones, with notes about the latter."""
+    found = discover_here(root, environment, optional=optional)
+    notes = []
+    for node in found.targets:
+        notes.append(f"found {node.name} in {', '.join(next(leaves(node)).found_in)}")
+    notes += [f"skipped {name}: {reason}" for name, reason in found.skipped.items()]
+    del notes[MAX_NOTES:]
+    if not found.targets:
+        notes.append(NOTHING_FOUND)
+    members = [node for node in root.members if not is_auto(node)]
+    members += [map_leaves(node, with_lenient_probe) for node in found.targets]
+    return root._replace(need=len(members), members=tuple(members), notes=tuple(notes))
+
+
+def _settings_in(path: str) -> dict[str, str]:
+    from service_precheck.discovery.formats import settings_in  # noqa: PLC0415 only for #file=
+
+    try:
+        data = threads.call(partial(read_bytes, path, MAX_FILE_BYTES), "read", FILE_TIMEOUT_SECONDS)
+    except NotReady as error:
+        raise Skip(error.verdict.seen) from None
+    except TimeoutError:
+        raise Skip("its file system does not respond") from None
+    return settings_in(data.decode(errors="replace"), path)
+
+
+def _own_pod(environment: Mapping[str, str]) -> tuple[str, ...] | None:
+    """Return the name and the addresses of this pod, or None outside a pod."""
+    if detect_runtime(environment) is not Runtime.POD:
+        return None
+    name = environment.get("HOSTNAME", "").lower()
+    return (name, *Files().addresses(name))
