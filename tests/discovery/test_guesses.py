@@ -50,7 +50,9 @@ FOUND = {
     "X=Server=tcp:db,1434;Initial Catalog=shop;User ID=sa;Password=pw": "db:1434",
     "X=Server=db;Database=shop": f"any({POSTGRESQL}, {MYSQL}, db:1433)",
     "ConnectionStrings__Redis=kv:6380,password=p@ss,abortConnect=false": "redis://kv:6380/",
+    "ConnectionStrings__Redis=kv,abortConnect=false": REDIS,
     # Hosts
+    "DATASOURCES_DEFAULT_HOST=mariadb": "mysql://mariadb:3306/",
     "PGHOST=db": POSTGRESQL,
     "DB_HOST=db | DB_PORT=3306": MYSQL,
     "DB_HOST=db | DB_CONNECTION=pgsql": POSTGRESQL,

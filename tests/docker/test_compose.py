@@ -262,3 +262,31 @@ def test_an_older_compose_rejects_pre_start(project: Project) -> None:
     """It does not silently start the application without the gate."""
     done = project.compose(*WAIT)
     assert (done.returncode != 0, "pre_start is not allowed" in done.stdout) == (True, True), done
+
+
+@pytest.mark.parametrize(("example", "version"), [(SERVICE, "newest")])
+def test_auto_in_miniflux(project: Project, engine: Engine) -> None:
+    """With the lines from the guide, Miniflux waits for a late database. Without, it restarts."""
+    folder = engine.folder()
+    shutil.copy(need_cached("miniflux"), folder)
+    (lines,) = blocks(guide("auto"), "dockerfile")
+    (folder / "Dockerfile").write_text(f"FROM alpine:3\nCOPY miniflux /bin/my-app\n{lines}")
+    engine.docker("build", "--tag=miniflux", folder)
+    password = (project.folder / "db-password").read_text().strip()
+    url = f"postgres://app:{password}@db/shop?sslmode=disable"
+    app = {"image": "miniflux", "restart": "always", "environment": [f"DATABASE_URL={url}"]}
+    project.services["control"] = app | {"entrypoint": ["my-app"]}
+    project.services["app"] = app | {"command": ["env", "RUN_MIGRATIONS=1", "my-app"]}
+    del project.services["ready"]
+
+    def restarts(service: str) -> str:
+        name = f"{project.folder.name}-{service}-1"
+        return engine.docker("inspect", "--format={{.RestartCount}}", name)
+
+    project.hold.touch()
+    assert project.compose("up", "--detach").returncode == 0
+    engine.until(lambda: restarts("control") != "0")
+    engine.until(lambda: "[refused]" in project.compose("logs", "app").stdout)
+    project.hold.unlink()
+    engine.until(lambda: "Starting HTTP server" in project.compose("logs", "app").stdout)
+    assert restarts("app") == "0"

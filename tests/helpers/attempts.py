@@ -9,6 +9,7 @@ from service_precheck.core.secrets import Secrets
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine import login_fallback
 from service_precheck.net.attempt import Attempt, Shared
+from service_precheck.probing.auto import expand
 from service_precheck.system import clock
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
@@ -39,3 +40,16 @@ def verdict_on(leaf: Target, attempt: Attempt) -> Verdict:
     finally:
         if attempt.kept is not None:
             attempt.kept.close()
+
+
+def guessed(**variables: str) -> Target:
+    """Return the only target that `auto` finds in some variables."""
+    (target,) = expand(grammar.parse_all([("auto", "")]), variables).members
+    assert isinstance(target, Target)
+    return target
+
+
+def ask_auto(**variables: str) -> Verdict:
+    """Make one attempt on the only target that `auto` finds in some variables."""
+    target = guessed(**variables)
+    return verdict_on(target, Attempt(clock.monotonic() + target.scheme.attempt_timeout, Shared()))

@@ -305,3 +305,12 @@ START = "#timeout=100ms#on-timeout=start"
 def test_it(): pass
 """
     assert "1 passed" in run(tests).stdout
+
+
+def test_auto(run: Run, enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The tests wait for the servers in the environment."""
+    server = enter(Server(hang))
+    monkeypatch.setenv("DB_HOST", server.address)
+    done = run(MANY.format(marker='"auto"'))
+    assert "7 passed" in done.stdout
+    assert f"waiting up to 60 s for {server.address}" in done.stdout

@@ -21,6 +21,7 @@ from tests.helpers.attempts import probe
 from tests.helpers.mesh import EXCLUDED, PORT6, SERVER, SERVER6, SILENT, Mesh
 from tests.helpers.netns import PORT, RESET
 from tests.helpers.ports import free_port
+from tests.helpers.process import run
 from tests.helpers.sockets import Connection, Server, hang, say
 
 # A proxy that accepts every connection keeps it open for this long before it counts.
@@ -214,3 +215,12 @@ def test_an_address_that_cannot_be_checked_is_not_local(monkeypatch: pytest.Monk
         mesh.pod.inside(lambda: probe(f"{SERVER}:80", shared))
         monkeypatch.undo()
         assert mesh.pod.inside(lambda: probe(f"{SERVER}:80", shared)).cause == "mesh"
+
+
+@pytest.mark.system
+def test_auto_does_not_wait_for_a_proxy() -> None:
+    """The application starts at once, because a classic sidecar starts only after the gate."""
+    with Mesh() as mesh:
+        done = run("--keep-waiting", "auto", env={"DB_HOST": SERVER}, inside=[mesh.pod])
+    assert done.status == 0
+    assert "no longer waits for it [mesh]" in done.stderr

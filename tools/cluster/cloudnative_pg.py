@@ -43,13 +43,18 @@ def is_installed() -> bool:
 def archives() -> list[Path]:
     """Return the archives of all three images."""
     manager = ((BIN / "cloudnative-pg").read_bytes(), 0o755)
-    miniflux = ((BIN / "miniflux").read_bytes(), 0o755)
     return [
         # The operator finds the architectures that it supports in the folder `operator`.
         images.archive(OPERATOR, {"manager": manager, "operator/manager_amd64": manager}, []),
-        images.archive(MINIFLUX, {"usr/bin/miniflux": miniflux}, ["/usr/bin/miniflux"]),
+        miniflux_archive(),
         _postgresql_archive(),
     ]
+
+
+def miniflux_archive() -> Path:
+    """Return the archive of Miniflux's image."""
+    program = ((BIN / "miniflux").read_bytes(), 0o755)
+    return images.archive(MINIFLUX, {"usr/bin/miniflux": program}, ["/usr/bin/miniflux"])
 
 
 def manifest() -> str:

@@ -77,6 +77,7 @@ def docker() -> None:
     debian.install(debian.DOCKER)
     conda.install(conda.BASE)
     chroot.install(chroot.DOCKER, chroot.OLDER, chroot.NEWER, chroot.BUILDER)
+    golang.miniflux()
 
 
 SETS = {

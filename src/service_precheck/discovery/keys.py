@@ -76,7 +76,9 @@ _PROXY_DIRECTIVES = ("ProxyPass", "fastcgi_pass", "grpc_pass", "proxy_pass", "uw
 
 _PRODUCTS = {word: known for known in SERVICES for word in (*known.words, *known.nicknames)}
 CATEGORIES = {
-    **dict.fromkeys(("db", "database", "databases", "datasource"), Category.DATABASE),
+    **dict.fromkeys(
+        ("db", "database", "databases", "datasource", "datasources"), Category.DATABASE
+    ),
     **dict.fromkeys(("jdbc", "rds", "sql"), Category.DATABASE),
     **dict.fromkeys(("broker", "mq"), Category.QUEUE),
     "cache": Category.CACHE,
@@ -207,6 +209,9 @@ def key_named(name: str) -> Key:
         return key._replace(meaning=Meaning.ADDRESS, subject=key.words)
     if letters in _WHOLE_NAMES:
         return key._replace(meaning=_WHOLE_NAMES[letters])
+    if key.words[-3:-1] == ("connection", "strings"):
+        # .NET puts the subject last, as in `ConnectionStrings__Redis`.
+        return key._replace(meaning=Meaning.URL, subject=key.words[-1:])
     found = _by_ending(key, _ENDINGS, after=re.compile(r"\d+"))
     if found.meaning in (*ADDRESSES, Meaning.PORT):
         return found

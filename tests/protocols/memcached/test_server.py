@@ -1,34 +1,20 @@
 """The memcached probe, against Debian's server."""
 
-import getpass
 import socket
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from pathlib import Path
 from subprocess import check_output
 
 import pytest
 
-from service_precheck import check
 from service_precheck.integrations.django.services import cache_urls
 from tests.helpers.attempts import Ask
-from tests.helpers.daemon import Daemon
 from tests.helpers.facts import check_version
-from tests.helpers.ports import free_port
 from tests.helpers.process import need
 from tests.helpers.tls import Authority
+from tests.protocols.memcached.server import memcached
 
 pytestmark = pytest.mark.system
-
-
-@contextmanager
-def memcached(*options: str, **env: str) -> Iterator[tuple[Daemon, int]]:
-    """Start a server, and yield it with its port."""
-    port = free_port()
-    words = ("-l", "127.0.0.1", "-p", str(port), "-u", getpass.getuser(), "-t", "1", *options)
-    with Daemon(need("memcached", "memcached"), *words, env=env) as server:
-        server.wait_until(lambda: check(f"127.0.0.1:{port}").ready)
-        yield server, port
 
 
 def test_ready_only_while_the_server_answers(ask: Ask) -> None:

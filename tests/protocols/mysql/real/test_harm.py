@@ -8,12 +8,15 @@ server blocks only remote addresses that have a host name.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterator
+from functools import partial
 
 import pytest
 
 from service_precheck.core.verdict import Verdict
-from tests.helpers.attempts import Ask
+from service_precheck.net.attempt import Attempt, Shared
+from tests.helpers.attempts import Ask, ask_auto, guessed, verdict_on
 from tests.helpers.netns import Etc, NetworkNamespace
 from tests.helpers.process import Gate
 from tests.helpers.tls import Authority
@@ -262,3 +265,24 @@ def test_an_address_without_an_account(ask: Ask, elsewhere: tuple[NetworkNamespa
             assert verdict.cause == "forbidden"
             assert "1130: Host 'client.example' is not allowed to connect" in verdict.seen
             assert "CREATE USER" in verdict.hint
+
+
+def test_auto_finishes_the_handshake(
+    probe: Probe, elsewhere: tuple[NetworkNamespace, Etc], db: MariaDB
+) -> None:
+    """Many gates do not get the address blocked, although the settings show only a port."""
+    assert elsewhere[0].inside(lambda: all(ask_auto(DB_HOST=db.place).ready for _ in range(30)))
+    unblocked(probe, db)
+
+
+def test_auto_learns_the_protocol(
+    probe: Probe, elsewhere: tuple[NetworkNamespace, Etc], db: MariaDB
+) -> None:
+    """A monitor that has guessed the wrong protocol aborts only its first handshake."""
+    target = guessed(POSTGRES_HOST=db.place)
+    memory: dict[str, object] = {}
+    for _ in range(30):
+        attempt = Attempt(time.monotonic() + 5, Shared())
+        attempt.memory = memory
+        assert elsewhere[0].inside(partial(verdict_on, target, attempt)).ready
+    unblocked(probe, db)

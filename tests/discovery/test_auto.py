@@ -1,0 +1,143 @@
+"""The target `auto` in the gate, the subcommands, the library and the monitor."""
+
+import json
+import os
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+
+from service_precheck import Monitor, check, wait
+from tests.helpers.attempts import ask_auto
+from tests.helpers.fixtures import Enter
+from tests.helpers.ports import free_port
+from tests.helpers.process import call, run
+from tests.helpers.sockets import Behaviour, Server, answer, close, hang, reset, say
+from tests.helpers.tls import TLS, Authority
+from tests.monitor.running import until
+
+# The probe asks for the progress, too.
+LOADING = b"-LOADING Redis is loading the dataset in memory\r\n" * 2
+
+
+@pytest.fixture
+def dead() -> Iterator[dict[str, str]]:
+    """Make the address of a closed port the only one in the environment."""
+    variables = {"REDIS_URL": f"redis://:hunter2@127.0.0.1:{free_port()}"}
+    with patch.dict(os.environ, variables | {"PATH": os.environ["PATH"]}, clear=True):
+        yield variables
+
+
+@pytest.mark.parametrize(
+    ("behaviour", "cause"),
+    [
+        (say(b"-NOAUTH Authentication required.\r\n"), None),
+        (say(b"HTTP/1.1 400 Bad Request\r\n\r\n"), None),
+        (say(b"\x15\x03\x03\x00\x02\x02\x46", close), None),
+        (say(LOADING), "starting"),
+        pytest.param(answer(b"PING", b"", close), None, marks=pytest.mark.slow),
+        pytest.param(close, "closed-early", marks=pytest.mark.slow),
+        pytest.param(reset(after=1), "closed-early", marks=pytest.mark.slow),
+        pytest.param(hang, "no-reply", marks=pytest.mark.slow),
+    ],
+)
+def test_only_evidence_keeps_the_gate_closed(behaviour: Behaviour, cause: str | None) -> None:
+    """A server that rejects the request is ready. A proxy without a server is not."""
+    with Server(behaviour) as server:
+        verdict = ask_auto(REDIS_URL=f"redis://app:hunter2@{server.address}")
+    assert verdict.cause == cause
+    assert verdict.ready or verdict.hint.endswith("write auto#ignore=REDIS_URL")
+    assert not any(b"hunter2" in connection.received for connection in server.connections)
+
+
+def test_a_server_that_starts_behind_tls(enter: Enter, authority: Authority) -> None:
+    """An untrusted certificate does not hide the server's reply."""
+    server = enter(Server(say(LOADING), tls=TLS(authority.issue())))
+    assert ask_auto(REDIS_URL=f"rediss://{server.address}").cause == "starting"
+
+
+@pytest.mark.slow
+def test_a_guess_never_fails_a_start(dead: dict[str, str]) -> None:
+    """The command runs after the timeout of `auto`. Only `--timeout` ends with 124."""
+    done = run("auto#timeout=1s", "--", "/bin/echo", "started", env=dead)
+    assert (done.status, done.stdout) == (0, "started\n")
+    for words in (" in REDIS_URL\n", "auto#ignore=REDIS_URL", "started without redis://"):
+        assert words in done.stderr
+    assert "hunter2" not in done.stderr
+    assert run("--timeout=200ms", "auto", env=dead).status == 124
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("output", ["plain", "json", "live"])
+def test_nothing_found(output: str) -> None:
+    """The gate says so, and opens. It also opens without a file that it was told to read."""
+    done = run(f"--output={output}", "auto#file=/missing.yaml")
+    assert done.status == 0
+    assert "found no database" in done.stderr + done.stdout
+    assert "skipped /missing.yaml" in done.stderr + done.stdout
+
+
+def test_explain(tmp_path: Path) -> None:
+    """The list includes the file's servers, unless a variable replaces their setting."""
+    file = tmp_path / "app.yaml"
+    file.write_text("redis: {host: old}\nmongo: {host: docs}")
+    variables = {"REDIS_HOST": "kv", "PGHOST": "localhost", "KUBERNETES_SERVICE_HOST": "10.96.0.1"}
+    lines = call("explain", f"auto#file={file}", env=variables).stdout.splitlines()
+    assert [" ".join(line.split()) for line in lines[1:7]] == [
+        *("found redis://kv:6379/", "in REDIS_HOST"),
+        *("found mongodb://docs:27017/", "in mongo.host"),
+        *("skipped PGHOST: it names this pod", "skipped 1 variable of service links"),
+    ]
+
+
+def test_check(dead: dict[str, str], enter: Enter) -> None:
+    """Each discovered target is a dependency of its own."""
+    variables = dead | {"DB_HOST": enter(Server(say(b"hello"))).address}
+    done = call("check", "--output=json", "auto", env=variables)
+    assert done.status == 1
+    assert [item["cause"] for item in json.loads(done.stdout)["dependencies"]] == [None, "refused"]
+    assert call("check", "auto").status == 0
+
+
+@pytest.mark.parametrize(
+    ("target", "words"),
+    [
+        ("any(auto, db)", "dns://auto"),
+        ("auto#on-timeout=fail", "auto has no"),
+        ("auto#ignore=A,B", "repeat the option"),
+        ("auto#ignore=env(DB_PASSWORD)", "DB_PASSWORD"),
+    ],
+)
+def test_invalid_input(target: str, words: str) -> None:
+    """The user's own text can be wrong, unlike a guess."""
+    done = call("explain", target, env={"DB_PASSWORD": "hunter2"})
+    assert done.status == 2
+    assert words in done.stderr
+    assert "hunter2" not in done.stderr
+
+
+@pytest.mark.parametrize("target", ["dns://auto", "auto:80", "env(NAME)"])
+def test_a_host_named_auto(target: str) -> None:
+    """Only the word itself starts the discovery."""
+    assert "name auto" in call("explain", target, env={"NAME": "auto"}).stdout
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("dead")
+def test_the_library() -> None:
+    """`wait` returns without the server, and `check` reports it."""
+    assert len(wait("auto#timeout=10ms").started_without) == 1
+    assert [state.cause for state in check("auto").states] == ["refused"]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("dead")
+@pytest.mark.parametrize(("target", "status"), [("auto", "warn"), ("auto#ignore=*", "pass")])
+def test_the_monitor(target: str, status: str) -> None:
+    """A discovered target never makes the replica unready."""
+    with closing(Monitor(target, every=0.1)) as monitor:
+        monitor.start()
+        until(lambda: all(monitor[name] is False for name in monitor))
+        until(lambda: monitor.status() == status)
