@@ -11,14 +11,9 @@ inputs:
     description: Fail if the targets are not ready after this time.
     default: 5m
   lint:
-    description: The files and folders to lint, one per line.
+    description: The files and folders with plain YAML to lint, one per line.
   namespace:
     description: For lint, the namespace of objects that do not name one.
-  charts:
-    description: For lint, a folder with Helm charts that are not in the repository.
-  download:
-    description: For lint, set to true to download Helm charts and kustomize's remote resources. Do this only for commits that you trust.
-    default: "false"
   sarif-file:
     description: For lint, also write the findings to this SARIF file, for GitHub code scanning.
   full:
@@ -65,15 +60,11 @@ runs:
         PYTHON: ${{ steps.python.outputs.python-path }}
         PATHS: ${{ inputs.lint }}
         NAMESPACE: ${{ inputs.namespace }}
-        CHARTS: ${{ inputs.charts }}
-        DOWNLOAD: ${{ inputs.download }}
         SARIF_FILE: ${{ inputs.sarif-file }}
       run: |
         export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
         lint=("$RUNNER_TEMP/service-precheck/bin/python" -I -m service_precheck lint)
         [ -z "$NAMESPACE" ] || lint+=("--namespace=$NAMESPACE")
-        [ -z "$CHARTS" ] || lint+=("--charts=$CHARTS")
-        [ "$DOWNLOAD" != true ] || lint+=(--download)
         [ -z "$SARIF_FILE" ] || lint+=("--sarif-file=$SARIF_FILE")
         while read -r path; do
           # A path must not become an option.

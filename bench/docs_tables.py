@@ -19,7 +19,6 @@ from tools.docs_tables import table
 
 from . import store
 from .competitors import DEBIAN, GATE, HEALTH_CHECK, NSLOOKUP, WAIT4X, WAIT_FOR_IT
-from .repositories.score import Count
 from .results import Row, number
 
 # Each table maps the keys of its rows to their labels.
@@ -76,14 +75,9 @@ CPU = {
     "slow-start-cpu/mysql": "waiting one minute for MySQL",
     "many/closed": "waiting 10 s for 100 closed ports",
 }
-# Only the first try counts: later fixes came from the same stacks and repositories.
+# Only the first try counts: later fixes came from the same stacks.
 EDGES = {"edges/first_try": "public stacks"}
-REPOSITORIES = {"repositories/first_try": "six organisations"}
-SUGGESTED = {
-    "suggest/mysql/restarts": "MySQL",
-    "suggest/hdfs/restarts": "HDFS",
-    "suggest/airflow/restarts": "Airflow",
-}
+LATE_SERVERS = {"auto/miniflux/restarts": "Miniflux", "auto/airflow/restarts": "Airflow"}
 
 
 class Samples:
@@ -309,34 +303,13 @@ def edges(samples: Samples) -> str:
     )
 
 
-def repositories(samples: Samples) -> str:
-    """Return how many applications of public repositories get a complete gate."""
-    columns = {
-        Count.APPLICATIONS: "applications",
-        Count.COMPLETE: "complete gate",
-        Count.NO_CHART: "chart not available",
-        Count.RIGHT: "right targets",
-        Count.WRONG: "wrong targets",
-    }
+def late_servers(samples: Samples) -> str:
+    """Return the restarts of applications that start before their servers."""
     lines = (
-        (label, *(number(row.figure(count)) for count in columns))
-        for label, row in samples.labelled(REPOSITORIES)
+        (label, number(row.figure("none")), number(row.figure("auto")))
+        for label, row in samples.labelled(LATE_SERVERS)
     )
-    return table(("", *columns.values()), lines)
-
-
-def suggested(samples: Samples) -> str:
-    """Return the fewest and the most restarts of a start, with each kind of gate."""
-    variants = "none", "hand-written", "suggested"
-    lines = (
-        (
-            label,
-            str(len(row.samples["none"])),
-            *(spread(row.samples[variant]) for variant in variants),
-        )
-        for label, row in samples.labelled(SUGGESTED)
-    )
-    return table(("restarts in one start", "starts", "no gates", *variants[1:]), lines)
+    return table(("restarts", "no gate", "`auto`"), lines)
 
 
 def operator(samples: Samples) -> str:
@@ -386,8 +359,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "healthy": healthy,
     "servers": servers,
     "edges": edges,
-    "repositories": repositories,
-    "suggested": suggested,
+    "auto": late_servers,
     "operator": operator,
 }
 

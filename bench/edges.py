@@ -13,7 +13,7 @@ import argparse
 from collections import Counter
 from pathlib import Path
 
-from service_precheck.stack.inputs.repository import read_stacks
+from service_precheck.stack.inputs.manifests import read_stacks
 from service_precheck.stack.model.needs.edges import needs
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.routing.selectors import selects

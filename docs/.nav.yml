@@ -12,7 +12,7 @@ nav:
       - CI: guides/ci.md
       - pytest: guides/pytest.md
   - How-to guides:
-      - Generate init containers: guides/suggest.md
+      - Find dependencies automatically: guides/auto.md
       - Replace a wait script: guides/wait-scripts.md
       - Wait for migrations: guides/migrations.md
       - Configure the init container: guides/pods.md
@@ -32,6 +32,7 @@ nav:
   - Supported services: schemes
   - Reference:
       - reference/targets.md
+      - reference/auto.md
       - reference/annotation.md
       - reference/migrations.md
       - reference/commands.md
@@ -39,7 +40,6 @@ nav:
       - reference/why.md
       - reference/lint.md
       - reference/inputs.md
-      - reference/settings.md
       - reference/extras.md
       - reference/library.md
       - reference/monitor.md

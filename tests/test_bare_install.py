@@ -93,7 +93,7 @@ def test_modules_load(bare: Environment) -> None:
     assert done.status == 0, done.stderr
     assert set(done.stdout.split()) == {
         *("cli.completion", "cli.demo", "cli.demo_services", "cli.graph", "cli.lint"),
-        *("cli.stacks", "cli.suggest", "cli.why"),
+        *("cli.stacks", "cli.why"),
         *("kubernetes.kubeconfig", "kubernetes.kubeconfig_fields", "net.yaml"),
         *("report.display", "report.live", "report.table"),
         *("net.aws.chain", "protocols.mysql.rsa", "protocols.nats.nkeys", "protocols.sql.worker"),
@@ -140,7 +140,7 @@ def test_each_subcommand(bare: Environment) -> None:
             if done.status != 0:
                 assert (done.status, CLI in done.stderr) == (2, True), done.stderr
                 refused.add(name)
-    assert refused == {"completion", "demo", "graph", "lint", "suggest", "why"}
+    assert refused == {"completion", "demo", "graph", "lint", "why"}
 
 
 @pytest.mark.parametrize(

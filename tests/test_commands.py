@@ -14,7 +14,6 @@ from pathlib import Path
 import pytest
 
 from service_precheck.report.display import HIDE_CURSOR, SHOW_CURSOR
-from tests.helpers.guides import ROOT
 from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.names import ScriptedDNS
 from tests.helpers.process import PIP, Finished, Gate, run
@@ -128,13 +127,6 @@ def test_lint() -> None:
     done = precheck("lint", str(STACKS / "33-two-wait-for-each-other"))
     assert (done.status, done.stderr) == (1, "")
     assert "wait for each other" in done.stdout
-
-
-def test_suggest() -> None:
-    """`precheck suggest` proposes the gate in the README."""
-    done = precheck("suggest", "examples/manifests/shop.yaml", cwd=ROOT)
-    assert done.status == 0
-    assert "postgresql://db:5432#timeout=4m#on-timeout=start" in done.stdout
 
 
 def test_why(tmp_path: Path) -> None:

@@ -38,13 +38,12 @@ from service_precheck.cli import (
     monitor,
     policy,
     rbac,
-    suggest,
     why,
 )
 from service_precheck.command_line import GATE_OPTIONS, SUBCOMMANDS, spellings, variable
 from service_precheck.stack.lint.findings import DESCRIPTIONS
-from service_precheck.stack.model.operators.table import OPERATOR_KINDS
 from service_precheck.stack.why.answer.cause_kinds import CAUSE_KINDS
+from service_precheck.targets.parsing import auto
 from service_precheck.targets.values import FLAG
 from tools import docs_api, scheme_tables
 
@@ -68,7 +67,6 @@ SUBCOMMAND_OPTIONS = {
     "graph": graph.OPTIONS,
     "policy": policy.OPTIONS,
     "rbac": rbac.OPTIONS,
-    "suggest": suggest.OPTIONS,
     "demo": demo.OPTIONS,
 }
 
@@ -88,7 +86,7 @@ def content(mark: str, docs: Path) -> str:
         "gate": gate,
         "subcommands": subcommands,
         "kinds": kinds,
-        "operators": operators,
+        "auto": auto_options,
         "rules": rules,
         "action": action,
     }[mark]()
@@ -179,6 +177,11 @@ def subcommand_options(name: str) -> str:
     return table(("option", "meaning"), rows)
 
 
+def auto_options() -> str:
+    rows = (option_row(option, [f"#{option.name}"]) for option in auto.SCHEME.options)
+    return table(("option", "meaning"), rows)
+
+
 def gate() -> str:
     rows = (
         option_row(option, spellings(option), f"Variable: {code(variable(option))}.")
@@ -196,14 +199,6 @@ def subcommands() -> str:
         ("subcommand", "what it does"),
         ((code(f"precheck {name}"), purpose) for name, purpose in SUBCOMMANDS.items()),
     )
-
-
-def operators() -> str:
-    by_operator: dict[str, list[str]] = {}
-    for known in OPERATOR_KINDS.values():
-        by_operator.setdefault(known.operator, []).append(code(known.kind))
-    lines = ((operator, ", ".join(names)) for operator, names in by_operator.items())
-    return table(("operator", "kinds"), lines)
 
 
 def kinds() -> str:

@@ -1,6 +1,6 @@
 # This job fails if a pod in the folder `deploy` can never start, for example because two workloads
 # wait for each other. If the manifests do not set their namespace, add `-n NAMESPACE`.
-# To render kustomize folders, also install kubectl or kustomize.
+# For a chart or a kustomization, pipe the rendered YAML to `precheck lint -` instead.
 lint:
   image: python:3.13
   script:

@@ -1,5 +1,5 @@
 ---
-# A stack without gates, for trying `precheck graph` and `precheck suggest`.
+# A stack without gates, for trying `precheck graph`.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

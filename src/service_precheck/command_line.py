@@ -79,7 +79,6 @@ SUBCOMMANDS = {
     "why": "explain why a workload is not ready",
     "lint": "find problems in how workloads wait for their dependencies",
     "graph": "show the dependencies between workloads, and their start order",
-    "suggest": "generate init containers that wait for dependencies",
     "policy": "print the admission policy that adds gates to annotated pods",
     "rbac": "print the smallest Role that your kube: targets need",
     "causes": "explain a cause from the log, such as refused, and how to fix it",

@@ -14,7 +14,8 @@ from service_precheck.catalogue.services import SERVICES
 from service_precheck.cli import graph, lint
 from service_precheck.targets import schemes
 from service_precheck.targets.parsing.grammar import parse
-from tests.stack.test_suggest import Object, checks, gates, pod, server, suggested
+from tests.helpers.attempts import guessed
+from tests.stack.builders import Json, pod, service
 
 PROBED = [row for row in SERVICES if row.probe]
 BACKING_SERVICES = [row for row in SERVICES if row.category.is_backing_service]
@@ -25,13 +26,14 @@ def each(rows: list[KnownService]) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("row", rows, ids=[row.name for row in rows])
 
 
-def stack(image: str, port: int | None, address: str = "far") -> list[Object]:
-    """Return a client, and the server `far`, which allows anonymous clients."""
+def stack(image: str, port: int | None, address: str = "far") -> list[Json]:
+    """Return a client, and the server `far`."""
     assert port is not None
-    return [pod("app", {"A_HOST": address}), *server("far", image, port, ALLOW_ANONYMOUS="true")]
+    client = pod("app", {"A_HOST": address})
+    return [client, pod("far", {}, image), service("far", ports=[{"port": port}])]
 
 
-def written(folder: Path, objects: list[Object]) -> str:
+def written(folder: Path, objects: list[Json]) -> str:
     """Return the path of a file with these objects."""
     file = folder / "stack.yaml"
     file.write_text(yaml.safe_dump_all(objects))
@@ -90,18 +92,17 @@ def test_graph(row: KnownService, tmp_path: Path, capsys: pytest.CaptureFixture[
         assert edge["category"] == row.category
 
 
-@each(BACKING_SERVICES)
-def test_suggest(row: KnownService, tmp_path: Path) -> None:
-    """`suggest` uses the scheme if the row has login rules, and else the port."""
-    expected = f"far:{row.default_port}"
-    if row.login:
-        expected = f"{row.name}://{expected}"
-    component = suggested(tmp_path, stack(row.name, row.default_port))
-    assert checks(gates(component)["app"]) == [expected]
-
-
 @each([row for row in BACKING_SERVICES if row.urls_name_servers])
 def test_lint(row: KnownService, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """`lint` reports a URL with a port that the Service does not have."""
     lint.run([written(tmp_path, stack(row.name, row.default_port, f"{row.name}://far:7000"))], {})
     assert "7000" in capsys.readouterr().out
+
+
+@each([row for row in BACKING_SERVICES if row.name != "s3"])
+def test_auto(row: KnownService) -> None:
+    """`auto` finds each product by a variable's name. Without a probe, it checks the port."""
+    for word in (row.name, *row.products):
+        target = guessed(**{f"{word.upper()}_HOST": "far"})
+        assert target.hosts == (("far", row.default_port),)
+        assert target.scheme.name == (row.name if row.probe else "tcp")

@@ -32,7 +32,6 @@ from tests.cluster.helpers import (
 from tests.cluster.migrations.deployers import FluxDeployer
 from tests.cluster.migrations.test_recipe import assert_safe_releases
 from tests.cluster.policy import HARDENED, annotated, labelled, order, repository_of
-from tests.cluster.suggested import example, repository
 from tests.cluster.test_describe import wait_for_output
 from tests.cluster.test_kube import workload
 from tests.cluster.test_manifests import RESTRICTED
@@ -328,75 +327,6 @@ def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
     wait_for("ks/apps", "image", "kustomization/shop", "deployment/cache", "absent")
     # This ends the health check, which would delay the deletion.
     home.kubectl("scale", "deployment/cache", "--replicas=0")
-
-
-@pytest.mark.usefixtures("services")
-def test_suggested_gates(shop: Shop) -> None:
-    """With the gates of `suggest`, MySQL's apps start without restarts, also under `restricted`."""
-    namespace = shop.namespace
-    level = "pod-security.kubernetes.io/enforce=restricted"
-    namespace.kubectl("label", "namespace", namespace.name, level)
-    objects = example("mysql", namespace, without=("precheck",))
-    for spec in (resource["spec"] for resource in objects if resource["apiVersion"] == "apps/v1"):
-        spec["replicas"] = 1
-        # The pods' own settings stay as they are, so the gate inherits nothing.
-        spec["template"]["spec"]["containers"][0]["securityContext"] = {
-            "runAsNonRoot": True,
-            "runAsUser": 999,
-            "allowPrivilegeEscalation": False,
-            "capabilities": {"drop": ["ALL"]},
-            "seccompProfile": {"type": "RuntimeDefault"},
-        }
-    shop.create()
-    revision = shop.push(1, repository(objects, namespace, "mysql"))
-    until(lambda: shop.applied(revision), shop.problems)
-    assert set(namespace.restarts().values()) == {0}
-    for pod in map(namespace.pod, ("shop", "orders")):
-        assert gate_result(pod)["exitCode"] == 0
-        assert "#password-env=MYSQL_PWD" in pod["spec"]["initContainers"][0]["args"][-1]
-
-
-def helm_release(name: str, chart: str, **fields: object) -> Object:
-    """Return a HelmRelease for a chart in the repository."""
-    source = {"kind": "GitRepository", "name": "shop"}
-    spec = {
-        "interval": "10m",
-        "chart": {"spec": {"chart": f"./charts/{chart}", "sourceRef": source}},
-        # Otherwise, the control's installation would delay the end of the test.
-        "install": {"disableWait": True},
-        "uninstall": {"disableWait": True},
-    }
-    return new("HelmRelease", name, "helm.toolkit.fluxcd.io/v2", spec=spec | fields)
-
-
-@pytest.mark.usefixtures("services")
-def test_charts_start_without_a_restart(shop: Shop, tmp_path: Path) -> None:
-    """After `suggest --write`, helm-controller applies the gate and an existing post-renderer."""
-    namespace = shop.namespace
-    label = "- {op: add, path: /spec/template/metadata/labels/team, value: sales}"
-    existing = {"kustomize": {"patches": [{"target": {"kind": "Deployment"}, "patch": label}]}}
-    releases = [helm_release("shop", "shop", postRenderers=[existing])]
-    releases.append(helm_release("database", "database"))
-    source, kustomization = yaml.safe_load_all((EXAMPLES / "flux/flux.yaml").read_text())
-    kustomization["spec"] |= {"path": "./apps", "targetNamespace": namespace.name, "wait": False}
-    manifests = {
-        "cluster/flux.yaml": [source, kustomization],
-        "apps/kustomization.yaml": [{"resources": ["releases.yaml", "login.yaml"]}],
-        "apps/releases.yaml": releases,
-        "apps/login.yaml": [story.LOGIN],
-    }
-    story.create_repository(tmp_path, manifests)
-    story.suggest(tmp_path, "--write", f"--namespace={namespace.name}")
-
-    def install(release: str, chart: str) -> None:
-        name = f"{namespace.name}-{release}"
-        until(lambda: name in namespace.kubectl("get", "helmcharts", "-o=name"), shop.problems)
-        shop.flux.publish(namespace.name, name, "1.0.0", story.chart_files(chart), "helmchart")
-
-    namespace.apply(source, kustomization, helm_release("control", "shop"))
-    shop.push(1, story.files_in(tmp_path))
-    story.assert_cold_start(namespace, install)
-    assert namespace.pod("shop")["metadata"]["labels"]["team"] == "sales"
 
 
 def restrict(namespace: Namespace) -> None:

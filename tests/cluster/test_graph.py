@@ -1,11 +1,10 @@
-"""`precheck graph --cluster` and `precheck suggest --cluster` need only the role `view`."""
+"""`precheck graph --cluster` and `precheck lint --cluster` need only the role `view`."""
 
 from __future__ import annotations
 
 import json
 
 import pytest
-import yaml
 
 from tests.cluster.helpers import Namespace, new, until
 from tests.cluster.test_why import User
@@ -39,29 +38,20 @@ def test_graph_of_a_namespace(namespace: Namespace) -> None:
     assert "forbidden" in everywhere.stderr
 
 
-def test_gates_for_a_namespace(namespace: Namespace) -> None:
-    """A server counts even if only an operator knows its pods. The gate follows the LimitRange."""
-    secret = {"secretKeyRef": {"name": "web", "key": "url"}}
-    env = [{"name": "PGHOST", "value": "db"}, {"name": "REDIS_URL", "valueFrom": secret}]
-    main = {"name": "main", "image": "x", "env": env}
-    deployment = workload("web", selector={"matchLabels": {"app": "web"}})
-    limits = [{"type": "Container", "min": {"memory": "100Mi"}, "default": {"memory": "200Mi"}}]
-    namespace.apply(
-        with_pod(deployment, nodeSelector={"no": "node"}, containers=[main]),
-        service("db", ports=[{"port": 5432}]),
-        new("LimitRange", "limits", spec={"limits": limits}),
-    )
-    until(lambda: "db-" in namespace.kubectl("get", "endpointslices"), namespace.problems)
+def test_lint_of_a_namespace(namespace: Namespace) -> None:
+    """It finds a deadlock. It neither requests the gate's Secret, nor misses it."""
+    for name, other in (("web", "api"), ("api", "web")):
+        deployment = workload(name, f"{other}:80", selector={"matchLabels": {"app": name}})
+        source = {"secretKeyRef": {"name": "more", "key": "targets"}}
+        (gate,) = deployment["spec"]["template"]["spec"]["initContainers"]
+        gate["env"] = [{"name": "PRECHECK_TARGETS", "valueFrom": source}]
+        namespace.apply(with_pod(deployment, nodeSelector={"no": "node"}), service(name))
     user = User.viewer(namespace, everywhere=False)
 
-    output = user.precheck("suggest", "--cluster", "-o", "helm").stdout
-    (gate,) = yaml.safe_load(output)["initContainers"]
-    targets = [target.partition("#")[0] for target in gate["args"]]
-    assert targets == ["postgresql://db:5432", "env(REDIS_URL)"]
-    assert gate["resources"]["requests"]["memory"] == "100Mi"
-
-    assert "omits the gates" not in user.precheck("suggest", "--cluster").stderr
-    namespace.apply(
-        with_pod(deployment, initContainers=[gate], containers=[main], nodeSelector={"no": "node"})
-    )
-    assert "omits the gates" in user.precheck("suggest", "--cluster").stderr
+    done = user.precheck("lint", "--cluster")
+    assert done.status == 1
+    assert done.stdout.startswith(f"{namespace.name}: error: deployment/")
+    assert done.stdout.endswith("[cycle]\nchecked 2 workloads: 1 error, 0 warnings\n")
+    report = json.loads(user.precheck("lint", "--cluster", "-o", "sarif").stdout)
+    assert [result["ruleId"] for result in report["runs"][0]["results"]] == ["cycle"]
+    assert not list(namespace.cluster.audit(f"/{namespace.name}/secrets"))

@@ -44,7 +44,6 @@ from tests.helpers.daemon import Daemon
 from tests.helpers.deploy import with_component
 from tests.helpers.ports import free_port
 from tests.helpers.tls import Authority
-from tests.stack.charts import application
 from tools.cluster.flux import tar_gz
 from tools.cluster.settings import BIN, kubeconfig
 
@@ -426,11 +425,9 @@ def test_the_policy_does_not_drift(home: Namespace) -> None:
 
 
 @pytest.mark.usefixtures("services")
-def test_a_chart_with_the_suggested_annotation(own: Namespace, tmp_path: Path) -> None:
+def test_a_chart_with_auto(own: Namespace, tmp_path: Path) -> None:
     """The pod gets the gate. The Deployment, which Argo CD compares with the chart, does not."""
-    sources = [application(name, own.name) for name in ("shop", "database")]
-    story.create_repository(tmp_path, {"apps.yaml": sources})
-    values = story.suggest(tmp_path, "--output=annotation")
+    values = json.dumps({"podAnnotations": {WAIT_FOR: f"auto#timeout={2 * story.START_SECONDS}"}})
 
     def install(release: str, chart: str) -> None:
         archive = tmp_path / f"{chart}.tgz"

@@ -15,8 +15,7 @@ from service_precheck.stack.model.api.injection import COMPONENT_GATE, CONTAINER
 from tests.helpers.deploy import Object, helm_template, with_component
 from tests.helpers.guides import blocks, guide
 from tests.helpers.process import call, need
-from tests.stack.builders import service, with_pod, workload
-from tests.stack.test_annotation import annotated, verdicts
+from tests.stack.builders import annotated, service, verdicts, with_pod, workload
 
 pytestmark = [pytest.mark.system, pytest.mark.smoke]
 

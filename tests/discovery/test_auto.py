@@ -37,7 +37,7 @@ def dead() -> Iterator[dict[str, str]]:
         (say(b"HTTP/1.1 400 Bad Request\r\n\r\n"), None),
         (say(b"\x15\x03\x03\x00\x02\x02\x46", close), None),
         (say(LOADING), "starting"),
-        pytest.param(answer(b"PING", b"", close), None, marks=pytest.mark.slow),
+        pytest.param(answer(b"PING\r\n", b"", close), None, marks=pytest.mark.slow),
         pytest.param(close, "closed-early", marks=pytest.mark.slow),
         pytest.param(reset(after=1), "closed-early", marks=pytest.mark.slow),
         pytest.param(hang, "no-reply", marks=pytest.mark.slow),
@@ -134,10 +134,10 @@ def test_the_library() -> None:
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("dead")
-@pytest.mark.parametrize(("target", "status"), [("auto", "warn"), ("auto#ignore=*", "pass")])
-def test_the_monitor(target: str, status: str) -> None:
-    """A discovered target never makes the replica unready."""
+@pytest.mark.parametrize("target", ["auto", "auto#ignore=*"])
+def test_the_monitor(target: str) -> None:
+    """Neither a discovered target nor the lack of one makes the replica unready."""
     with closing(Monitor(target, every=0.1)) as monitor:
         monitor.start()
         until(lambda: all(monitor[name] is False for name in monitor))
-        until(lambda: monitor.status() == status)
+        until(lambda: monitor.status() == "warn")

@@ -50,10 +50,10 @@ def test_shown_output(command: str, shown: str) -> None:
 
 
 def test_every_sample_of_manifests_is_in_use() -> None:
-    """The guides run `graph`, `suggest` and `lint` on the samples."""
+    """The guides run `graph` and `lint` on the samples."""
     folder = str(Path("examples", "manifests"))
     subcommands = {command.split()[0] for command, _ in RUNS if folder in command}
-    assert subcommands == {"graph", "suggest", "lint"}
+    assert subcommands == {"graph", "lint"}
 
 
 @pytest.mark.parametrize("name", ["kubernetes", "pods"])

@@ -97,7 +97,7 @@ def test_add_a_protocol(tmp_path: Path) -> None:
     passed = re.search(r"(\d+) passed", output)
     assert passed
     assert int(passed[1]) > 20
-    for command in ("graph", "suggest"):
+    for command in ("graph", "auto"):
         assert f"PASSED tests/catalogue/test_rows.py::test_{command}[beanstalk]" in output
     assert "beanstalk" in (tmp_path / "docs/schemes/index.md").read_text()
 

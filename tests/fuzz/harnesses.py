@@ -35,7 +35,7 @@ from service_precheck.targets.target import Target
 from service_precheck.targets.values import read_duration, write_duration
 from tests.fuzz import readers
 from tests.fuzz.exchanges import ANSWERS, ERRORS, EXCHANGES, KUBECONFIGS
-from tests.fuzz.trees import change_text, change_tree, change_yaml, seed
+from tests.fuzz.trees import change_text, change_tree, seed
 from tests.helpers.facts import protocol_of
 from tests.helpers.memory import CLOSE, HANG, NEXT_CONNECTION, NEXT_REPLY, ask_in_memory, script_of
 from tests.helpers.mutation import mutate
@@ -236,61 +236,25 @@ ANNOTATIONS = (
     b"any(DATABASE/shop#role=primary, redis://env(HOST):env(PORT)#password-env=PASSWORD)",
     b"env(SECRET_URL)#table=a\nhttp://a/$(HOST)$$#header=A: env(PASSWORD)\nkube://job/b#optional",
     b"exec:///bin/true#arg=a",
+    b"auto#ignore=H*#file=/a.yaml#timeout=1m\nenv(HOST):1",
     b"not(env(PROGRAM))\nenv(SCHEME):///bin/true#timeout=1#on-timeout=start\n--\n-t5",
 )
+
 SETTINGS = (
-    b"""
-image: registry.example/service-precheck:1
-charts: {a/b: {values: [../prod.yaml], release: prod}, c: null}
-workloads:
-  shop/deployment/api: &api
-    require: [db, "cache-[0-9]*"]
-    ignore: [kafka]
-    wait-for:
-      - postgresql://app@db/shop#password-env=PASSWORD#migration=42
-      - any(env(URL), env(HOST):5432)#timeout=1m#on-timeout=start
-  "*/*/w?b": *api
-""",
-    b'workloads: {a/job/b: {wait-for: ["db:1", "DATABASE/shop"], require: [DATABASE]}}',
+    b"DB_URL=DATABASE/shop?sslmode=require&host=a,b\nDB_HOST=[::1]\nDB_PORT=7\nDB_TYPE=mysql",
+    b"A=Server=tcp:a,1;Database=b\nB=u:p@tcp(c:2)/d\nC=host=e port=3\nREDIS_URL=f:4,g,ssl=true",
+    b"A=jdbc:oracle:thin:@//a:1/b\nB=jdbc:sqlserver://c;user=d\nC=mongodb+srv://e.f.g/h",
+    b'ES_HOSTS=["https://a:1"]\nA=amqps://b;amqp://c\nB=redis+sentinel://d,e/f\nDB_URL=exec:///a',
+    b'{"db": {"url": "DATABASE/shop"}, "kafka": {"brokers": ["a:1", "b"]}, "c": [{"port": 1}]}',
+    b'[redis]\nhost = "a"\nport = 1\n[db]\nurl = "DATABASE" # b',
 )
 
 PARSERS = (
-    Harness(
-        "repository",
-        readers.repository,
-        (
-            seed("manifests"),
-            *(seed(name) + seed("chart") for name in ("kustomize", "flux", "argo-cd")),
-        ),
-        change_tree,
-        tries=50,
-    ),
-    Harness("settings", readers.settings, SETTINGS, change_yaml),
+    Harness("repository", readers.repository, (seed("manifests"),), change_tree, tries=50),
+    Harness("auto", readers.settings, SETTINGS, change_text),
     Harness("annotation", readers.annotation, ANNOTATIONS, change_text),
     Harness("annotated-pod", readers.annotated_pod, ANNOTATIONS, change_text, tries=50),
     Harness("migrations", readers.migrations, (seed("migrations"),), tries=50),
-    Harness(
-        "editing",
-        readers.edit,
-        (
-            b"---\nresources:\n- ./a # b\ncomponents: # c\n  - &d d\n  # - e\nf: *d\n",
-            b"components:\r\npatches:\r\n  - patch: |+\r\n      a\r\n\r\n",
-            b'{"resources": ["a"], components: [b, \'c\',]}',
-            b"a: &a {b: c}\n<<: *a\n? d\n: !!str e\nf: >\n  g\n",
-        ),
-        change_text,
-    ),
-    Harness(
-        "patterns",
-        readers.patterns,
-        (
-            b">=1.2, <2 || ^0.3.x || 1 - 2 || ~1.2.3-rc.1\nv1.2.3-rc.2+a",
-            b"# a\n!b\n/c/[^d-f]?/\n*.md\nc/a.md",
-            b"a/**/*.{yaml,y{m}l}\na/b/c.yml",
-            b'{{- /* a */ now | date "b\\"" `c` }}\n',
-        ),
-        change_text,
-    ),
     Harness(
         "dotnet",
         _dotnet,

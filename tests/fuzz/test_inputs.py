@@ -7,14 +7,12 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from random import Random
 
 import pytest
 
 from service_precheck.core.verdict import Verdict
-from service_precheck.stack.inputs.argo_cd.patterns import matches_file
-from service_precheck.stack.inputs.helm.ignore import IgnoreRules
 from service_precheck.stack.shell.suggestions import suggest
 from tests.fuzz import readers
 from tests.fuzz.harnesses import ANNOTATIONS, HARNESSES, PARSERS, SETTINGS
@@ -95,7 +93,7 @@ def test_seeds_are_ready(name: str) -> None:
 
 @pytest.mark.slow
 def test_seeds_reach_the_model() -> None:
-    """In each kind of repository, the commands find the workload and its database."""
+    """The commands find the workload and its database."""
     for seed in HARNESSES["repository"].seeds:
         assert "db:5432 (database" in readers.repository(seed, step=1)
 
@@ -103,7 +101,7 @@ def test_seeds_reach_the_model() -> None:
 @pytest.mark.slow
 def test_seeds_of_settings_and_annotations_are_valid() -> None:
     """The first seed of each reader gets past all of its checks."""
-    assert "migration=42" in readers.settings(SETTINGS[0])
+    assert "mysql://[::1]:7" in readers.settings(SETTINGS[0])
     assert "db:5432/shop" in readers.annotation(ANNOTATIONS[0])
     assert "db:5432" in readers.annotated_pod(ANNOTATIONS[0])
 
@@ -112,8 +110,6 @@ def test_long_patterns() -> None:
     """We do not evaluate a very long pattern, because that can take minutes."""
     for count, is_evaluated in ((10, True), (1000, False)):
         stars = "*" * count
-        assert matches_file(PurePosixPath("a"), stars) == is_evaluated
-        assert IgnoreRules(stars).excludes("a", is_folder=False) == is_evaluated
         script = f"a=x.db; until nc -z ${{a#{stars}.}} 1234; do sleep 1; done"
         assert ("db:1234" in str(suggest(["sh", "-c", script]))) == is_evaluated
 

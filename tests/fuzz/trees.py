@@ -13,7 +13,7 @@ from typing import Any
 
 import yaml
 
-from service_precheck.stack.inputs.documents import InvalidYaml, load_values
+from service_precheck.stack.inputs.documents import InvalidYaml, load
 from tests.helpers.mutation import mutate
 
 _HEADER = re.compile(rb"(?m)^==> ((?:\.?\w[\w.-]*/){0,5}\.?\w[\w.-]*) <==\n")
@@ -75,7 +75,7 @@ def change_text(data: bytes, random: Random) -> bytes:
 def change_yaml(data: bytes, random: Random) -> bytes:
     """Change the values or the structure of some YAML, and keep its syntax valid."""
     try:
-        documents = load_values(data.decode(errors="replace"))
+        documents = [document for document, _ in load(data.decode(errors="replace"))]
     except InvalidYaml:
         return mutate(data, random)
     places = list(_places(documents))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -18,8 +17,6 @@ from tests.helpers.fixtures import Enter
 from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.process import need, need_cached
 from tests.helpers.sockets import Server, hang
-from tests.stack.inputs.helm.charts import SOURCES, archive, chart, chart_spec, helm_release
-from tests.stack.inputs.trees import manifest
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -92,29 +89,10 @@ def test_lint(runner: Runner, tmp_path: Path) -> None:
 
 
 @pytest.mark.system
-def test_remote_charts(runner: Runner, web: ScriptedHTTP, tmp_path: Path) -> None:
-    """The action finds a deadlock in a chart from `charts`. Only `download` uses the network."""
-    deadlock = (STACKS / "33-two-wait-for-each-other/manifests.yaml").read_text()
-    (tmp_path / "charts").mkdir()
-    (tmp_path / "charts/app.tgz").write_bytes(archive(chart("app", deadlock)))
-    source = manifest("HelmRepository", "flux-system", SOURCES, spec={"url": web.url})
-    release = helm_release("shop", chart=chart_spec("app", "HelmRepository"))
-    (tmp_path / "all.yaml").write_text(yaml.safe_dump_all([source, release]))
-    path = f"{Path(need_cached('helm')).parent}{os.pathsep}{os.environ['PATH']}"
-    env = {"PATH": path, "XDG_CACHE_HOME": str(tmp_path / "cache")}
-
-    assert runner.run({"lint": "all.yaml"}, tmp_path, env)[0] == 0
-    status, log = runner.run({"lint": "all.yaml", "charts": "charts"}, tmp_path, env)
-    assert (status, len(web.requests)) == (1, 0), log
-    _, log = runner.run({"lint": "all.yaml", "download": "true"}, tmp_path, env)
-    assert web.requests, log
-
-
-@pytest.mark.system
 def test_hostile_inputs(runner: Runner, tmp_path: Path) -> None:
     """No input becomes a command or an option. Odd names of folders work."""
     attack = "$(touch hacked)`touch hacked`\"; touch hacked; '; touch hacked #"
-    folders = attack, "--download *"
+    folders = attack, "--cluster *"
     for folder in folders:
         shutil.copytree(STACKS / "48-all-is-up", tmp_path / folder)
         status, log = runner.run({"lint": folder, "sarif-file": f"{attack}.sarif"}, tmp_path)

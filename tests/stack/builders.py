@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from service_precheck.command_line import WAIT_FOR
+from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.injection import CONTAINER
 from service_precheck.stack.model.objects.base import RELEASES
-from service_precheck.stack.model.objects.expected.products import with_expected
+from service_precheck.stack.model.objects.cloudnative_pg import with_expected
 from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.start.startup import Startup
@@ -100,3 +103,23 @@ def large_stack(count: int) -> Iterator[Json]:
             loop = shell(f"until nc -z {following} 80; do sleep 1; done", "wait")
             yield with_pod(workload(name), initContainers=[loop], **pod)
         yield service(name)
+
+
+def pod(name: str, env: Json, image: str = "shop") -> Json:
+    """Return a pod. A value in `env` is a text or a `valueFrom`."""
+    items = [{"name": n, "value" if isinstance(v, str) else "valueFrom": v} for n, v in env.items()]
+    spec = {"containers": [{"name": name, "image": image, "env": items}]}
+    metadata = {"name": name, "labels": {"app": name}}
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
+
+
+def annotated(manifest: Json, targets: str, container: str = "") -> Json:
+    """Return a workload whose pod template has the annotation."""
+    annotations = {WAIT_FOR: targets} | ({CONTAINER: container} if container else {})
+    manifest["spec"]["template"]["metadata"]["annotations"] = annotations
+    return manifest
+
+
+def verdicts(*manifests: Json) -> list[str]:
+    """Return the level and the rule of each finding of `lint`."""
+    return [f"{finding.level} {finding.rule}" for finding in findings(graph_of(*manifests))]

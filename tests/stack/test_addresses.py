@@ -229,19 +229,9 @@ def hostile_stack() -> list[Json]:
     script = "\n".join(f'until curl "${name}"; do sleep 1; done' for name in values)
     first = [GATE | FROM_SECRET | {"args": targets}, shell(script) | FROM_SECRET]
     secret = settings("Secret", stringData=values)
-    # Each of these has no wait and only one address, so `suggest` writes a target for it.
-    ungated = []
-    for index, name in enumerate(values):
-        env = [{"name": name, "valueFrom": {"secretKeyRef": {"name": "settings", "key": name}}}]
-        ungated.append(
-            with_pod(
-                workload(f"web-{index}"),
-                containers=[{"name": "web", "env": env}],
-                initContainers=[],
-            )
-        )
+    first.append(GATE | FROM_SECRET | {"name": "guess", "args": ["auto"]})
     db = service("db", ports=[{"port": port} for port in (5432, 5433, 6379)])
-    return manifests_of(FROM_SECRET | MOUNT, secret, db, *ungated, initContainers=first)
+    return manifests_of(FROM_SECRET | MOUNT, secret, db, initContainers=first)
 
 
 def test_model_has_no_secret() -> None:
@@ -258,7 +248,7 @@ def test_model_has_no_secret() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("subcommand", ["lint", "graph", "suggest"])
+@pytest.mark.parametrize("subcommand", ["lint", "graph"])
 def test_output_has_no_secret(subcommand: str) -> None:
     """No subcommand prints a user, a password or a path from a Secret."""
     manifests = "\n---\n".join(map(json.dumps, hostile_stack()))
@@ -268,7 +258,6 @@ def test_output_has_no_secret(subcommand: str) -> None:
     )
     output = result.stdout + result.stderr
     assert "shop" in output
-    assert subcommand != "suggest" or "env(A0_URL)" in output
     assert "hush" not in output
     assert "4242" not in output
 

@@ -16,7 +16,7 @@ from service_precheck.cli import lint as subcommand
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError
 from service_precheck.kubernetes import locate
-from service_precheck.stack.inputs.repository import read_stacks
+from service_precheck.stack.inputs.manifests import read_stacks
 from service_precheck.stack.lint.findings import Finding
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.start.startup import Startup
@@ -233,10 +233,10 @@ def test_templates_are_skipped(tmp_path: Path) -> None:
     If nothing else remains to check, the build fails.
     """
     (tmp_path / "templates" / "web").mkdir(parents=True)
-    (tmp_path / "templates" / "web" / "a.yaml").write_text("name: {{ .Release.Name }}")
+    (tmp_path / "templates" / "web" / "a.yaml").write_text("kind: {{ .Values.kind }}")
     done = lint(str(tmp_path))
     assert (done.status, done.stdout) == (2, "")
-    assert "run helm template . | precheck lint -" in done.stderr
+    assert "pipe the rendered YAML to `precheck lint -`" in done.stderr
     (tmp_path / "a.yaml").write_text(yaml.safe_dump(workload("a")))
     done = lint(str(tmp_path))
     assert done.status == 0
@@ -246,7 +246,7 @@ def test_templates_are_skipped(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        ((), "there is no file to read; write precheck lint PATH..., or precheck lint - to read"),
+        ((), "there is no file to read; write precheck lint PATH..., precheck lint - for standard"),
         (("/nowhere",), "cannot read the file: No such file or directory ('/nowhere')"),
         (("--output=xml", "-"), "use text, json or sarif"),
     ],

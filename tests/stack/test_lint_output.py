@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from service_precheck.cli import lint
-from service_precheck.stack.inputs.repository import Inputs
+from service_precheck.stack.inputs.manifests import Inputs
 from service_precheck.stack.inputs.skipped_inputs import BrokenFile, SkipReason
 from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.lint.output import show

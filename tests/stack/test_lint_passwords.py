@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from service_precheck.stack.inputs.flux.variables import Variables
 from service_precheck.stack.lint.findings import Rule
 from service_precheck.stack.lint.rules import findings
-from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.containers.commands import commands_run
 from service_precheck.stack.model.containers.resolved import resolved_container
 from tests.stack.builders import Json, applied, graph_of, release, with_pod, workload
@@ -27,11 +25,10 @@ POST_BUILD = {"substituteFrom": [{"kind": "Secret", "name": "settings"}]}
     [
         ("$(DB)", {}, ["DB"]),
         ("$$(DB)", {}, []),
-        ("$$(DB)", POST_BUILD, ["DB"]),
-        ("$$$$(DB)", POST_BUILD, []),
+        ("$(DB)", POST_BUILD, ["DB"]),
         ("env(DB)", POST_BUILD, []),
         ("$(CACHE_URL)", {}, []),
-        ("any(a:1, $$(SEALED_URL)#name=db)", POST_BUILD, ["SEALED_URL"]),
+        ("any(a:1, $(SEALED_URL)#name=db)", POST_BUILD, ["SEALED_URL"]),
         ("mysql://$(USER):$(WORD)@$(HOST)", {}, ["WORD"]),
         ("${API_URL}/ready?key=${API_TOKEN}", POST_BUILD, ["API_TOKEN"]),
     ],
@@ -42,7 +39,6 @@ def test_warning(program: list[str], target: str, post_build: Json, exposed: lis
     gate["envFrom"] = [{"secretRef": {"name": name}} for name in ("keys", "sealed")]
     apps = release("apps", postBuild=post_build)
     shop = with_pod(workload("shop"), initContainers=[gate])
-    shop = Variables(Document(apps), {}).substitute(Document(shop)).manifest
     found = list(findings(graph_of(SECRET, apps, *applied("apps", shop))))
     remedies = [finding.remedy for finding in found if finding.rule is Rule.COMMAND_LINE]
     assert len(remedies) == len(exposed)

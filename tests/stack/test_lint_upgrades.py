@@ -6,12 +6,9 @@ import re
 
 import pytest
 
-from service_precheck.stack.inputs.settings import Settings
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.shell.suggestions import suggest
-from service_precheck.stack.suggest.plan import plan
-from service_precheck.stack.suggest.suggestion import any_of
 from tests.stack.builders import Json, graph_of, headless, service, shell, three, with_pod, workload
 
 TIMEOUT = "#timeout=5m#on-timeout=start"
@@ -266,23 +263,6 @@ def test_members_keep_their_passwords_secret() -> None:
     targets = [target.replace("//", "//app:hunter2@") for target in ABROAD]
     remedies = {finding.rule: finding.remedy for finding in found(workload("shop", *targets))}
     assert "hunter2" not in remedies[Rule.QUORUM]
-
-
-@pytest.mark.parametrize(
-    "variables",
-    [
-        {"ZOOKEEPER_SERVERS": ",".join(PORTS)},
-        {f"ZOOKEEPER_{number}_ADDRESS": port for number, port in enumerate(PORTS)},
-    ],
-)
-def test_suggest_does_not_wait_for_every_member(variables: dict[str, str]) -> None:
-    """lint accepts the suggested gate, even if each member has its own variable."""
-    client = with_pod(workload("shop"), containers=[shell("serve", **variables)])
-    targets = []
-    for suggestion in plan(graph_of(*SERVERS, client).stack, Settings()):
-        targets.append(any_of(check.target for check in suggestion.checks.values()))
-    assert all(name in "".join(targets) for name in NAMES)
-    assert found(workload("shop", *targets)) == []
 
 
 @pytest.mark.parametrize(("client", "warnings"), [("shop", 1), ("zk", 0)])

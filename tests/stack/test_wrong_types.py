@@ -15,10 +15,7 @@ from service_precheck.core.errors import UsageError
 from service_precheck.stack.graph import show
 from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.inputs.kubectl import Kubectl
-from service_precheck.stack.inputs.settings import Settings
 from service_precheck.stack.lint.rules import findings
-from service_precheck.stack.suggest.output.component import component
-from service_precheck.stack.suggest.plan import plan
 from tests.stack.builders import graph_of
 from tests.stack.snapshot import Snapshot
 from tests.stack.twins import stacks
@@ -48,7 +45,6 @@ def run_all_commands(snapshot: Snapshot) -> None:
     startup = graph_of(*snapshot.objects)
     list(findings(startup))
     json.loads("".join(show.as_json([Graph(startup.stack)])))
-    assert component({startup.stack: plan(startup.stack, Settings(), with_services=True)}, "image")
     with suppress(UsageError):
         assert snapshot.text()
 

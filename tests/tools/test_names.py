@@ -14,7 +14,6 @@ import pytest
 from service_precheck.core import project
 from service_precheck.core.project import VERSION
 from tests.helpers.guides import ROOT
-from tests.helpers.process import need_cached
 from tools import names
 from tools.deploy import generated
 
@@ -109,18 +108,6 @@ def test_links_work_on_the_package_index(copy: Path) -> None:
     links = re.findall(r"\]\((.+?)\)", (copy / "README.md").read_text())
     assert [link for link in links if not link.startswith("https://")] == []
     assert f"https://raw.githubusercontent.com/{REPOSITORY}/HEAD/docs/pictures/live.svg" in links
-
-
-@pytest.mark.system
-def test_suggest_writes_the_image(
-    copy: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """`suggest --write` needs no `--image`, and pins its own version."""
-    monkeypatch.setenv("PATH", str(Path(need_cached("kustomize")).parent))
-    shutil.copy(ROOT / "examples/manifests/shop.yaml", tmp_path)
-    (tmp_path / "kustomization.yaml").write_text("resources: [shop.yaml]\n")
-    assert precheck(copy, "suggest", "--write", tmp_path).returncode == 0
-    assert f"image: {IMAGE}:{VERSION}\n" in (tmp_path / "precheck/kustomization.yaml").read_text()
 
 
 def test_the_policy_has_the_image(copy: Path) -> None:

@@ -19,7 +19,6 @@ BASE = {
     "docker-compose=5.5.1=hfc2019e_0": ("docker-compose",),
     "kubernetes-helm=3.19.0=h519d9b9_0": ("helm",),
     "kustomize=5.7.1=ha8f183a_0": ("kustomize",),
-    "mise=2026.4.3=he05ddc7_0": ("mise",),
 }
 PYTHON = {"python=3.15.1=h6e52b48_100_cp315": ("python3.15",)}
 SERVICES = {

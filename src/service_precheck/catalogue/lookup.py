@@ -1,6 +1,6 @@
 """Find services in the catalogue."""
 
-from .rows import KnownService, LoginRules, Substitute
+from .rows import KnownService, Substitute
 from .services import SERVICES
 
 BACKING_SERVICES = tuple(service for service in SERVICES if service.category.is_backing_service)
@@ -21,14 +21,6 @@ def default_port(scheme: str) -> int | None:
     if tls and tls.port and scheme in (tls.name, *tls.aliases):
         return tls.port
     return service.default_port
-
-
-def login_rules(scheme: str) -> LoginRules:
-    """Return the login rules for a scheme, or the defaults if it has none."""
-    service = service_named(scheme)
-    if service and service.login:
-        return service.login
-    return LoginRules()
 
 
 def tls_schemes() -> list[str]:

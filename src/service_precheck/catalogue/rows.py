@@ -62,19 +62,6 @@ class NativePorts(NamedTuple):
     https: int
 
 
-class LoginRules(NamedTuple):
-    """What the commands of the stack must know to write a target that can become ready.
-
-    is_optional: True if the probe can be ready without credentials, even if the server needs some.
-    negotiates_tls: True if the probe needs no option for a server that requires TLS.
-    database_needs_login: True if only a probe with a user can check a database.
-    """
-
-    is_optional: bool = False
-    negotiates_tls: bool = False
-    database_needs_login: bool = False
-
-
 class HandshakeLimit(NamedTuple):
     """A server's limit on aborted handshakes, after which it blocks the client's address.
 
@@ -103,7 +90,6 @@ class KnownService(NamedTuple):
     negotiates_tls: True if its probe needs no option for a server that requires TLS.
     serves_http: True if its own port also serves HTTP.
     has_quorum: True if its cluster serves as long as a majority of the members does.
-    login: without these rules, `suggest` checks only a whole URL or the port.
     handshake_limit: if another scheme's probe receives this server's greeting, it slows down.
     """
 
@@ -125,7 +111,6 @@ class KnownService(NamedTuple):
     negotiates_tls: bool = False
     serves_http: bool = False
     has_quorum: bool = False
-    login: LoginRules | None = None
     handshake_limit: HandshakeLimit | None = None
 
     @property

@@ -7,7 +7,6 @@ from .rows import (
     Category,
     HandshakeLimit,
     KnownService,
-    LoginRules,
     NativePorts,
     Substitute,
     TlsScheme,
@@ -43,7 +42,6 @@ SERVICES = (
         aliases=("mysql2", "mysqli", "mariadb", "trilogy", "mysqlgis", "mysql-connector"),
         ports=(3306,),
         negotiates_tls=True,
-        login=LoginRules(is_optional=True, negotiates_tls=True, database_needs_login=True),
         handshake_limit=HandshakeLimit(
             # A short packet with the number 0, the protocol version 10 and a server version.
             rb"(?s).\0\0\0\n\d",
@@ -62,7 +60,6 @@ SERVICES = (
         products=("cnpg", "pgbouncer", "pgvector"),
         ports=(5432, 6432),
         negotiates_tls=True,
-        login=LoginRules(is_optional=True, negotiates_tls=True, database_needs_login=True),
     ),
     # This row precedes Redis, because `redis+sentinel://` leads to a sentinel.
     KnownService("sentinel", Category.COORDINATION, ports=(26379,), has_quorum=True),
@@ -75,7 +72,6 @@ SERVICES = (
         aliases=("valkey", "rediscache"),
         products=("dragonfly", "keydb"),
         ports=(6379,),
-        login=LoginRules(),
     ),
     KnownService(
         "memcached",
@@ -84,7 +80,6 @@ SERVICES = (
         url_reader=UrlReader("memcached", ("memcached",)),
         aliases=("memcache", "pymemcache", "pylibmc"),
         ports=(11211,),
-        login=LoginRules(),
     ),
     KnownService(
         "mongodb",
@@ -94,7 +89,6 @@ SERVICES = (
         products=("mongo",),
         ports=(27017,),
         has_quorum=True,
-        login=LoginRules(is_optional=True, database_needs_login=True),
     ),
     KnownService(
         "zookeeper",
@@ -103,7 +97,6 @@ SERVICES = (
         nicknames=("zk",),
         ports=(2181,),
         has_quorum=True,
-        login=LoginRules(is_optional=True),
     ),
     KnownService(
         "etcd",
@@ -113,7 +106,6 @@ SERVICES = (
         has_quorum=True,
         urls_name_servers=False,
         serves_http=True,
-        login=LoginRules(is_optional=True),
     ),
     KnownService(
         "kafka",
@@ -124,7 +116,6 @@ SERVICES = (
         nicknames=("plaintext",),
         shared_ports=(9092, 29092),
         has_quorum=True,
-        login=LoginRules(is_optional=True),
     ),
     KnownService(
         "cassandra",
@@ -133,7 +124,6 @@ SERVICES = (
         products=("cql", "scylla"),
         nicknames=("scylladb",),
         ports=(9042,),
-        login=LoginRules(is_optional=True),
     ),
     KnownService(
         "amqp",
@@ -145,7 +135,6 @@ SERVICES = (
         products=("rabbitmq",),
         nicknames=("rabbit",),
         ports=(5672, 5671),
-        login=LoginRules(is_optional=True),
     ),
     KnownService(
         "nats",
@@ -155,7 +144,6 @@ SERVICES = (
         ports=(4222,),
         has_quorum=True,
         has_other_protocols=True,
-        login=LoginRules(),
     ),
     KnownService(
         "mqtt",
@@ -165,7 +153,6 @@ SERVICES = (
         products=("emqx", "mosquitto", "vernemq"),
         ports=(1883, 8883),
         has_other_protocols=True,
-        login=LoginRules(),
     ),
     KnownService(
         "elasticsearch",
@@ -203,7 +190,6 @@ SERVICES = (
         has_other_protocols=True,
         port_depends_on_driver=True,
         serves_http=True,
-        login=LoginRules(),
     ),
     KnownService("grpc", probe="grpc.probe", tls=TlsScheme("grpcs")),
     KnownService("temporal", probe="grpc.temporal", shared_ports=(7233,)),

@@ -86,7 +86,7 @@ def complete() -> int:
 
 def _operands(subcommand: str, prefix: str) -> list[str]:
     """Return the choices for a subcommand that takes no targets."""
-    if subcommand in ("graph", "lint", "suggest"):
+    if subcommand in ("graph", "lint"):
         return _paths(prefix)
     if subcommand == "help":
         return [*SUBCOMMANDS, *schemes.names()]

@@ -22,7 +22,7 @@ from .printing import ResultBuffer, print_error, print_result
 from .syntax import HelpRequested
 
 # These subcommands probe nothing.
-WINDOWS_SUBCOMMANDS = ("why", "lint", "graph", "suggest", "policy", "causes", "version")
+WINDOWS_SUBCOMMANDS = ("why", "lint", "graph", "policy", "causes", "version")
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:

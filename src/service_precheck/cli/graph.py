@@ -10,30 +10,23 @@ from service_precheck.engine.state import ExitStatus
 from service_precheck.stack.graph import drawing, show
 from service_precheck.stack.graph.graph import Graph
 from service_precheck.stack.graph.namespace import with_likely_namespace
+from service_precheck.stack.inputs.schema_errors import wrong_fields
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import choice
 
 from .printing import print_error
-from .stacks import (
-    CLUSTER_OPTIONS,
-    INPUT_OPTIONS,
-    from_cluster,
-    names_cluster,
-    read_inputs,
-    warn_about_fields,
-)
+from .stacks import INPUT_OPTIONS, MAX_PLACES, read_inputs
 from .syntax import Syntax
 
 FORMATS = {"text": show.text, "json": show.as_json, "mermaid": drawing.mermaid, "dot": drawing.dot}
 OPTIONS = (
     Option("output", choice(*FORMATS), "the format of the graph", "text"),
     *INPUT_OPTIONS,
-    *CLUSTER_OPTIONS,
 )
 DESCRIPTION = """\
 Show the dependencies of each workload, and the order in which the workloads can
-start. Each PATH is a file, a folder or a repository. - means standard input:
+start. Each PATH is a file or a folder with plain YAML. - means standard input:
 
   helm template . | precheck graph -o dot - | dot -Tsvg > stack.svg
   precheck graph --cluster -n shop
@@ -46,15 +39,12 @@ SYNTAX = Syntax("precheck graph", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     """Print the graph, and return the exit status."""
     parsed = SYNTAX.read(arguments)
-    if names_cluster(parsed):
-        stacks, status = [from_cluster(SYNTAX.program, parsed)], 0
-    else:
-        inputs = read_inputs(SYNTAX.program, parsed)
-        stacks = inputs.stacks
-        warn_about_fields(SYNTAX.program, stacks)
-        status = ExitStatus.INVALID_INPUT if inputs.broken else 0
-        if not parsed.options["namespace"]:
-            stacks = list(map(_in_likely_namespace, stacks))
+    inputs = read_inputs(SYNTAX.program, parsed)
+    stacks = inputs.stacks
+    _warn_about_fields(stacks)
+    status = ExitStatus.INVALID_INPUT if inputs.broken else 0
+    if not parsed.options["namespace"]:
+        stacks = list(map(_in_likely_namespace, stacks))
     graphs = [Graph(stack) for stack in stacks if stack.workloads or stack.releases]
     if not graphs and status:
         return status
@@ -64,6 +54,21 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         _note_missing_templates(stack)
     print(*FORMATS[parsed.options["output"]](graphs), sep="\n")
     return status
+
+
+def _warn_about_fields(stacks: list[Stack]) -> None:
+    """Report a few fields of the wrong type, besides those in broken files."""
+    warnings = (
+        f"{field.owner.place}: warning: {field.owner}: {field.problem}; {field.remedy}"
+        for stack in stacks
+        for field in wrong_fields(stack.objects)
+        if not field.is_error
+    )
+    lines = list(dict.fromkeys(warnings))
+    for line in lines[:MAX_PLACES]:
+        print_error(f"{escaped(line)}\n")
+    if more := lines[MAX_PLACES:]:
+        print_error(f"{SYNTAX.program}: and {len(more)} more; precheck lint shows all\n")
 
 
 def _note_missing_templates(stack: Stack) -> None:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
+from pathlib import Path
 
-from service_precheck.core.errors import UsageError
+from service_precheck.core.errors import UsageError, invalid
 from service_precheck.core.project import VERSION
 from service_precheck.core.text import escaped
-from service_precheck.stack.inputs.boundary import write_named
 from service_precheck.stack.lint.findings import Level
 from service_precheck.stack.lint.output import show
 from service_precheck.stack.lint.output.report import MAX_LINE_LENGTH, LintReport
 from service_precheck.stack.lint.output.sarif import sarif
 from service_precheck.stack.lint.output.skipped import skip_notes
+from service_precheck.targets.masking import mask
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import PATH, choice
 
@@ -28,15 +30,21 @@ OPTIONS = (
 )
 DESCRIPTION = """\
 Find problems with waiting in Kubernetes manifests, such as cycles and wrong
-ports. Each PATH is a file or a folder. - means standard input:
+ports. Each PATH is a file or a folder with plain YAML. - means standard input:
 
   helm template . | precheck lint -
+  precheck lint --cluster -n shop
 
 The exit status is 0 without errors (there may be warnings), 1 with errors, and
-2 for invalid input, a broken manifest or a folder that does not build. For a
-diagram, use precheck graph.
+2 for invalid input or a broken manifest. For a diagram, use precheck graph.
 """
-SYNTAX = Syntax("precheck lint", "[OPTIONS] PATH...", DESCRIPTION, OPTIONS)
+SYNTAX = Syntax("precheck lint", "[OPTIONS] (PATH... | --cluster)", DESCRIPTION, OPTIONS)
+# The rules need these objects of a cluster, besides those that `graph` reads.
+MORE_KINDS = (
+    "horizontalpodautoscalers",
+    "networkpolicies.networking.k8s.io",
+    "scaledobjects.keda.sh",
+)
 
 
 def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
@@ -45,14 +53,27 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     sarif_file = parsed.options["sarif-file"]
     if sarif_file:
         # If this run fails, CI must not upload a report that the repository has supplied.
-        write_named(sarif_file, b"")
-    inputs = read_inputs(SYNTAX.program, parsed)
+        _write(sarif_file, "")
+    inputs = read_inputs(SYNTAX.program, parsed, MORE_KINDS)
     report = LintReport.of(inputs, VERSION)
     if sarif_file:
-        write_named(sarif_file, "".join(sarif(report)).encode())
+        _write(sarif_file, "".join(sarif(report)))
     for note in skip_notes(inputs.stacks):
         print_error(f"precheck lint: {escaped(note, MAX_LINE_LENGTH)}\n")
     print(*FORMATS[parsed.options["output"]](report), sep="\n")
     if inputs.broken:
         return UsageError.exit_status
     return 1 if report.count(Level.ERROR) else 0
+
+
+def _write(given: str, text: str) -> None:
+    """Write a report. A pull request may have put a link in its way. Raises UsageError."""
+    path = Path(given).absolute()
+    in_checkout = [folder for folder in path.parents if Path.cwd() in folder.parents]
+    if any(map(os.path.islink, (path, *in_checkout))):
+        advice = "remove the link, or choose another name"
+        raise invalid("cannot write the file: its path contains a link", advice, given=mask(given))
+    try:
+        path.write_text(text, encoding="utf-8")
+    except OSError as error:
+        raise invalid(f"cannot write the file: {error.strerror}", given=mask(given)) from error

@@ -6,7 +6,7 @@ from types import ModuleType
 from service_precheck.core.errors import invalid
 from service_precheck.system import extras
 
-IN_EXTRA_CLI = ("completion", "demo", "graph", "lint", "suggest", "why")
+IN_EXTRA_CLI = ("completion", "demo", "graph", "lint", "why")
 
 
 def load(name: str) -> ModuleType:

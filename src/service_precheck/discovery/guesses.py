@@ -9,7 +9,7 @@ from service_precheck.core.text import escaped
 from service_precheck.net.addresses import host_port, is_address, one_spelling
 from service_precheck.targets.groups import Group, GroupKind, Node, is_auto, leaves
 from service_precheck.targets.parsing.target_reader import read_target
-from service_precheck.targets.target import Given, Target
+from service_precheck.targets.target import Given, Target, quoted
 
 from .servers import Settings, is_service_link
 from .values import Address, Skip
@@ -18,6 +18,8 @@ MAX_TARGETS = 50
 # A longer list of hosts is cut.
 MAX_ALTERNATIVES = 10
 MAX_NAME_LENGTH = 100
+# With more settings for one server, the advice names its host instead.
+MAX_NAMED_SETTINGS = 3
 
 _Place = tuple[str, int | None]
 
@@ -71,6 +73,12 @@ def discover(
             skipped[_shown(name)] = str(reason)
     targets = tuple(_node(guess, auto) for guess in guesses)
     return Discovery(targets, skipped, len(values) - len(own))
+
+
+def ignoring(target: Target) -> str:
+    """Return `auto` with the options that drop a guessed target."""
+    names = target.found_in if len(target.found_in) <= MAX_NAMED_SETTINGS else (target.host,)
+    return "auto" + "".join(f"#ignore={quoted(name)}" for name in names)
 
 
 def _shown(name: str) -> str:

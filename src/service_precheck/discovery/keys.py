@@ -94,7 +94,6 @@ _OWN_CONNECTIONS = ("", "app", "base", "http", "server", "web")
 
 # These may be anywhere in a name whose words are joined with underscores.
 _NAME = re.compile("name|label|config|cluster|account|class")
-_TLS = re.compile(r"(?:^|_)(?:ssl|tls)|(?:ssl|tls|(?:^|_)(?:ca|certs?|secure))(?:_|$)")
 _NO_DESTINATION = re.compile(
     r"(?:^|_)(?:listen(?:ers?)?|bind|advertised?|announce|no_?proxy|non_proxy|allow(?:ed)?|trusted"
     r"|whitelist|cors|origins?|redirect|callback|public|runbook|documentation|xmlns|audiences?"
@@ -173,11 +172,6 @@ class Key(NamedTuple):
         return self.meaning in (Meaning.NAME, Meaning.DATABASE_NAME)
 
     @property
-    def is_tls(self) -> bool:
-        """True if the setting may configure TLS, whatever else it means."""
-        return bool(_TLS.search("_".join(self.words)))
-
-    @property
     def says_host(self) -> bool:
         """True for `DB_HOST`. A vaguer name, such as `WALLET_ADDRESS`, may contain a secret."""
         return self.ending.startswith("host")
@@ -190,14 +184,6 @@ class Key(NamedTuple):
     def is_named_after(self, host: str) -> bool:
         """Return True for the host `cart` in `CART` or in `CART_SERVICE`."""
         return "".join(self.words).endswith((host, "service"))
-
-    def may_configure(self, address: Key, scheme: str, category: Category) -> bool:
-        """Return True if it starts like an address, or has a word for this kind of server."""
-        if address.connection and "".join(self.words).startswith(address.connection):
-            return True
-        if category is Category.DATABASE and category in map(CATEGORIES.get, self.words):
-            return True
-        return names_scheme(self.name, scheme)
 
 
 @lru_cache(maxsize=8192)

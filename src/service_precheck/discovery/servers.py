@@ -31,7 +31,7 @@ _CLUES = (
     *map(str, _BY_PORT),
     *("conn", "dsn"),
 )
-_WORD = re.compile(r"[a-z]+|(?<=:)\d+")
+_WORD = re.compile(r"[a-z][a-z\d]*|(?<=:)\d+")
 # See "Environment variables" in the documentation of Kubernetes' Services.
 _PORT_LINK = re.compile(r"_PORT_\d+_(?:TCP|UDP|SCTP)(?:_[A-Z]+)?$")
 

@@ -9,6 +9,7 @@ from contextlib import suppress
 from service_precheck.core.causes import TLS_CAUSES, Cause
 from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict, ready
+from service_precheck.discovery.guesses import ignoring
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
 from service_precheck.net.stream import MESH_SETTLE_SECONDS, SETTLE_SECONDS
@@ -16,14 +17,12 @@ from service_precheck.net.unexpected import TLS_RECORDS
 from service_precheck.system import clock
 from service_precheck.targets import schemes
 from service_precheck.targets.handshakes import aborted_handshake_hint
-from service_precheck.targets.target import Target, quoted
+from service_precheck.targets.target import Target
 
 # MySQL looks up the client's name before it sends its greeting.
 GREETING_SECONDS = 1.0
 # The time for a second connection, after the scheme's own probe has received nothing.
 SECOND_TRY_SECONDS = 2.0
-# With more settings for one server, the hint names its address instead.
-MAX_NAMED_SETTINGS = 3
 # A working server may give these replies to a stranger.
 _REJECTIONS = TLS_CAUSES | {
     *(Cause.AUTH_REQUIRED, Cause.AUTH_REFUSED, Cause.FORBIDDEN, Cause.UNSUPPORTED, Cause.FAILED),
@@ -48,15 +47,11 @@ def _probe(target: Target, attempt: Attempt) -> Verdict:
     if verdict.cause in _REJECTIONS and attempt.accepted:
         seen = f"answers, which is enough for auto: {verdict.seen}"
         return Verdict(None, seen, retry_after=verdict.retry_after)
+    hint = f"if the application does not need this server, write {ignoring(target)}"
     # The hints about a server's reply recommend options that `auto` does not have.
-    hints = (_how_to_ignore(target), "" if attempt.accepted else verdict.hint)
-    return verdict.replace(hint="; otherwise, ".join(filter(None, hints)))
-
-
-def _how_to_ignore(target: Target) -> str:
-    names = target.found_in if len(target.found_in) <= MAX_NAMED_SETTINGS else (target.host,)
-    options = "".join(f"#ignore={quoted(name)}" for name in names)
-    return f"if the application does not need this server, write auto{options}"
+    if verdict.hint and not attempt.accepted:
+        hint += f"; otherwise, {verdict.hint}"
+    return verdict.replace(hint=hint)
 
 
 def _look(target: Target, attempt: Attempt) -> Verdict:

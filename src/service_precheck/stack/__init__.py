@@ -1,5 +1,5 @@
 """The stack: workloads that depend on each other.
 
 `inputs` reads objects from files or a cluster, and `model` finds their dependencies. The commands
-`lint`, `why`, `graph` and `suggest` all read this model. `shell` is the only reader of shell.
+`lint`, `why` and `graph` all read this model. `shell` is the only reader of shell.
 """

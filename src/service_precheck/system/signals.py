@@ -8,8 +8,7 @@ signal's number.
 import os
 import signal
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 
 from . import cleanup
 
@@ -52,28 +51,6 @@ def restore_handlers() -> None:
     # Python ignores these two from its start, and does not record whether the parent did.
     for number in (signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(number, signal.SIG_DFL)
-
-
-@contextmanager
-def postponed() -> Iterator[None]:
-    """Handle the signals that end a process only after the block. Use this in the main thread.
-
-    A signal mask would not be enough, because the kernel would choose another thread.
-    """
-    names = ("SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT")
-    received: list[int] = []
-    previous = {
-        number: signal.signal(number, lambda number, _: received.append(number))
-        for number in signal.Signals
-        if number.name in names
-    }
-    try:
-        yield
-    finally:
-        for number, handler in previous.items():
-            signal.signal(number, handler)
-        for pending in received:
-            signal.raise_signal(pending)
 
 
 def die_of_interrupt() -> None:

@@ -1,38 +1,21 @@
 """A cold start of two charts, in which the database comes late.
 
-The release `shop` gets the suggested gate. The release `control` has the same chart, but no gate.
+The release `shop` waits for `auto`. The release `control` has the same chart, but no gate.
 """
 
 from __future__ import annotations
 
-import os
 import re
-import shutil
-import subprocess
-import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from pathlib import Path
 
-import yaml
-
-from service_precheck.command_line import WAIT_FOR
-from tests.cluster.helpers import IMAGES, Namespace, Object, gate_result, new, until
-from tools.cluster.settings import BIN
+from tests.cluster.helpers import IMAGES, Namespace, gate_result, new, until
+from tests.cluster.policy import why
 
 CHARTS = Path(__file__).parent
 LOGIN = new("Secret", "login", stringData={"password": "hunter2"})
 # On a busy machine, MariaDB needs minutes to create its files.
 START_SECONDS = 400
-
-
-def create_repository(folder: Path, manifests: Mapping[str, list[Object]]) -> None:
-    """Write a repository with these files, and with both charts in `charts`."""
-    (folder / ".git").mkdir()
-    for chart in ("shop", "database"):
-        shutil.copytree(CHARTS / chart, folder / "charts" / chart)
-    for name, objects in manifests.items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(yaml.safe_dump_all(objects))
 
 
 def files_in(folder: Path, pattern: str = "**/*.yaml") -> dict[str, str]:
@@ -46,17 +29,6 @@ def chart_files(chart: str) -> dict[str, str]:
     for name, text in files_in(CHARTS, f"{chart}/**/*.yaml").items():
         files[name] = re.sub(r"(?<=image: )(\w+):.*", lambda image: IMAGES[image[1]], text)
     return files
-
-
-def suggest(folder: Path, *options: str) -> str:
-    """Run `precheck suggest` on a repository, and return its output."""
-    precheck = Path(sys.executable).with_name("precheck")
-    return subprocess.check_output(
-        [precheck, "suggest", f"--image={IMAGES['service-precheck']}", *options, "."],
-        cwd=folder,
-        env=os.environ | {"PATH": str(BIN)},
-        text=True,
-    )
 
 
 def assert_cold_start(namespace: Namespace, install: Callable[[str, str], None]) -> None:
@@ -79,14 +51,14 @@ def assert_cold_start(namespace: Namespace, install: Callable[[str, str], None])
     install("control", "shop")
     until(lambda: restarts("control") > 0, namespace.problems, START_SECONDS)
     until(lambda: "[refused]" in log("precheck"), namespace.problems)
+    answer = why(namespace)
+    assert "mysql://database:3306" in answer, answer
+    assert "5432" not in answer, answer
     database = namespace.pod("database")["metadata"]["name"]
     namespace.kubectl("patch", "pod", database, '--patch={"spec": {"schedulingGates": null}}')
     until(lambda: "connected" in log("shop"), namespace.problems, START_SECONDS)
 
     pod = namespace.pod("shop")
-    (gate,) = pod["spec"]["initContainers"]
-    (argument,) = gate["args"]
-    target = pod["metadata"].get("annotations", {}).get(WAIT_FOR, argument).strip()
-    assert target == "mysql://database:3306#timeout=4m#on-timeout=start"
+    assert "started without" not in log("precheck")
     assert gate_result(pod)["exitCode"] == 0
     assert restarts("shop") == 0

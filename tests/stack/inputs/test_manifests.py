@@ -7,8 +7,8 @@ import json
 import pytest
 import yaml
 
-from service_precheck.cli import lint, suggest
-from service_precheck.stack.inputs.documents import load_values
+from service_precheck.cli import lint
+from service_precheck.stack.inputs.documents import load
 from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from service_precheck.stack.model.containers.resolved import MAX_VARIABLE_LENGTH, as_started
 from service_precheck.stack.model.objects.configs import Secret
@@ -55,7 +55,7 @@ def test_hostile_yaml(text: str, message: str) -> None:
 )
 def test_values(text: str, value: object) -> None:
     """kubectl accepts more than PyYAML does by default."""
-    assert load_values(f"data: {text}") == [{"data": value}]
+    assert list(load(f"data: {text}")) == [({"data": value}, 1)]
 
 
 def test_other_files_are_skipped() -> None:
@@ -64,7 +64,7 @@ def test_other_files_are_skipped() -> None:
         {
             "a.yaml": service("a"),
             ".editor/settings.json": '{\n"a": 1\n// a: b: c\n}',
-            "chart/templates/a.yaml": "name: {{ .Release.Name }}",
+            "chart/templates/a.yaml": HEAD + "name: {{ .Release.Name }}",
             "jinja.yaml": HEAD + "{% if x %}\ndata: {}\n{% endif %}",
             "go.yaml": HEAD + "data: {{ .Data }}",
         }
@@ -133,7 +133,7 @@ def test_long_settings() -> None:
         service("redis", ports=[{"port": 6379}]),
     ]
     write({"a.yaml": objects})
-    assert suggest.run(["."], {}) == 0
+    assert lint.run(["."], {}) == 0
 
 
 def test_a_script_that_is_too_complex(capsys: pytest.CaptureFixture[str]) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from service_precheck.cli import dispatch
-from tests.stack.builders import Json, service, shell, with_pod, workload
+from tests.stack.builders import Json, service, with_pod, workload
 from tests.stack.inputs.trees import flux, manifest, read, write
 
 
@@ -27,7 +27,7 @@ def test_a_field_of_the_wrong_type(document: object, count: int) -> None:
     assert "secret99" not in str(broken)
 
 
-@pytest.mark.parametrize("subcommand", ["lint", "graph", "suggest"])
+@pytest.mark.parametrize("subcommand", ["lint", "graph"])
 def test_missing_quotes(subcommand: str, capsys: pytest.CaptureFixture[str]) -> None:
     """Each command goes on after one warning for the object, which has no value."""
     secret = manifest("Secret", "db", stringData={"pin": 4242, "puk": 4242})
@@ -45,41 +45,6 @@ def test_many_warnings(capsys: pytest.CaptureFixture[str]) -> None:
     assert capsys.readouterr().err.count("remove the quotes") == 3
 
 
-CLIENT = shell("serve", URL="redis://db:80") | {"envFrom": [{"configMapRef": {"name": "a"}}]}
-
-
-@pytest.mark.parametrize(
-    ("wrong", "has_gate"),
-    [
-        (with_pod(workload("a"), containers=[CLIENT | {"args": "--tls"}]), False),
-        (manifest("ConfigMap", "a", data=["REDIS_TLS=true"]), False),
-        (with_pod(workload("db"), initContainers={"name": "wait"}), False),
-        (with_pod(workload("disk"), initContainers={"name": "wait"}), False),
-        (service("db", type=["ClusterIP"]), False),
-        (
-            manifest("NetworkPolicy", "a", "networking.k8s.io/v1", spec={"ingress": [{"from": 1}]}),
-            False,
-        ),
-        (with_pod(workload("other"), initContainers={"name": "wait"}), True),
-        (manifest("ConfigMap", "other", data=["REDIS_TLS=true"]), True),
-        (with_pod(workload("a", replicas="REPLICAS"), containers=[CLIENT]), True),
-    ],
-)
-def test_gates(wrong: Json, has_gate: bool, capsys: pytest.CaptureFixture[str]) -> None:
-    """Only the gates that a lost field may change are left out. Here, db waits for disk."""
-    client = with_pod(workload("a"), containers=[CLIENT])
-    db = with_pod(
-        workload("db"),
-        initContainers=[shell("until nc -z disk 80; do sleep 1; done") | {"name": "wait"}],
-    )
-    write({"a.yaml": [client, db, service("db"), workload("disk"), service("disk"), wrong]})
-    dispatch.run(["suggest", "."], {})
-    output, errors = capsys.readouterr()
-    assert ("db:80" in output) == has_gate
-    assert ("Left out: a field of the workload" in output) != has_gate
-    assert "the field" in errors
-
-
 @pytest.mark.parametrize(
     "document",
     [
@@ -94,13 +59,3 @@ def test_no_false_alarm(document: Json, capsys: pytest.CaptureFixture[str]) -> N
     write({"a.yaml": document})
     assert dispatch.run(["lint", "."], {}) == 0
     assert "0 errors, 0 warnings" in capsys.readouterr().out
-
-
-def test_variables_of_flux() -> None:
-    """Flux gives them their type after it has inserted them."""
-    values = {"COUNT": "3", "PAUSED": "true", "VOLUMES": "[]"}
-    app = with_pod(workload("a", replicas="${COUNT}", paused="${PAUSED}"), volumes="${VOLUMES}")
-    release = flux("apps", "./apps", postBuild={"substitute": values})
-    (stack,) = read({"clusters/a/apps.yaml": release, "apps/a.yaml": app}).stacks
-    (found,) = stack.workloads
-    assert (found.replicas, found.spec.paused, found.schema_errors) == (3, True, [])

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import yaml
 
-from service_precheck.stack.inputs.repository import Inputs, read_stacks
+from service_precheck.stack.inputs.manifests import Inputs, read_stacks
 
 
 def read(files: Mapping[str, object], path: str = ".") -> Inputs:
@@ -17,9 +17,9 @@ def read(files: Mapping[str, object], path: str = ".") -> Inputs:
 
 
 def write(files: Mapping[str, object]) -> None:
-    """Write texts, documents or lists of documents. A final slash means a kustomization."""
+    """Write texts, documents or lists of documents."""
     for name, content in files.items():
-        file = Path(name + "kustomization.yaml" * name.endswith("/"))
+        file = Path(name)
         file.parent.mkdir(parents=True, exist_ok=True)
         documents = content if isinstance(content, list) else [content]
         file.write_text(content if isinstance(content, str) else yaml.safe_dump_all(documents))

@@ -35,7 +35,7 @@ def clone_set(name: str, *targets: str) -> Json:
 
 @pytest.mark.parametrize(
     ("subcommand", "expected"),
-    [("lint", "[cycle]"), ("graph", "cache.example.org"), ("suggest", "kind: CloneSet")],
+    [("lint", "[cycle]"), ("graph", "cache.example.org")],
 )
 def test_files(subcommand: str, expected: str, tmp_path: Path) -> None:
     """The commands see the waits and addresses in its template."""

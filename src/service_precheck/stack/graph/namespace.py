@@ -6,7 +6,7 @@ from collections import Counter
 
 from service_precheck.stack.model.names.hosts import place_of
 from service_precheck.stack.model.needs.edges import Edge, needs
-from service_precheck.stack.model.objects.expected.products import with_expected
+from service_precheck.stack.model.objects.cloudnative_pg import with_expected
 from service_precheck.stack.model.objects.stack import Stack
 
 

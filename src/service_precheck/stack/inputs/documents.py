@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Iterator
 from functools import lru_cache
 
 import yaml
@@ -35,33 +34,11 @@ class InvalidYaml(Exception):
         self.line = line
 
 
-def load(text: str, rejections: list[InvalidYaml] | None = None) -> Iterator[tuple[Json, int]]:
-    """Yield each mapping in a text, or the items of a List, with its line. Raises InvalidYaml.
-
-    At the end, `rejections` gets the repeated keys, and the documents that are not mappings.
-    """
-    with _as_invalid_yaml(text):
-        builder = _Builder(_with_emojis(text))
-        yield from builder.documents()
-    if rejections is not None:
-        rejections.extend(builder.rejections)
-
-
-def load_values(text: str) -> list[object]:
-    """Return the value of each document, whatever its type. Raises InvalidYaml."""
-    with _as_invalid_yaml(text):
-        return list(_Builder(_with_emojis(text)).values())
-
-
-def load_first(text: str) -> object:
-    """Return the first document that is not empty, or None. Raises InvalidYaml."""
-    return next(filter(None, load_values(text)), None)
-
-
-@contextmanager
-def _as_invalid_yaml(text: str) -> Iterator[None]:
+def load(text: str) -> Iterator[tuple[Json, int]]:
+    """Yield each mapping in a text, or the items of a List, with its line. Raises InvalidYaml."""
     try:
-        yield
+        yield from _Builder(_with_emojis(text)).documents()
+
     except yaml.MarkedYAMLError as error:
         line = _line_of_error(error, text)
         raise InvalidYaml(f"this is not valid YAML: {error.problem}", line) from None
@@ -81,11 +58,6 @@ def _line_of_error(error: yaml.MarkedYAMLError, text: str) -> int:
     return min(mark.line, last) + 1
 
 
-def dump(documents: Iterable[object]) -> bytes:
-    """Return documents as YAML, in the subset that is the quickest to write."""
-    return _with_emojis("".join(f"---\n{json.dumps(item)}\n" for item in documents)).encode()
-
-
 class _Builder:
     def __init__(self, text: str) -> None:
         self._events = yaml.parse(text, _LOADER)
@@ -96,21 +68,11 @@ class _Builder:
         # The value of each anchor, with its size and its number of levels.
         self._anchors: dict[str | None, tuple[object, int, int]] = {}
         self.lines: dict[int, int] = {}
-        self.rejections: list[InvalidYaml] = []
-
-    def values(self) -> Iterator[object]:
-        for event in self._events:
-            if isinstance(event, yaml.NodeEvent):
-                value = self._value(event, 0)
-                if value and not isinstance(value, dict):
-                    self.rejections.append(
-                        InvalidYaml("this document is not a mapping", _line(event))
-                    )
-                yield value
 
     def documents(self) -> Iterator[tuple[Json, int]]:
-        for value in self.values():
-            yield from self._items(value)
+        for event in self._events:
+            if isinstance(event, yaml.NodeEvent):
+                yield from self._items(self._value(event, 0))
 
     def _items(self, value: object) -> Iterator[tuple[Json, int]]:
         if not isinstance(value, dict):
@@ -156,26 +118,17 @@ class _Builder:
 
     def _mapping(self, start: yaml.NodeEvent, depth: int) -> Json:
         mapping: Json = {}
-        keys = []
         children = self._children()
         for child in children:
             key = self._value(child, depth + 1)
-            earlier_rejections = len(self.rejections)
             value = self._value(next(children), depth + 1)
             if key == "<<":
                 for merged in listed(value):
                     mapping = part(merged) | mapping
                 continue
-            if key == "annotations":
-                # kustomize rewrites them, so it accepts this key twice, and repeated keys below it.
-                del self.rejections[earlier_rejections:]
-            elif isinstance(key, str):
-                keys.append(key)
-            elif isinstance(key, (dict, list)):
+            if isinstance(key, (dict, list)):
                 raise InvalidYaml("this is not valid YAML: a key is not text", _line(start))
             mapping[str(key)] = value
-        if len(set(keys)) < len(keys):
-            self.rejections.append(InvalidYaml("this mapping has a duplicate key", _line(start)))
         self.lines[id(mapping)] = _line(start)
         return mapping
 
@@ -195,11 +148,6 @@ def listed(value: object) -> list[object]:
     return value if isinstance(value, list) else [value]
 
 
-def lowered(fields: Json) -> Json:
-    """Return the fields that are set, with names in lower case. kustomize ignores their case."""
-    return {name.lower(): value for name, value in fields.items() if value and name.isascii()}
-
-
 @lru_cache(maxsize=4096)
 def _scalar(text: str) -> object:
     try:
@@ -214,9 +162,3 @@ def _line(event: yaml.Event) -> int:
 
 def _with_emojis(text: str) -> str:
     return _SURROGATE_PAIR.sub(lambda pair: json.loads(f'"{pair[0]}"'), text)
-
-
-def with_metadata(manifest: Json, name: str, values: Json) -> Json:
-    """Return a manifest with further `labels` or `annotations`."""
-    metadata = part(manifest, "metadata")
-    return manifest | {"metadata": metadata | {name: part(metadata, name) | values}}

@@ -8,21 +8,21 @@ from dataclasses import dataclass
 from itertools import chain
 from pathlib import Path
 
-from service_precheck.stack.inputs.argo_cd.spec import applications
-from service_precheck.stack.model.api.documents import Document, Identity
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.parsing import class_for
 from service_precheck.stack.model.objects.workloads import Workload
 
-from .boundary import STDIN
-from .manifests import Content
+from .files import STDIN
 
 # Keeps the cost linear in a collection of unrelated examples, where the rest is a stack of its own.
 MAX_COPIES = 10
 
 # The names of the variants on the way to a path, such as `("prod", "europe")`.
 _Names = tuple[str, ...]
+_Contents = Mapping[Path, list[Document]]
 _Groups = dict[_Names, list[Path]]
 
 
@@ -38,14 +38,14 @@ class Environment:
     is_partial: bool
 
 
-def environments(contents: Mapping[Path, Content]) -> Iterator[Environment]:
-    """Yield the environments among some files and folders.
+def environments(contents: _Contents) -> Iterator[Environment]:
+    """Yield the environments among some files.
 
     If `db/dev/a.yaml` and `db/prod/a.yaml` define the same object, `db/dev` and `db/prod` are
     variants. Variants with the same name belong together, and all environments share the rest.
     """
     variants: set[Path] = set()
-    contested: set[Identity] = set()
+    contested: set[Reference] = set()
     for identity, first, second in _conflicts(contents):
         contested.add(identity)
         variants.update(_branch(first, second), _branch(second, first))
@@ -103,10 +103,10 @@ def _copy_count(innermost: list[_Names], groups: _Groups) -> int:
     return count
 
 
-def _identities(paths: list[Path], contents: Mapping[Path, Content]) -> Iterator[Identity]:
+def _identities(paths: list[Path], contents: _Contents) -> Iterator[Reference]:
     for path in paths:
-        for document in contents[path].documents:
-            yield document.identity
+        for document in contents[path]:
+            yield document.reference
 
 
 def _top(paths: list[Path], variants: set[Path]) -> Path:
@@ -116,28 +116,23 @@ def _top(paths: list[Path], variants: set[Path]) -> Path:
     files = [path for path in paths if path != STDIN]
     if not files:
         return STDIN
-    return Path(os.path.commonpath(files))
+    common = os.path.commonpath([os.path.abspath(file) for file in files])
+    return Path(common if files[0].is_absolute() else os.path.relpath(common))
 
 
-def _conflicts(contents: Mapping[Path, Content]) -> Iterator[tuple[Identity, Path, Path]]:
+def _conflicts(contents: _Contents) -> Iterator[tuple[Reference, Path, Path]]:
     """Yield each object that two paths define, with these paths."""
-    last: dict[Identity, tuple[Path, Document]] = {}
+    last: dict[Reference, tuple[Path, Document]] = {}
     for path in sorted(contents):
-        for document in contents[path].documents:
-            other_path, other = last.get(document.identity, (path, document))
-            last[document.identity] = path, document
+        for document in contents[path]:
+            other_path, other = last.get(document.reference, (path, document))
+            last[document.reference] = path, document
             if other_path != path and not _may_repeat(document, other):
-                yield document.identity, other_path, path
+                yield document.reference, other_path, path
 
 
 def _may_repeat(document: Document, other: Document) -> bool:
     """The applications of one environment often repeat a Namespace or a ConfigMap."""
-    # Two roots may lead to the same Application.
-    if applications([document]) or (document.application and document.source == other.source):
-        return document.manifest == other.manifest
     if issubclass(class_for(document.reference), (Release, Service, Workload)):
         return False
-    if document.application != other.application:
-        # Argo CD only warns if its Applications share an object.
-        return True
     return document.manifest.get("data") == other.manifest.get("data")

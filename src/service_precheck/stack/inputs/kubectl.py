@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
+import subprocess
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -19,13 +21,10 @@ from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import WORKLOAD_KINDS, workload_kind
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.system import programs
 
 # A login may need a browser, so requests for objects get a long time. A node that is down never
 # returns a log.
 TIMEOUT_SECONDS = {"api-resources": 60, "api-versions": 60, "get": 60, "logs": 5}
-MAX_MEMORY_BYTES = 4096 * programs.MIB
-MAX_OUTPUT_BYTES = 512 * programs.MIB
 _LISTED = [kind for kind in WORKLOAD_KINDS if not kind.is_part]
 _REQUIRED = ",".join((*(kind.resource for kind in _LISTED if not kind.is_custom), "services"))
 _OPTIONAL = (
@@ -75,39 +74,38 @@ class Kubectl:
 
     def run(self, words: tuple[str, ...]) -> Reply:
         """Run one command. Raises UsageError if kubectl cannot start."""
-        program = programs.find("kubectl")
-        if program is None:
-            remedy = "install it, and put it on the PATH"
-            raise invalid("cannot find kubectl", remedy)
-        limits = programs.Limits(TIMEOUT_SECONDS[words[0]], MAX_MEMORY_BYTES, MAX_OUTPUT_BYTES)
+        timeout = TIMEOUT_SECONDS[words[0]]
         try:
-            command = [program, *words, *map(_with_absolute_path, self.options)]
-            done = programs.run(command, _environment(), limits, may_ask=True)
-        except programs.LimitExceeded as error:
-            return Reply(error=str(error))
+            done = subprocess.run(
+                [_find_kubectl(), *words, *self.options],
+                # A login may ask a question in a terminal.
+                stdin=None if os.isatty(0) else subprocess.DEVNULL,
+                capture_output=True,
+                encoding="utf-8",
+                errors="replace",
+                timeout=timeout,
+                check=False,
+            )
+        except subprocess.TimeoutExpired:
+            return Reply(error=f"no answer within {timeout} s")
         except OSError as error:
             raise invalid(f"cannot run kubectl: {error.strerror}") from None
-        if done.status == 0 and words[0] == "get" and not done.output.startswith("{"):
+        if done.returncode == 0 and words[0] == "get" and not done.stdout.startswith("{"):
             return Reply(error="its output is not JSON")
-        if done.status == 0:
-            return Reply(done.output)
+        if done.returncode == 0:
+            return Reply(done.stdout)
         # kubectl's own message follows the lines that its libraries log.
-        lines = done.errors.strip().splitlines() or [f"exit status {done.status}"]
-        return Reply(done.output, lines[-1])
+        lines = done.stderr.strip().splitlines() or [f"exit status {done.returncode}"]
+        return Reply(done.stdout, lines[-1])
 
 
-def _with_absolute_path(option: str) -> str:
-    name, _, value = option.partition("=")
-    return f"{name}={os.path.abspath(value)}" if name == "--kubeconfig" else option
-
-
-def _environment() -> dict[str, str]:
-    """Return our variables for a kubectl that starts in another folder."""
-    variables = dict(os.environ)
-    if listing := variables.get("KUBECONFIG"):
-        files = filter(None, listing.split(os.pathsep))
-        variables["KUBECONFIG"] = os.pathsep.join(map(os.path.abspath, files))
-    return variables
+def _find_kubectl() -> str:
+    """Return its path. Unlike Windows, never search the working directory. Raises UsageError."""
+    for folder in filter(os.path.isabs, os.get_exec_path()):
+        for name in ("kubectl", "kubectl.exe"):
+            if path := shutil.which(os.path.join(folder, name)):
+                return path
+    raise invalid("cannot find kubectl", "install it, and put it on the PATH")
 
 
 def _is_part_of_workload(resource: Object) -> bool:
@@ -126,6 +124,8 @@ def read_cluster(kubectl: Kubectl, more_kinds: Sequence[str] = ()) -> tuple[Stac
         remedy = "check that kubectl get pods works, and that you have the role view"
         raise invalid(problem, remedy)
     objects = chain.from_iterable(reply.objects for reply in replies)
-    stack = Stack(resource for resource in objects if not _is_part_of_workload(resource))
     failed = zip(optional_kinds, optional, strict=True)
-    return stack, [kind for kind, reply in failed if reply.error and not reply.lacks_kind]
+    unread = [kind for kind, reply in failed if reply.error and not reply.lacks_kind]
+    whole = (resource for resource in objects if not _is_part_of_workload(resource))
+    # We do not ask for the objects of operators, which may still create something.
+    return Stack(whole, has_unseen_parts=True), unread

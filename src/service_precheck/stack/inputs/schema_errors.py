@@ -7,24 +7,17 @@ file.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from service_precheck.stack.model.api.conversion import Expected, SchemaError
-from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.operators.custom import CustomResource
-from service_precheck.stack.model.objects.parsing import parse_object
 from service_precheck.stack.model.objects.workloads import Workload
 
 from .skipped_inputs import BrokenFile
 
 MAX_SHOWN_PATH = 200
-# Unlike other fields, these hardly hold a placeholder that an overlay replaces.
-_MAIN_LIST = re.compile(
-    r"\.(containers|dependsOn|env|envFrom|initContainers|ports|volumes)(\[\d+\])?$"
-)
 # The problem and the remedy.
 _WORDING = {
     Expected.BOOLEAN: ("is not a boolean", "write true or false"),
@@ -49,10 +42,7 @@ class WrongField:
     @property
     def is_error(self) -> bool:
         """True if the file counts as broken."""
-        chart = self.owner.chart
-        if chart and not chart.is_exact:
-            return False
-        return self.schema_error.is_lost
+        return self.schema_error.is_lost and not self.owner.is_live
 
     @property
     def problem(self) -> str:
@@ -85,25 +75,10 @@ def wrong_fields(objects: Iterable[Object]) -> Iterator[WrongField]:
         yield from _worst(resource, schema_errors)
 
 
-def wrong_lists(documents: Iterable[Document]) -> Iterator[WrongField]:
-    """Yield the errors in patches and bases. kustomize would fail without naming their files."""
-    for resource in map(parse_object, documents):
-        schema_errors = [
-            schema_error for schema_error in resource.schema_errors if _is_main_list(schema_error)
-        ]
-        yield from _worst(resource, schema_errors)
-
-
 def _is_repaired(schema_error: SchemaError) -> bool:
     """kustomize puts all annotations of an object in quotes."""
     return schema_error.expected is Expected.QUOTES and schema_error.path.startswith(
         "metadata.annotations."
-    )
-
-
-def _is_main_list(schema_error: SchemaError) -> bool:
-    return schema_error.expected in (Expected.LIST, Expected.MAPPING) and bool(
-        _MAIN_LIST.search(schema_error.path)
     )
 
 

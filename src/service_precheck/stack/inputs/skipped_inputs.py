@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from enum import Enum, auto
 
 
@@ -31,42 +30,19 @@ class BrokenFile:
 class SkipReason(Enum):
     """The kinds of input whose objects or values are unknown, although nothing need be wrong."""
 
-    TEMPLATE = auto()
     CHART = auto()
-    UNAVAILABLE = auto()
-    OTHER_VERSION = auto()
-    UNRENDERED = auto()
-    UNUSED_CHART = auto()
-    REMOTE = auto()
-    SOURCE = auto()
-    APPLICATION = auto()
-    GENERATOR = auto()
-    TOOL = auto()
-    PLUGIN = auto()
+    KUSTOMIZATION = auto()
+    # An object of Flux or Argo CD whose own objects are not in the input.
+    RELEASE = auto()
+    TEMPLATE = auto()
+    LINK = auto()
     ENCRYPTED = auto()
-    ABSENT = auto()
-    OUTSIDE = auto()
-    UNLISTED = auto()
-    UNBUILT = auto()
     COMPOSE = auto()
-    HELMFILE = auto()
 
 
 @dataclass(frozen=True)
 class SkippedInput:
-    """One unseen part. `key` tells parts apart, and may contain a secret.
-
-    `place` is a path, or the name and the version of a chart.
-    """
+    """One unseen part. `place` is a path or an object."""
 
     kind: SkipReason
     place: str
-    key: str = field(default="", repr=False)
-
-
-SkippedInputs = set[SkippedInput | BrokenFile]
-
-
-def shown_path(entry: str) -> str:
-    """Return a path for a message, unless it may be a misplaced URL or value, with a secret."""
-    return entry if re.fullmatch(r"[\w./ -]{1,200}", entry) else "a path in it"

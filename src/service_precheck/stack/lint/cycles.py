@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from service_precheck.stack.lint.connections.lookups import is_connection
 from service_precheck.stack.model.names.hosts import LOCAL
@@ -17,13 +18,23 @@ from service_precheck.stack.model.routing.localhost import late_listener
 from service_precheck.stack.model.start.startup import Link, Startup
 from service_precheck.targets.groups import skippable_leaves
 
-from .findings import Finding, Level, Rule, short_form
+from .findings import Finding, Level, Rule, about_guess, short_form
 
 
 def check_cycles(startup: Startup) -> Iterator[Finding]:
-    """Yield a finding for each deadlock."""
+    """Yield an error for each deadlock, and a warning for each that the timeout of `auto` ends."""
+    stack = startup.stack
     for cycle in startup.cycles():
-        yield _deadlock(_from_first_wait(cycle), startup.stack)
+        yield _deadlock(_from_first_wait(cycle), stack)
+    if not any(wait.guessed_from for waits in startup.waits.values() for wait in waits):
+        return
+    for cycle in Startup(stack, awaits_guesses=True).cycles():
+        for start, link in enumerate(cycle):
+            if isinstance(link.reason, ContainerWait) and link.reason.guessed_from:
+                finding = _deadlock(cycle[start:] + cycle[:start], stack)
+                problem = f"until the timeout of auto, {finding.problem}"
+                yield about_guess(replace(finding, problem=problem), link.reason)
+                break
 
 
 def check_local(workload: Workload, stack: Stack) -> Iterator[Finding]:

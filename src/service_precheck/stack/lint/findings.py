@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
+from service_precheck.discovery.guesses import ignoring
 from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.needs.evidence import Origin
+from service_precheck.stack.model.needs.waits import ContainerWait
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.targets.groups import Node
+from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.target import Target
 
 
@@ -61,7 +63,7 @@ DESCRIPTIONS = {
     Rule.NAME_ONLY: "A wait checks only a DNS name that resolves even if no pod is running.",
     Rule.OFF: "A dependency is scaled to 0, suspended or paused.",
     Rule.POD: "A wait names a pod that will not exist.",
-    Rule.PORT: "A Service does not have the port, or its targetPort matches no container.",
+    Rule.PORT: "A Service lacks the port, its targetPort matches no container, or it is blocked.",
     Rule.PROGRAM: "The gate's image lacks a program or an optional Python package that it needs.",
     Rule.QUORUM: "A long-running workload waits for every member of a quorum.",
     Rule.ROLE: "A gate lacks the RBAC permission to read the object that it waits for.",
@@ -110,6 +112,14 @@ def missing(client: Object, action: str, what: str, near: list[str], *, is_sure:
     return Finding(Level.WARNING, Rule.MISSING, client, problem, remedy, what)
 
 
+def about_guess(finding: Finding, wait: ContainerWait) -> Finding:
+    """Return a finding about a target of `auto` as a warning, with the option that drops it."""
+    separator = " If" if finding.remedy.endswith("?") else "; if"
+    option = ignoring(next(leaves(wait.node)))
+    remedy = f"{finding.remedy}{separator} it does not need this server, write {option}"
+    return replace(finding, level=Level.WARNING, remedy=remedy)
+
+
 def either(choices: Iterable[str | int]) -> str:
     """Return a phrase such as `80 or 443`, with each choice once."""
     return " or ".join(map(str, dict.fromkeys(choices)))
@@ -132,6 +142,8 @@ def action_of(edge: Edge) -> str:
 
 def short_form(node: Node) -> str:
     """Return the host and port of a target that has them, and else the whole target or group."""
+    if isinstance(node, Group) and node.kind is GroupKind.ANY and len(node.members) == 1:
+        return short_form(node.members[0])
     if isinstance(node, Target) and node.where():
         return node.where()
     return str(node)

@@ -10,7 +10,6 @@ from service_precheck.stack.lint.connections.check import check_connection
 from service_precheck.stack.lint.connections.ports import check_service
 from service_precheck.stack.lint.gates.annotations import check_annotations
 from service_precheck.stack.lint.gates.arguments import check_arguments
-from service_precheck.stack.lint.gates.charts import check_chart_gates
 from service_precheck.stack.lint.gates.passwords import check_passwords
 from service_precheck.stack.lint.gates.programs import check_programs
 from service_precheck.stack.lint.gates.renamed import renamed_service
@@ -25,7 +24,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.startup import Startup
 
 from .cycles import check_cycles, check_local
-from .findings import Finding, Level, Rule
+from .findings import Finding, Level, Rule, about_guess
 from .objects import check_object, check_release, check_template
 
 
@@ -70,6 +69,8 @@ def _of_edge(workload: Workload, edge: Edge, stack: Stack) -> Iterator[Finding]:
     else:
         found = check_connection(edge, stack)
     for finding in found:
+        if edge.wait and edge.wait.guessed_from and finding.subject == workload:
+            finding = about_guess(finding, edge.wait)
         # A wait that ends only delays the start.
         yield replace(finding, level=Level.WARNING) if edge.is_limited else finding
 
@@ -85,7 +86,6 @@ def _of_workload(workload: Workload, stack: Stack) -> Iterator[Finding]:
     yield from check_local(workload, stack)
     for edge in needs(workload, stack):
         yield from _of_edge(workload, edge, stack)
-    yield from check_chart_gates(workload, stack)
     for container in containers:
         # An injected gate has only the sources of the application.
         if not is_injected(container.spec):

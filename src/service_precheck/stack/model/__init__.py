@@ -7,10 +7,9 @@
 | `producers` | `producer(reference)`: what produces or applies an object |
 | `routing` | `route(client, host, port)`: the backends of a connection, or its fault |
 | `containers` | which command, variables and files a container gets |
-| `names` | which object a name means, or was meant to; what the name of a setting says |
+| `names` | which object a name means, or was meant to |
 | `objects` | the objects of a stack, and the table of workload kinds |
-| `operators` | the table of what operators create |
-| `api` | the fields of Kubernetes's API that we read, their conversion, and unknown values |
+| `api` | the fields of Kubernetes's API that we read, and their conversion |
 
 A folder imports only those below it.
 """

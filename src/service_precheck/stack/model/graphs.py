@@ -12,14 +12,7 @@ def reachable(
     start: Vertex, successors: Callable[[Vertex], Iterable[Vertex | None]]
 ) -> set[Vertex]:
     """Return the vertices that one or more edges lead to. None is an edge that leads nowhere."""
-    return reachable_from_any([start], successors)
-
-
-def reachable_from_any(
-    starts: Iterable[Vertex], successors: Callable[[Vertex], Iterable[Vertex | None]]
-) -> set[Vertex]:
-    """Like `reachable`, with one search for several starts."""
-    found, queue = set[Vertex](), list(starts)
+    found, queue = set[Vertex](), [start]
     for vertex in queue:
         new = set(filter(None, successors(vertex))) - found
         found |= new

@@ -11,15 +11,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import dropwhile
 from posixpath import basename
 
-from service_precheck.catalogue.lookup import (
-    login_rules,
-)
 from service_precheck.core.errors import InvalidInput, UsageError, suggestion
 from service_precheck.core.project import documentation
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols.kube.paths import full_kind
 from service_precheck.targets.parsing.foreign_schemes import SPECIAL
 from service_precheck.targets.parsing.grammar import parse_all
+from service_precheck.targets.schemes import canonical
 from service_precheck.targets.target import quoted
 
 from .script import SHELLS, Command, Context, commands_of
@@ -241,8 +239,8 @@ class _Advice:
         elif "=" in database:
             self.left_out.append("the other settings of the connection")
         has_user = any(option.startswith("#user=") for option, _ in wait.arguments.options)
-        rules = login_rules(wait.scheme.partition("+")[0])
-        if path and not has_user and rules.database_needs_login:
+        needs_login = canonical(wait.scheme.partition("+")[0]) in ("mongodb", "mysql", "postgresql")
+        if path and not has_user and needs_login:
             self.left_out.append("the database")
             return ""
         return path

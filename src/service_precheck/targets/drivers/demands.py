@@ -1,6 +1,6 @@
 """A client's security demands: the conditions that a server must meet to get the password.
 
-The readers of drivers' URLs and `suggest` all describe them with `Demands`. The gate honours each
+The readers of drivers' URLs describe them with `Demands`. The gate honours each
 demand, or rejects the target.
 """
 

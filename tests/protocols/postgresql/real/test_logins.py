@@ -21,8 +21,6 @@ from tests.helpers.sockets import Server, hang, say
 from tests.helpers.tls import TLS, Authority
 from tests.protocols.postgresql.server import HBA, PostgreSQL, works
 from tests.protocols.rogue_servers import relay_to_postgresql
-from tests.stack.test_suggest import gates, pod, suggested
-from tests.stack.test_suggest_timeouts import hidden, run_gate
 
 pytestmark = pytest.mark.xdist_group("postgresql")
 
@@ -349,18 +347,6 @@ def test_channel_binding_with_other_signatures(
         url = f"postgresql://app:{WORD}@{own.address}/postgres?channel_binding=require"
         assert ask(url).cause == cause
         assert works(url) == (cause is None)
-
-
-@pytest.mark.parametrize(
-    ("name", "value"),
-    [("DATABASE_URL", f"postgres://app:{WORD}@127.0.0.1:{{}}/shop"), ("PGHOST", "127.0.0.1:{}")],
-)
-def test_suggested_target(server: PostgreSQL, tmp_path: Path, name: str, value: str) -> None:
-    """The target that `suggest` writes for a hidden address is ready with the real value."""
-    targets = gates(suggested(tmp_path, [pod("shop", hidden(name))]))["shop"]["args"]
-    log = run_gate(targets, {name: value.format(server.port)})
-    assert "started without" not in log
-    assert WORD not in log
 
 
 def test_a_connection_string_of_dotnet(server: PostgreSQL, ask: Ask) -> None:

@@ -51,12 +51,12 @@ def inbox_waits(reason: str, message: str) -> Snapshot:
 
 
 def test_an_expected_secret_is_still_missing() -> None:
-    """The table of operators leads to the producer. It never makes an absent Secret exist."""
-    snapshot = inbox_waits("CreateContainerConfigError", 'secret "mq-default-user" not found')
+    """The Secret's name leads to its producer. That never makes an absent Secret exist."""
+    snapshot = inbox_waits("CreateContainerConfigError", 'secret "mail-app" not found')
     snapshot.discovery = {}
-    broker = {"apiVersion": "rabbitmq.com/v1beta1", "kind": "RabbitmqCluster"}
-    add(snapshot, {**broker, "metadata": {"name": "mq"}})
-    assert causes(snapshot, "inbox") == ["dependency rabbitmqcluster/mq"]
+    database = {"apiVersion": "postgresql.cnpg.io/v1", "kind": "Cluster"}
+    add(snapshot, {**database, "metadata": {"name": "mail"}})
+    assert causes(snapshot, "inbox") == ["dependency cluster/mail"]
 
 
 def test_a_missing_key() -> None:

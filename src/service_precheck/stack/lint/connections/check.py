@@ -30,7 +30,7 @@ from service_precheck.targets.schemes import built_in
 from .hosts import lacks_svc, no_service
 from .lookups import name_only, too_few_addresses
 from .pods import no_pods, no_such_pod, other_service_name
-from .ports import no_listener, no_port, no_port_name
+from .ports import blocked_guess, no_listener, no_port, no_port_name
 
 
 def check_connection(edge: Edge, stack: Stack) -> Iterator[Finding]:
@@ -84,6 +84,7 @@ def _first_error(edge: Edge, stack: Stack) -> Finding | None:
                 too_few_addresses(edge, service, stack)
                 or inactive_servers(edge, service, stack)
                 or no_listener(edge, destination, stack)
+                or blocked_guess(edge, destination)
                 or name_only(edge, service, stack)
             )
         case _:

@@ -10,6 +10,7 @@ from service_precheck.stack.model.needs.edges import Edge
 from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.producers.creators import has_creator, may_be_unseen
+from service_precheck.stack.model.producers.producer import producer
 from service_precheck.stack.model.routing.faults import LacksSvc, NoService
 
 from .near_misses import near_miss, twin_elsewhere
@@ -41,7 +42,7 @@ def no_service(
         action += f", another name for {fault.alias.external_name.removesuffix('.')}"
     elif finding := _in_other_namespace(edge, place, stack):
         return finding
-    if place.namespace not in stack.namespaces:
+    if place.namespace not in stack.namespaces or producer(place.reference, stack):
         return None
 
     near = near_miss(edge, place, default_port, stack)

@@ -55,6 +55,15 @@ def no_listener(edge: Edge, destination: Route, stack: Stack) -> Finding | None:
     return _wrong_target_port(suspicion)
 
 
+def blocked_guess(edge: Edge, destination: Route) -> Finding | None:
+    """Return the warning that `auto` waits for a server from which a NetworkPolicy keeps it."""
+    if not (edge.wait and edge.wait.guessed_from and destination.blocking_policies):
+        return None
+    policy = destination.blocking_policies[0]
+    problem = f"it {action_of(edge)}, but {policy} does not seem to allow this connection"
+    return Finding(Level.WARNING, Rule.PORT, edge.client, problem, "allow it")
+
+
 def _wrong_target_port(suspicion: UndeclaredPort) -> Finding:
     port, target = suspicion.port, suspicion.target
     problem = f"it forwards port {port} to {target}, but no container declares this port"

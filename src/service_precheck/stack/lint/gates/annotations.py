@@ -9,10 +9,10 @@ from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api import injection
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import CONTAINER, INJECT
-from service_precheck.stack.model.objects.base import IGNORE, OWN_SCHEMA, PATCH_NAME
+from service_precheck.stack.model.objects.base import IGNORE
 from service_precheck.stack.model.objects.workloads import Workload
 
-_KNOWN = (WAIT_FOR, OPEN, CONTAINER, IGNORE, OWN_SCHEMA, PATCH_NAME)
+_KNOWN = (WAIT_FOR, OPEN, CONTAINER, IGNORE)
 
 # The level, the problem and the remedy.
 _Problem = tuple[Level, str, str]

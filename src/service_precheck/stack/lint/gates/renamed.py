@@ -62,8 +62,7 @@ def _successors(workload: Workload, old: Place, port: int, stack: Stack) -> list
 
 def _shows_all_backing_services(workload: Workload, stack: Stack) -> bool:
     """Return False if the old Service or the application's use of it may be hidden from us."""
-    is_exact = workload.chart.is_exact if workload.chart else not stack.has_unseen_parts
-    if not is_exact:
+    if stack.has_unseen_parts:
         return False
     for container in resolved_containers(workload, stack):
         if has_gate_image(container.spec):

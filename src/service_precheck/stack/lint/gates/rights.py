@@ -35,7 +35,8 @@ def check_rights(
         yield Finding(Level.WARNING, Rule.ROLE, workload, problem, remedy)
 
     needed = _needed_rule(target, workload.namespace)
-    if needed is None or _is_granted(needed, workload, stack):
+    # The role `view` cannot read the roles of a cluster.
+    if needed is None or workload.is_live or _is_granted(needed, workload, stack):
         return
     what = needed.resource
     if not what:

@@ -35,7 +35,7 @@ class _NeededSource:
 def check_sources(container: ResolvedContainer) -> Iterator[Finding]:
     """Yield a finding for each source of a gate or an init container that seems to be absent.
 
-    In other containers, check only the keys of the Secrets that operators create.
+    In other containers, check only the keys of the Secrets that CloudNativePG creates.
     """
     for needed in _needed_sources(container):
         config = container.config(needed.source)
@@ -73,6 +73,9 @@ def _missing_key(needed: _NeededSource, config: Config) -> Iterator[Finding]:
 def _missing_object(needed: _NeededSource) -> Iterator[Finding]:
     workload, stack = needed.container.workload, needed.container.stack
     kind, name = needed.source.kind, needed.source.name
+    if workload.is_live and kind is SourceKind.SECRET:
+        # We never request the Secrets of a cluster.
+        return
     if "$" in name or has_creator(kind.lower(), workload.namespace, [name], stack):
         return
     others = [other.name for other in lookalikes(kind.lower(), workload.namespace, name, stack)]
@@ -114,7 +117,7 @@ def _has_targets(entry: EnvVar | EnvFrom, source: Source, found: GateCall) -> bo
     """Return True if an entry provides all targets, or a part of one that is not a secret."""
     is_public = source.kind is SourceKind.CONFIG_MAP
     if isinstance(entry, EnvFrom):
-        return is_public if found.unknown else not found.targets
+        return is_public if found.unknown else not (found.targets or found.auto)
     if entry.name == TARGETS_VARIABLE:
         return True
     return is_public and entry.name in found.unknown

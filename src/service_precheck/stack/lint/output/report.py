@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from service_precheck.core.text import escaped
-from service_precheck.stack.inputs.repository import Inputs
+from service_precheck.stack.inputs.manifests import Inputs
 from service_precheck.stack.lint.findings import Finding, Level
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.objects.stack import Stack
@@ -65,9 +65,13 @@ def _merged(stacks: list[Stack]) -> Iterator[MergedFinding]:
         for resource in stack.objects:
             stacks_by_source[resource.source].add(stack.name)
         for finding in findings(Startup(stack)):
-            # Overlays may put the same object into different namespaces.
-            source = finding.location.source
-            key = source, str(finding.subject), finding.level, finding.problem, finding.remedy
+            key = (
+                finding.location.place,
+                str(finding.subject),
+                finding.level,
+                finding.problem,
+                finding.remedy,
+            )
             copies[key].setdefault(stack.name, finding)
     for by_stack in copies.values():
         finding = next(iter(by_stack.values()))

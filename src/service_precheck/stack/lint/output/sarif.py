@@ -43,22 +43,20 @@ def _notes(report: LintReport) -> Iterator[dict[str, object]]:
 def _results(report: LintReport) -> Iterator[dict[str, object]]:
     for file in report.inputs.broken:
         yield _result(Rule.MANIFEST, Level.ERROR, f"{file.problem}; {file.remedy}", file.source)
-    for file in report.inputs.unused:
-        yield _result(Rule.MANIFEST, Level.WARNING, f"{file.problem}; {file.remedy}", file.source)
     for result in report.results:
         finding = result.finding
         yield _result(finding.rule, finding.level, result.message, finding.location.source)
 
 
 def _result(rule: Rule, level: Level, message: str, source: str) -> dict[str, object]:
-    file, _, line = source.rpartition(":")
-    location = {"artifactLocation": {"uri": _uri(file)}, "region": {"startLine": max(int(line), 1)}}
-    return {
-        "ruleId": rule,
-        "level": level,
-        "message": {"text": message},
-        "locations": [{"physicalLocation": location}],
-    }
+    result: dict[str, object] = {"ruleId": rule, "level": level, "message": {"text": message}}
+    # The objects of a cluster have no source.
+    if source:
+        file, _, line = source.rpartition(":")
+        region = {"startLine": max(int(line), 1)}
+        location = {"artifactLocation": {"uri": _uri(file)}, "region": region}
+        result["locations"] = [{"physicalLocation": location}]
+    return result
 
 
 def _uri(file: str) -> str:

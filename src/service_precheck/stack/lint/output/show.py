@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterator
 
 from service_precheck.core.text import counted, escaped
-from service_precheck.stack.inputs.repository import Inputs
+from service_precheck.stack.inputs.manifests import Inputs
 from service_precheck.stack.lint.findings import Level
 
 from .report import LintReport, MergedFinding
@@ -19,7 +19,7 @@ def text(report: LintReport) -> Iterator[str]:
     """Yield a line for each finding, and a summary."""
     for result in report.results:
         finding = result.finding
-        source = escaped(finding.location.source)
+        source = escaped(finding.location.place)
         yield f"{source}: {finding.level}: {result.message} [{finding.rule}]"
     yield f"checked {_size(report.inputs)}: {', '.join(_totals(report))}"
 
@@ -41,7 +41,7 @@ def _size(inputs: Inputs) -> str:
 
 def _totals(report: LintReport) -> Iterator[str]:
     yield counted(report.count(Level.ERROR) + len(report.inputs.broken), "error")
-    yield counted(report.count(Level.WARNING) + len(report.inputs.unused), "warning")
+    yield counted(report.count(Level.WARNING), "warning")
     if report.unseen:
         yield counted(sum(report.unseen.values()), "skipped input")
     skipped = skipped_targets(report.inputs.stacks)

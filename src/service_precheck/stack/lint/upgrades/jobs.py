@@ -15,7 +15,6 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.start.orders import ARGO_HOOK
-from service_precheck.stack.model.start.replacement import is_replaced
 from service_precheck.targets.target import Target
 
 from .requirements import RequiredTarget, with_option
@@ -26,6 +25,13 @@ _TIMEOUT_SECONDS = 300.0
 _VERSION = re.compile(r"[-.](v?\d+|(?=[a-f]*\d)[\da-f]{6,})([-.]|$)")
 _RELEASED_IMAGE = re.compile(r"(?P<owner>.+)/[^/:@]+:(?!latest)(?P<version>[^@]+)")
 _SCHEMES_WITH_MIGRATIONS = ("postgresql", "mysql")
+# Each annotation with a part of its value, in lower case.
+_REPLACING_ANNOTATIONS = {
+    HOOK: "upgrade",
+    ARGO_HOOK: "sync",
+    "argocd.argoproj.io/sync-options": "force=true",
+    "kustomize.toolkit.fluxcd.io/force": "enabled",
+}
 
 
 def check_job(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
@@ -56,7 +62,7 @@ def _risk(name: str, job: Workload | None, client: Workload) -> str:
         return "the next release may remove this Job, and then no pod of this release can start"
     if job is None or is_migration(job) or _are_released_together(job, client):
         return "the previous release's Job can end the wait too early, and a failed Job blocks pods"
-    if is_replaced(job):
+    if _is_replaced(job):
         return "an upgrade can replace this Job, and no new pod can start until it succeeds again"
     return ""
 
@@ -117,3 +123,11 @@ def _database(client: Workload, stack: Stack) -> str:
             return f"env({edge.evidence.name})"
         pattern = f"{scheme}://USER@HOST/DATABASE"
     return pattern
+
+
+def _is_replaced(job: Workload) -> bool:
+    """Return True if Helm, Argo CD or Flux deletes a Job to run it again."""
+    for annotation, word in _REPLACING_ANNOTATIONS.items():
+        if word in job.annotations.get(annotation, "").lower():
+            return True
+    return False

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from service_precheck.kubernetes.kinds import split_kind
 from service_precheck.stack.lint.findings import Finding, Rule
 from service_precheck.stack.lint.replicas import is_autoscaled
 from service_precheck.stack.model.names.targets import named_by
+from service_precheck.stack.model.objects.cloudnative_pg import GROUP, PostgresCluster
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.operators.backing_services import BackingServiceResource
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
@@ -45,16 +46,18 @@ def check_rollout(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
 
 
 def check_replicas(required: RequiredTarget, stack: Stack) -> Iterator[Finding]:
-    """Yield a warning if a target needs all instances of an operator's database."""
+    """Yield a warning if a target needs all instances of a Cluster of CloudNativePG."""
     spec = required.spec
     if spec is None or spec.exists or spec.conditions or spec.paths:
         return
     namespace = spec.namespace or required.client.namespace
-    for database in stack.all(BackingServiceResource):
-        service = database.creates.primary_service
+    kind, _, group = split_kind(spec.kind.lower())
+    if kind not in ("cluster", "clusters") or group != GROUP:
+        return
+    for database in stack.all(PostgresCluster):
         is_named = (database.namespace, database.name) == (namespace, spec.name)
-        if service and is_named and database.is_of_kind(spec.kind):
-            safe = f"{database.scheme}://{service}"
+        if is_named and database.spec.instances > 1:
+            safe = f"postgresql://{database.name}-rw"
             if namespace != required.client.namespace:
                 safe += f".{namespace}.svc"
             problem = (

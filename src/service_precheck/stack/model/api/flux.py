@@ -52,7 +52,6 @@ class ReleaseSpec(Fields, frozen=True):
     wait: bool = False
     install: Install = Install()
     post_build: PostBuild | None = None
-    post_renderers: tuple[Fields, ...] | None = None
 
 
 class Artifact(Fields, frozen=True):

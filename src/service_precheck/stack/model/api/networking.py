@@ -101,19 +101,12 @@ class PolicyPort(Fields, frozen=True):
     protocol: str = "TCP"
 
 
-class IpBlock(Fields, frozen=True):
-    """A range of addresses, without some smaller ones."""
-
-    cidr: str = ""
-    exceptions: tuple[str, ...] = msgspec.field(name="except", default=())
-
-
 class PolicyPeer(Fields, frozen=True):
     """The other end of an allowed connection. By default, it is in the policy's namespace."""
 
     pod_selector: LabelSelector = LabelSelector()
     namespace_selector: LabelSelector | None = None
-    ip_block: IpBlock | None = None
+    ip_block: Fields | None = None
 
 
 class PolicyRule(Fields, frozen=True):

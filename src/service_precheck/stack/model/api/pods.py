@@ -88,12 +88,6 @@ class PodSpec(Fields, frozen=True):
         return Volume()
 
 
-class PodLists(Fields, frozen=True):
-    """The spec of a pod for a JSON patch, which treats an absent list unlike an empty one."""
-
-    init_containers: tuple[Fields, ...] | None = None
-
-
 class PodTemplate(Fields, frozen=True):
     """The metadata and the spec of a workload's pods."""
 

@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-import stat
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
 from .conversion import Fields
-
-# The permissions of a file. Our YAML reader takes `0o400` for text, but Kubernetes accepts it.
-FileMode = int | str | None
 
 
 class SourceKind(StrEnum):
@@ -33,7 +29,6 @@ class KeyToPath(Fields, frozen=True):
 
     key: str = ""
     path: str = ""
-    mode: FileMode = None
 
 
 @dataclass(frozen=True)
@@ -61,7 +56,6 @@ class SourceRef(Fields, frozen=True):
     key: str = ""
     optional: bool = False
     items: tuple[KeyToPath, ...] = ()
-    default_mode: FileMode = None
 
     def as_source(self, kind: SourceKind) -> Source:
         """Return the reference in its common form."""
@@ -144,7 +138,6 @@ class Projected(Fields, frozen=True):
     """A volume with several sources."""
 
     sources: tuple[Projection, ...] = ()
-    default_mode: FileMode = None
 
 
 class ClaimRef(Fields, frozen=True):
@@ -168,21 +161,6 @@ class Volume(Projection, frozen=True):
         found = (_source(item.config_map, item.secret) for item in projections)
         return list(filter(None, found))
 
-    @property
-    def is_readable_by_all(self) -> bool:
-        """True if any user may clearly read all files from the `sources`."""
-        forms = (self.config_map, self.secret, self.projected)
-        modes = [form.default_mode for form in forms if form]
-        for source in self.sources:
-            modes += [item.mode for item in source.items]
-        return all(map(_lets_others_read, modes))
-
-
-def _lets_others_read(mode: FileMode) -> bool:
-    if isinstance(mode, int):
-        return bool(mode & stat.S_IROTH)
-    return mode is None
-
 
 class VolumeMount(Fields, frozen=True):
     """An item of `volumeMounts`."""
@@ -190,8 +168,6 @@ class VolumeMount(Fields, frozen=True):
     name: str = ""
     mount_path: str = ""
     sub_path: str = ""
-    sub_path_expr: str = ""
-    read_only: bool = False
 
     @property
     def folder(self) -> str:

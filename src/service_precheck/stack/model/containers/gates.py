@@ -21,14 +21,15 @@ from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageE
 from service_precheck.core.runtime import Runtime
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import GATES, annotated_targets, is_injected
-from service_precheck.stack.model.api.pods import PodTemplate
 from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.shell.suggestions import suggest
-from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.groups import Node, is_auto, leaves
+from service_precheck.targets.parsing.auto import merged
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.parsing.variables import REFERENCE
 from service_precheck.targets.target import Target
 
+from .guesses import guessed_targets
 from .resolved import ResolvedContainer, as_started
 from .secrets import SecretValue
 
@@ -55,6 +56,7 @@ class GateCall:
     `skipped` contains the problems with variables that `#on-timeout=start` turns into warnings.
     `hidden_urls` contains each target like `env(URL)#column=...` whose variable is unknown, after
     the name of this variable. Only its options are real.
+    `auto` has the options of this target, which is not among `targets`, or is None without it.
     """
 
     options: dict[str, object]
@@ -64,6 +66,7 @@ class GateCall:
     partial: tuple[Node, ...]
     skipped: tuple[InvalidInput, ...] = ()
     hidden_urls: tuple[tuple[str, Target], ...] = ()
+    auto: Target | None = None
 
     @property
     def leaves(self) -> list[Target]:
@@ -103,17 +106,6 @@ def has_gate_image(container: Container) -> bool:
     return container.image_name in GATES or is_injected(container)
 
 
-def written_targets(container: Container, template: PodTemplate) -> list[str]:
-    """Return the texts in a gate's pod that may be its targets, without reading them."""
-    if is_injected(container):
-        return [text for text, _ in annotated_targets(template)]
-    texts = list(before_command(container.words))
-    for variable in container.env:
-        if variable.name == TARGETS_VARIABLE:
-            texts += (text for text, _ in lines(variable.value or "", TARGETS_VARIABLE))
-    return texts
-
-
 def _arguments(container: Container) -> list[str]:
     """Return the arguments of a gate, without its program and its subcommand."""
     words = container.words
@@ -148,7 +140,10 @@ def gate_targets(container: ResolvedContainer) -> tuple[Node, ...]:
         if isinstance(value, SecretValue):
             urls = value.targets(container.workload.namespace, container.stack)
             in_secrets += ((url, "") for url in urls)
-    return (*found.targets, *found.partial, *_valid(in_secrets, {}))
+    written = (*found.targets, *found.partial, *_valid(in_secrets, {}))
+    if found.auto:
+        return (*written, *guessed_targets(found.auto, written, container))
+    return written
 
 
 def read_arguments(arguments: list[str], container: ResolvedContainer) -> GateCall:
@@ -228,7 +223,10 @@ class _Reader:
         if rejections:
             targets = _valid(known, self._values, allows_exec=allows_exec)
         urls = tuple(self._hidden_urls(unknown, made_up))
-        return GateCall(options, targets, tuple(errors), unknown, tuple(partial), skipped, urls)
+        nodes = (*targets, *partial)
+        auto = merged(nodes) if any(map(is_auto, nodes)) else None
+        targets, partly_known = _without_auto(targets), _without_auto(partial)
+        return GateCall(options, targets, tuple(errors), unknown, partly_known, skipped, urls, auto)
 
     def _hidden_urls(
         self, unknown: tuple[str, ...], made_up: dict[str, str]
@@ -306,6 +304,10 @@ class _Reader:
             if name in secrets and _with_known_hosts((target, place), values, [*hidden, name]):
                 hidden.append(name)
         return _with_known_hosts((target, place), values, hidden)
+
+
+def _without_auto(nodes: Iterable[Node]) -> tuple[Node, ...]:
+    return tuple(node for node in nodes if not is_auto(node))
 
 
 def _parse(

@@ -14,13 +14,12 @@ from functools import cached_property
 from service_precheck.discovery.keys import Meaning, key_named
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.sources import EnvVar, Source, SourceKind, Volume
-from service_precheck.stack.model.api.unknown import MARK_VARIABLE, Unknown
 from service_precheck.stack.model.objects.configs import Config, ConfigMap, Secret
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
 
 from .links import link_named, links_in, may_link
-from .secrets import SecretValue, Value, revealed, secret_values
+from .secrets import SecretValue, Unknown, Value, revealed, secret_values
 
 # Linux starts no program with a longer variable.
 MAX_VARIABLE_LENGTH = 128 * 1024
@@ -59,16 +58,6 @@ class ResolvedContainer:
                 return secret_values(secret)
             case _:
                 return {}
-
-    def keys_of(self, source: Source) -> list[str] | None:
-        """Return all keys of a ConfigMap or Secret that become variables, or None if unknown."""
-        config = self.config(source)
-        if config is None or not config.is_complete:
-            return None
-        if isinstance(config, Secret) and not config.keys:
-            # An operator may fill it.
-            return None
-        return list(self.values_from(source))
 
     @cached_property
     def declarations(self) -> Mapping[str, EnvVar]:
@@ -130,30 +119,17 @@ class ResolvedContainer:
         return {name: value for name, value in items if isinstance(value, SecretValue)}
 
     @cached_property
-    def _all_secret_addresses(self) -> dict[str, str]:
+    def secret_addresses(self) -> dict[str, str]:
+        """The variables from Secrets with an address that may be shown, and with nothing else."""
         found = {}
         for name, value in self._secret_values.items():
             if address := value.address(name, self.workload.namespace, self.stack):
                 found[name] = address
         return found
 
-    @cached_property
-    def confidential_hosts(self) -> dict[str, set[str]]:
-        """The hosts that no output may show, for each variable from a Secret."""
-        return {
-            name: value.confidential_hosts(name, self.workload.namespace, self.stack)
-            for name, value in self._secret_values.items()
-        }
-
-    @cached_property
-    def secret_addresses(self) -> dict[str, str]:
-        """The variables from Secrets with an address that may be shown, and with nothing else."""
-        items = self._all_secret_addresses.items()
-        return {name: address for name, address in items if not self.confidential_hosts[name]}
-
-    def expanded(self, *, with_confidential: bool = False) -> dict[str, str]:
+    def expanded(self) -> dict[str, str]:
         """Return the variables and the addresses from Secrets, with each `$(NAME)` replaced."""
-        values = dict(self._all_secret_addresses if with_confidential else self.secret_addresses)
+        values = dict(self.secret_addresses)
         known = ChainMap(values, self.links)
         for name, value in self.variables.items():
             if key_named(name).meaning is not Meaning.CREDENTIAL:
@@ -220,7 +196,7 @@ class ResolvedContainer:
 
         With `as_port`, a service link that contains a URL does not count.
         """
-        if name in (*_AUTOMATIC, MARK_VARIABLE) or self.may_set(name):
+        if name in _AUTOMATIC or self.may_set(name):
             return True
         link = link_named(name)
         if link is None or (as_port and link.is_url):

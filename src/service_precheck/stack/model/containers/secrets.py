@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from service_precheck.discovery.keys import Meaning, key_named
-from service_precheck.stack.model.api.unknown import MARK, Unknown, has_unknown_part
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.configs import Secret
 from service_precheck.stack.model.objects.stack import Stack, once_per_instance
@@ -27,26 +26,19 @@ _URL = re.compile(
     rf"((?:jdbc:)?{_SCHEME}://)"
     rf"(?:[^\s?;/]*@|[^\s?;/:]*+:(?!\d++[/,])[^\s?;]*@)?({_SERVERS})(?:[/?;][^\s@]*+)?"
 )
-_URL_START = re.compile(rf"\s*(?:jdbc:)?{_SCHEME}://(?P<authority>[^/?;]*)")
+
+
+@dataclass(frozen=True)
+class Unknown:
+    """A value that is encrypted, or that comes from outside the input."""
 
 
 @dataclass(frozen=True)
 class SecretValue:
-    """One value of a Secret. Its text is empty if it is binary.
-
-    is_expected: True if it comes from a template. Its text may have marks for unknown parts.
-    """
+    """One value of a Secret. Its text is empty if it is binary."""
 
     _text: str = field(repr=False)
     key: str
-    is_expected: bool = False
-
-    @property
-    def hides_host(self) -> bool:
-        """True if the value, taken as an address, has an unknown host or port."""
-        start = _URL_START.match(self._text)
-        servers = start["authority"].rpartition("@")[2] if start else self._text
-        return "${" in servers or has_unknown_part(servers)
 
     def reveal(self) -> str:
         """Return the whole text, for comparisons. No part of it may reach any output."""
@@ -69,9 +61,6 @@ class SecretValue:
         is_address = key.is_address and not key.is_doubtful
         if is_address and (":" in value or key.says_host):
             return value
-        if is_address and self.is_expected:
-            # Even if this is a password, it stays among the `confidential_hosts`.
-            return value
         if not key.is_name and _is_service(value, namespace, stack):
             return value
         return ""
@@ -82,16 +71,8 @@ class SecretValue:
             if "#" in line:
                 continue
             target = replace(self, _text=line, key="")
-            address = target.address("url", namespace, stack)
-            if address and not target.confidential_hosts("url", namespace, stack):
+            if address := target.address("url", namespace, stack):
                 yield address
-
-    def confidential_hosts(self, name: str, namespace: str, stack: Stack) -> set[str]:
-        """Return the hosts in `address` that no output may show. A template shows only Services."""
-        if not self.is_expected:
-            return set()
-        hosts = {found.host for found in candidates(self.address(name, namespace, stack), "host")}
-        return {host for host in hosts if not service_at(host, namespace, stack)}
 
     def services(self, name: str, namespace: str, stack: Stack) -> Iterator[Candidate]:
         """Yield the Services in a value of any form. `name` is that of the variable or file."""
@@ -135,10 +116,5 @@ def _is_service(address: str, namespace: str, stack: Stack) -> bool:
 @once_per_instance
 def secret_values(secret: Secret) -> dict[str, Value]:
     """Return the values of a Secret."""
-    values: dict[str, Value] = {}
-    for key, text in secret.reveal().items():
-        if text is None or text.strip() == MARK:
-            values[key] = Unknown()
-        else:
-            values[key] = SecretValue(text, key, is_expected=bool(secret.expected_from))
-    return values
+    texts = secret.reveal().items()
+    return {key: Unknown() if text is None else SecretValue(text, key) for key, text in texts}

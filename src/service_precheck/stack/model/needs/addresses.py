@@ -9,8 +9,8 @@ from dataclasses import replace
 from itertools import chain
 from pathlib import PurePosixPath
 
-from service_precheck.catalogue.lookup import BACKING_SERVICES
-from service_precheck.discovery.keys import ADDRESSES, Key, key_named, products_in
+from service_precheck.discovery.keys import Key, key_named
+from service_precheck.discovery.values import DATABASE_FILES
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.containers.gates import has_gate_image, is_gate
 from service_precheck.stack.model.containers.resolved import (
@@ -50,8 +50,6 @@ _NO_SERVER = re.compile(
     r"localhost(\..*)?|(127|0)\.[\d.]+|\d+\.\d+(\.\d+)?|kubernetes(\.default.*)?"
     r"|true|false|yes|no|on|off|none|null|nil|auto|default"
 )
-# `DATABASE_URL=shop.db` names a file.
-_DATABASE_FILES = (".conf", ".db", ".db3", ".duckdb", ".json", ".sock", ".sqlite", ".sqlite3")
 _DOCUMENTS = (".crt", ".html", ".md", ".pem", ".sql")
 
 
@@ -60,7 +58,7 @@ def addresses(workload: Workload, stack: Stack) -> Iterator[tuple[Candidate, Evi
     for container in resolved_containers(workload, stack):
         if has_gate_image(container.spec):
             continue
-        values = container.expanded(with_confidential=True)
+        values = container.expanded()
         values.pop(TARGETS_VARIABLE, None)
         settings = chain(
             _in_variables(values, container), _in_arguments(values, container), _in_files(container)
@@ -90,26 +88,6 @@ def _in_variables(values: dict[str, str], container: ResolvedContainer) -> Itera
 def _is_named_after(key: Key, workload: Workload) -> bool:
     """Return True for `SHOP_HOST` in the workload `shop`."""
     return key.is_address and key.connection == workload.name.rpartition("-")[2]
-
-
-def doubted_variables(container: ResolvedContainer) -> Iterator[str]:
-    """Yield the variables that may be a backing service's address, but whose names exclude them."""
-    for name in container.declarations:
-        key, value = key_named(name), container.reveal(name)
-        if not key.is_skipped and not _is_named_after(key, container.workload):
-            continue
-        hosts = [found for found in candidates(value or "") if not _NO_SERVER.fullmatch(found.host)]
-        has_hint = key.category or any(known in BACKING_SERVICES for known in products_in(name))
-        fits_by_name = key.meaning in ADDRESSES and has_hint and (value is None or hosts)
-        if fits_by_name or any(map(_has_known_scheme_or_port, hosts)):
-            yield name
-
-
-def _has_known_scheme_or_port(found: Candidate) -> bool:
-    return any(
-        product in products_in(found.scheme) or found.port in product.ports
-        for product in BACKING_SERVICES
-    )
 
 
 def _despite_their_names(
@@ -299,7 +277,7 @@ def _is_other_server(found: Candidate, namespace: str, stack: Stack, *, is_setti
         return True
     if not is_setting:
         return has_port and not found.scheme
-    if key.names_backing_service and not found.scheme and not host.endswith(_DATABASE_FILES):
+    if key.names_backing_service and not found.scheme and not host.endswith(DATABASE_FILES):
         return True
     return key.is_other_server(has_port=has_port)
 

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from itertools import chain
 
-from service_precheck.stack.model.containers.resolved import resolved_container
 from service_precheck.stack.model.names.hosts import LOCAL, service_at
 from service_precheck.stack.model.names.targets import named_by
 from service_precheck.stack.model.objects.base import Object
@@ -35,7 +33,6 @@ class Edge:
     blocks: True if the wait is sure, and its group has no alternative to this target. Unlike with
         `waits`, an optional target counts, because it delays the start.
     is_limited: True if `#on-timeout=start` ends the wait, so that it can only delay the start.
-    is_confidential: True if no output may show the address. `needs` omits such edges.
     """
 
     client: Workload | Release
@@ -50,7 +47,6 @@ class Edge:
     target: Target | None = field(default=None, compare=False, repr=False)
     blocks: bool = False
     is_limited: bool = False
-    is_confidential: bool = False
 
     @property
     def names_object(self) -> bool:
@@ -72,7 +68,7 @@ def needs(client: Workload | Release, stack: Stack) -> Iterator[Edge]:
             yield Edge(client, str(needed), server, evidence, waits=True)
     else:
         yield from wait_edges(client, stack)
-        yield from (edge for edge in address_edges(client, stack) if not edge.is_confidential)
+        yield from address_edges(client, stack)
 
 
 def wait_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
@@ -111,16 +107,4 @@ def address_edges(workload: Workload, stack: Stack) -> Iterator[Edge]:
     )
     for host, evidence, port, scheme, is_sure in dict.fromkeys(named):
         server = service_at(host, workload.namespace, stack)
-        hidden = resolved_container(evidence.container, workload, stack).confidential_hosts
-        # A variable such as `$(DB_HOST).example.org` contains a part of a Secret, too.
-        is_confidential = not server and any(part in host for part in chain(*hidden.values()))
-        yield Edge(
-            workload,
-            host,
-            server,
-            evidence,
-            port,
-            scheme,
-            is_sure=is_sure,
-            is_confidential=is_confidential,
-        )
+        yield Edge(workload, host, server, evidence, port, scheme, is_sure=is_sure)

@@ -35,7 +35,7 @@ from service_precheck.stack.shell.waits import (
     waits_in_variables,
     waits_of,
 )
-from service_precheck.targets.groups import Node
+from service_precheck.targets.groups import Node, leaves
 from service_precheck.targets.target import Target
 
 from .evidence import Evidence, Origin
@@ -67,6 +67,11 @@ class ContainerWait:
     connects: bool = False
     is_injected: bool = False
     check: Wait | None = None
+
+    @property
+    def guessed_from(self) -> tuple[str, ...]:
+        """The settings in which `auto` finds the target; none for any other wait."""
+        return next(leaves(self.node)).found_in
 
     @property
     def evidence(self) -> Evidence:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import cached_property
 from typing import Self
@@ -20,10 +20,6 @@ from service_precheck.stack.model.api.meta import Condition, ObjectMeta, Referen
 HOOK = "helm.sh/hook"
 # This annotation lists the rules of lint that do not apply to an object.
 IGNORE = "service-precheck/ignore"
-# Our reader of kustomize folders sets this annotation. See `Object.patch_name`.
-PATCH_NAME = "service-precheck/patch-name"
-# It sets this one on the workloads of a kustomization with the field `openapi`.
-OWN_SCHEMA = "service-precheck/own-schema"
 # The kinds with which Flux applies objects, and their API groups.
 RELEASES = {"HelmRelease": "helm.toolkit.fluxcd.io", "Kustomization": "kustomize.toolkit.fluxcd.io"}
 
@@ -32,10 +28,7 @@ class Object:
     """An object of Kubernetes. Objects with the same reference are equal.
 
     source: the file that contains it, with a line number, or "".
-    chart: the chart that we have rendered it from, or None.
     expected_from, is_complete: see `Document`.
-    overlay: the outermost folder whose kustomization file includes it, or None.
-    overlay_paths: the files and folders that this kustomization includes.
     schema_errors: its fields of the wrong type. The object has defaults in their place.
     """
 
@@ -47,11 +40,8 @@ class Object:
         self.name = document.name
         self.namespace = document.namespace
         self.source = document.source
-        self.chart = document.chart
         self.expected_from = document.expected_from
         self.is_complete = document.is_complete
-        self.overlay = document.overlay
-        self.overlay_paths = document.overlay_paths
         self.schema_errors: list[SchemaError] = []
         self.metadata = self._read(ObjectMeta, "metadata")
 
@@ -59,12 +49,7 @@ class Object:
         """Return a field whose type the kind's API defines."""
         if self.expected_from:
             return self._try_to_read(wanted, *path)
-        schema_errors: list[SchemaError] = []
-        value = self._document.read(wanted, path, schema_errors)
-        for schema_error in schema_errors:
-            if schema_error.path not in self._document.substituted:
-                self.schema_errors.append(schema_error)
-        return value
+        return self._document.read(wanted, path, self.schema_errors)
 
     def _try_to_read(self, wanted: type[Value], *path: str) -> Value:
         """Return a field that most kinds share. A custom kind may give it another type."""
@@ -83,26 +68,18 @@ class Object:
     def __repr__(self) -> str:
         return f"<{self} in {self.namespace}>"
 
-    def has_manifest_of(self, other: Object, except_at: Sequence[str] = ()) -> bool:
-        """Return True if two manifests differ at most at one path. See `Document.content`."""
-        if self._document.manifest == other._document.manifest:
-            return True
-        return self._document.content(except_at) == other._document.content(except_at)
-
     def with_default_namespace(self, namespace: str) -> Self:
         """Return the object as `kubectl apply --namespace` would create it."""
         return type(self)(replace(self._document, default_namespace=namespace))
 
-    def expects(self, manifest: Json, namespace: str, name: str, *, is_complete: bool) -> Document:
+    def expects(self, manifest: Json, name: str, *, is_complete: bool) -> Document:
         """Return the document for a product. It shares this object's source, release and wave."""
-        annotations = {key: text for key, text in self.annotations.items() if key != PATCH_NAME}
-        metadata = {"name": name, "labels": self.metadata.labels, "annotations": annotations}
+        metadata = {"name": name, "labels": self.metadata.labels, "annotations": self.annotations}
         if self.metadata.namespace:
-            metadata["namespace"] = namespace
+            metadata["namespace"] = self.namespace
         return replace(
             self._document,
             manifest=manifest | {"metadata": metadata},
-            default_namespace=namespace,
             expected_from=self.reference,
             is_complete=is_complete,
         )
@@ -123,9 +100,14 @@ class Object:
         return self.metadata.creation_timestamp
 
     @property
-    def patch_name(self) -> str:
-        """The name for patches. kustomize adds the overlay's prefix or a hash only after them."""
-        return self.annotations.get(PATCH_NAME, self.name)
+    def is_live(self) -> bool:
+        """True if the object comes straight from a cluster, not from a file."""
+        return bool(self.created) and not self.source
+
+    @property
+    def place(self) -> str:
+        """The source, or the namespace of a live object. Messages start with it."""
+        return self.namespace if self.is_live else self.source
 
     @property
     def owners(self) -> list[Reference]:
@@ -142,9 +124,7 @@ class Object:
 
     @cached_property
     def applied_by(self) -> Reference | None:
-        """The release in the labels that Flux adds, or the Application that we have followed."""
-        if self._document.application:
-            return self._document.application
+        """The release in the labels that Flux adds, or None."""
         labels = self.metadata.labels
         for kind, group in RELEASES.items():
             if name := labels.get(f"{group}/name"):

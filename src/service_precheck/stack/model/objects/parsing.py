@@ -7,24 +7,20 @@ import re
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.gateways import GATEWAY_GROUP
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.operators.table import OPERATOR_KINDS
 
 from .autoscalers import Autoscaler, ScaledObject
 from .base import Object
+from .cloudnative_pg import Pooler, PostgresCluster
 from .configs import ConfigMap, Secret
 from .events import Event
-from .limits import LimitRange, ResourceQuota
 from .networking import NetworkPolicy, Service
 from .operators.applications import Application
-from .operators.backing_services import BackingServiceResource
 from .operators.custom import CustomResource
 from .operators.releases import FluxSource, Release
 from .operators.secret_producers import (
     Certificate,
-    ClusterExternalSecret,
     ExternalSecret,
     SealedSecret,
-    SecretStore,
 )
 from .pods import Claim, Pod
 from .rbac import AccessRole, RoleBinding
@@ -45,8 +41,6 @@ _CLASSES: dict[str, type[Object]] = {
     "pod": Pod,
     "persistentvolumeclaim": Claim,
     "event": Event,
-    "limitrange": LimitRange,
-    "resourcequota": ResourceQuota,
     # Traffic
     "service": Service,
     "ingress.networking.k8s.io": Ingress,
@@ -74,11 +68,9 @@ _CLASSES: dict[str, type[Object]] = {
     "helmrepository.source.toolkit.fluxcd.io": FluxSource,
     "ocirepository.source.toolkit.fluxcd.io": FluxSource,
     # Operators
-    "clusterexternalsecret.external-secrets.io": ClusterExternalSecret,
-    "clustersecretstore.external-secrets.io": SecretStore,
-    "secretstore.external-secrets.io": SecretStore,
+    "cluster.postgresql.cnpg.io": PostgresCluster,
+    "pooler.postgresql.cnpg.io": Pooler,
     **SECRET_PRODUCERS,
-    **dict.fromkeys(OPERATOR_KINDS, BackingServiceResource),
 }
 BUILT_IN_GROUP = re.compile(r"\w*|.*\.k8s\.io")
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable
 from functools import cached_property, wraps
 from typing import TypeVar, cast
 
@@ -113,14 +113,6 @@ class Stack:
         for pod in sorted(self.pods, key=lambda pod: -pod.metadata.creation_timestamp):
             index[self.owner(pod)].append(pod)
         return index
-
-    @cached_property
-    def template_users(self) -> Mapping[Workload, list[Workload]]:
-        """The workloads that run each pod template, by its `template_owner`."""
-        users = defaultdict(list)
-        for workload in self.written_workloads:
-            users[workload.template_owner].append(workload)
-        return dict(users)
 
     def namespace_labels(self, name: str) -> Labels:
         """Return the labels of a namespace, as far as the stack shows them."""

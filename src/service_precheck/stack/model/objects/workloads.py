@@ -8,13 +8,11 @@ from enum import StrEnum
 from functools import cached_property
 from typing import Self
 
-import msgspec
-
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.injection import future_gate, future_position
 from service_precheck.stack.model.api.meta import Labels, Reference
-from service_precheck.stack.model.api.pods import PodLists, PodSpec, PodTemplate
+from service_precheck.stack.model.api.pods import PodSpec, PodTemplate
 from service_precheck.stack.model.api.sources import Source, SourceKind
 from service_precheck.stack.model.api.workloads import WorkloadSpec, WorkloadStatus
 
@@ -75,13 +73,6 @@ class Workload(Object):
         twin.template_owner = owner
         return twin
 
-    def with_init_container(self, first: Container) -> Self:
-        """Return a copy with a template of its own, which starts with one more container."""
-        spec = msgspec.structs.replace(self.pod, init_containers=(first, *self.pod.init_containers))
-        twin = type(self)(self._document)
-        twin.template = PodTemplate(self.template.metadata, spec)
-        return twin
-
     @property
     def missing_template(self) -> Reference | None:
         """The object in `workloadRef`, if the stack has no template from it."""
@@ -105,12 +96,6 @@ class Workload(Object):
         if not self.pod.containers:
             return ""
         return self.pod.containers[0].image_name
-
-    @property
-    def lists_init_containers(self) -> bool:
-        """True if the manifest has the list `initContainers`, even an empty one."""
-        lists = self._try_to_read(PodLists, *self.traits.template, "spec")
-        return lists.init_containers is not None
 
     @property
     def labels(self) -> Labels:

@@ -7,16 +7,19 @@ Both name their objects and labels after themselves: the database cluster `db` g
 from __future__ import annotations
 
 import re
-from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from itertools import combinations
 
 from service_precheck.stack.model.names.spelling import is_typo
-from service_precheck.stack.model.objects.base import Object
+from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.custom import CustomResource
+from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 
-_Creators = defaultdict[tuple[str, str], list[Object]]
+from .producer import unread_gitops_objects
+
+# Namespaces, each with a word for which objects may appear there.
+_Creators = set[tuple[str, str]]
 
 # Kinds with these endings only configure something. At most, they create Secrets and ConfigMaps.
 _SETTINGS = re.compile(
@@ -38,15 +41,6 @@ def has_creator(kind: str, namespace: str, names: Iterable[str], stack: Stack) -
     return False
 
 
-def creators_of(service: str, namespace: str, stack: Stack) -> list[Object]:
-    """Return the custom objects and charts that match the longest part of a Service's name."""
-    runners, _ = _name_prefixes(stack)
-    for phrase in sorted(_phrases(service), key=len, reverse=True):
-        if (namespace, phrase) in runners:
-            return runners[namespace, phrase]
-    return []
-
-
 def may_appear(kind: str, namespace: str, names: Iterable[str], stack: Stack) -> bool:
     """Return True if an object has a creator, or may be in a part of the stack that is unknown."""
     return stack.has_unseen_parts or has_creator(kind, namespace, names, stack)
@@ -60,24 +54,17 @@ def may_be_unseen(name: str, near: Iterable[str], stack: Stack) -> bool:
 @once_per_stack
 def _name_prefixes(stack: Stack) -> tuple[_Creators, _Creators]:
     """Return creators by namespace and name: those that may run pods, and the others."""
-    runners, settings = _Creators(list), _Creators(list)
-    rendered = {item.chart.release for item in stack.objects if item.chart and item.chart.is_exact}
-    if not stack.has_unseen_parts:
-        gitops_objects = filter(None, (item.applied_by for item in stack.objects))
-        rendered.update(
-            gitops_object
-            for gitops_object in gitops_objects
-            if gitops_object.group == "argoproj.io"
-        )
+    runners, settings = _Creators(), _Creators()
+    rendered = {*stack.all(Release), *stack.all(Application)} - set(unread_gitops_objects(stack))
     for resource in stack.all(CustomResource):
         # The objects of a Kustomization are in the stack, unless it has unseen parts.
         if resource.kind == "Kustomization":
             continue
         # The pods of a rendered chart may still create Secrets.
-        is_known = resource.reference in rendered or _SETTINGS.fullmatch(resource.kind)
+        is_known = resource in rendered or _SETTINGS.fullmatch(resource.kind)
         table = settings if is_known else runners
         for prefix in resource.name_prefixes:
-            table[resource.target_namespace, prefix].append(resource)
+            table.add((resource.target_namespace, prefix))
     return runners, settings
 
 

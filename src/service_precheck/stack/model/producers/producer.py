@@ -4,10 +4,26 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from service_precheck.stack.model.api.meta import Reference
+from service_precheck.stack.model.api.meta import Reference, plural
+from service_precheck.stack.model.objects import cloudnative_pg
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.operators.applications import Application, tracked_by
+from service_precheck.stack.model.objects.parsing import SECRET_PRODUCERS
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+
+_CLUSTER, _POOLER = (f"{kind}.{cloudnative_pg.GROUP}" for kind in ("cluster", "pooler"))
+# The argument of `kubectl get` for each KIND.GROUP that names its Secrets or Services.
+PRODUCER_KINDS = {kind: plural(kind) for kind in (*SECRET_PRODUCERS, _CLUSTER, _POOLER)}
+
+
+def kinds_for(product: Reference) -> list[str]:
+    """Return the kinds that a stack must include for `producer` to find an object's operator."""
+    kinds = list(SECRET_PRODUCERS) if product.kind == "secret" else []
+    if product.name.endswith(cloudnative_pg.SUFFIXES.get(product.kind, ())):
+        kinds.append(_CLUSTER)
+    if product.kind == "service":
+        kinds.append(_POOLER)
+    return [PRODUCER_KINDS[kind] for kind in kinds]
 
 
 def producer(product: Reference, stack: Stack) -> Reference | None:
@@ -45,6 +61,21 @@ def gitops_object(resource: Object, stack: Stack) -> Reference | None:
         if is_for_here and not application.status.resources:
             return application.reference
     return _by_product(stack).get(resource.reference, tracker)
+
+
+def applier(resource: Object, stack: Stack) -> Reference | None:
+    """Return the release or the Application that an object's own metadata name, or None."""
+    if resource.applied_by or tracked_by(resource):
+        return gitops_object(resource, stack)
+    return None
+
+
+def unread_gitops_objects(stack: Stack) -> list[Object]:
+    """Return the objects of Flux and Argo CD that apply none of the stack's objects."""
+    appliers = {applier(resource, stack) for resource in stack.objects}
+    sets = [item for item in stack.objects if item.kind == "ApplicationSet"]
+    candidates = (*stack.releases, *stack.all(Application), *sets)
+    return [resource for resource in candidates if resource.reference not in appliers]
 
 
 @once_per_stack

@@ -10,12 +10,9 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
-from ipaddress import ip_address, ip_network
 
-from service_precheck.net.addresses import is_address
 from service_precheck.stack.model.api.meta import Labels, matches
 from service_precheck.stack.model.api.networking import PolicyPeer, PolicyPort, PolicyRule
-from service_precheck.stack.model.names.hosts import place_of
 from service_precheck.stack.model.objects.networking import NetworkPolicy
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Workload
@@ -35,13 +32,6 @@ class _Peer:
 
     namespace: str
     labels: Labels
-
-
-@dataclass(frozen=True)
-class _Host:
-    """A name or an address outside the cluster, or "" for a server that may be anywhere."""
-
-    name: str
 
 
 @dataclass(frozen=True)
@@ -66,18 +56,6 @@ def blocking_backend(client: Workload, backend: Backend, stack: Stack) -> list[N
     ]
 
 
-def blocking_egress(
-    client: Workload, host: str, port: int | None, stack: Stack
-) -> list[NetworkPolicy]:
-    """Return the policies that may keep a client from a server whose pods are not in the stack.
-
-    `host` is "" if it is unknown.
-    """
-    place = place_of(host, client.namespace, stack) if host else None
-    server = _Peer(place.namespace, {}) if place else _Host(host)
-    return _blocking(client, _Direction.EGRESS, server, _Port(port), stack)
-
-
 def blocking_dns(client: Workload, stack: Stack) -> list[NetworkPolicy]:
     """Return the policies that keep a client from the cluster's DNS server."""
     server = _Peer("kube-system", {"k8s-app": "kube-dns"})
@@ -85,7 +63,7 @@ def blocking_dns(client: Workload, stack: Stack) -> list[NetworkPolicy]:
 
 
 def _blocking(
-    workload: Workload, direction: _Direction, other: _Peer | _Host, port: _Port, stack: Stack
+    workload: Workload, direction: _Direction, other: _Peer, port: _Port, stack: Stack
 ) -> list[NetworkPolicy]:
     """Return all policies that isolate a workload, unless one of them allows the connection."""
     policies = _isolating(stack).get((workload, direction), [])
@@ -136,31 +114,11 @@ def _is_port(allowed: PolicyPort, port: _Port) -> bool:
     return allowed.port <= port.number <= max(allowed.port, allowed.end_port)
 
 
-def _allows_peer(rule: PolicyRule, other: _Peer | _Host, home: str, stack: Stack) -> bool:
+def _allows_peer(rule: PolicyRule, other: _Peer, home: str, stack: Stack) -> bool:
     peers = rule.clients + rule.servers
     if not peers:
         return True
-    if isinstance(other, _Host):
-        return any(_is_host(allowed, other, rule) for allowed in peers)
     return any(_is_peer(allowed, other, home, stack) for allowed in peers)
-
-
-def _is_host(allowed: PolicyPeer, host: _Host, rule: PolicyRule) -> bool:
-    """Return True if a peer contains a host. A rule for the server's port is meant for it."""
-    block = allowed.ip_block
-    if block is None:
-        return bool(rule.ports) and not host.name
-    if not is_address(host.name):
-        return bool(rule.ports) or (block.cidr.endswith("/0") and not block.exceptions)
-    is_excepted = any(_contains(cidr, host.name) for cidr in block.exceptions)
-    return _contains(block.cidr, host.name) and not is_excepted
-
-
-def _contains(cidr: str, address: str) -> bool:
-    try:
-        return ip_address(address) in ip_network(cidr, strict=False)
-    except ValueError:
-        return False
 
 
 def _is_peer(allowed: PolicyPeer, other: _Peer, home: str, stack: Stack) -> bool:

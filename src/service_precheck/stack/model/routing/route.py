@@ -73,20 +73,6 @@ class Route:
         return [backend.workload for backend in self.backends if isinstance(backend.workload, Pod)]
 
     @property
-    def has_stable_pod_name(self) -> bool:
-        """True if Kubernetes promises the name of the `pod`, which needs a headless Service."""
-        owners = (self._stack.owner(backend.workload) for backend in self.backends)
-        return self.service.is_headless and any(owner.traits.numbers_pods for owner in owners)
-
-    @property
-    def carries_tcp(self) -> bool:
-        """True if the Service clearly lets TCP through at the port."""
-        entry = service_port(self.service, self.port)
-        if entry is None:
-            return self.service.is_headless
-        return entry.protocol == "TCP"
-
-    @property
     def local_pods(self) -> list[Pod] | None:
         """The pods on the client's node if `internalTrafficPolicy` allows no others, or None."""
         if self.service.is_headless or self.service.spec.internal_traffic_policy != "Local":

@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 
-from service_precheck.stack.model.graphs import reachable
 from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.producers.producer import applier
 
 _INSTALL_HOOKS = frozenset(("pre-install", "post-install"))
 
@@ -24,7 +24,7 @@ def owner_chain(resource: Object, stack: Stack) -> list[Object]:
     current: Object | None = resource
     while current is not None and current not in found:
         found[current] = None
-        current = stack.get(current.applied_by)
+        current = stack.get(applier(current, stack))
     return list(found)
 
 
@@ -73,16 +73,6 @@ def helm_waits_for(member: Object, release: Release | None) -> bool:
     return release.waits_for_all
 
 
-def holds_up(workload: Workload, other: Object, stack: Stack) -> bool:
-    """Return True if Flux applies another object only after a workload is ready."""
-    blocked = _blocked_by(workload, stack)
-    return any(
-        not blocked.isdisjoint(map(stack.release, ancestor.depends_on))
-        for ancestor in owner_chain(other, stack)
-        if isinstance(ancestor, Release)
-    )
-
-
 def hooks_of(resource: Object, annotation: str) -> list[str]:
     """Return the names in an annotation for hooks."""
     return resource.annotations.get(annotation, "").replace(",", " ").split()
@@ -91,21 +81,6 @@ def hooks_of(resource: Object, annotation: str) -> list[str]:
 def runs_at_start(workload: Workload) -> bool:
     """Return True if a workload gets pods as soon as it exists."""
     return workload.lifetime is not Lifetime.SCHEDULE and not workload.inactivity
-
-
-@once_per_stack
-def _blocked_by(resource: Object, stack: Stack) -> set[Object]:
-    """Return the releases that cannot be ready before an object is."""
-    return reachable(resource, lambda first: _waiters(stack).get(first, ()))
-
-
-@once_per_stack
-def _waiters(stack: Stack) -> dict[Object | None, list[Release]]:
-    waiters = defaultdict[Object | None, list[Release]](list)
-    for release in stack.releases:
-        for first in (*health_checks(release, stack), *map(stack.release, release.depends_on)):
-            waiters[first].append(release)
-    return waiters
 
 
 @once_per_stack

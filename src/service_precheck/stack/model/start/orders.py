@@ -16,10 +16,10 @@ from typing import NamedTuple
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import HOOK, Object
 from service_precheck.stack.model.objects.configs import ConfigMap
-from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.releases import Release
-from service_precheck.stack.model.objects.stack import Stack, once_per_stack
+from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.producers.producer import applier
 
 from .membership import helm_waits_for, hooks_of, owner_chain, runs_at_start
 
@@ -113,83 +113,67 @@ class _SyncPlace(NamedTuple):
 
     member: Object
     rank: Rank
-    may_be_awaited: bool
 
 
-def orders(stack: Stack, *, is_cautious: bool) -> Iterator[Order]:
-    """Yield the order within each release of Helm, and within each Application.
-
-    is_cautious: assume that Argo CD waits for Applications, if the stack lacks its settings.
-    """
+def orders(stack: Stack) -> Iterator[Order]:
+    """Yield the order within each release of Helm, and within each Application."""
     running = list(filter(runs_at_start, stack.workloads))
     yield from _helm_orders(running, stack)
 
     awaits_applications = _checks_applications(stack)
-    if awaits_applications is None:
-        awaits_applications = is_cautious
     syncs = defaultdict[Reference | None, _Argo](_Argo)
     for workload in running:
         for application, place in _sync_places(workload, stack).items():
             is_checked = place.member == workload or awaits_applications
             order = syncs[application]
-            order.add(workload, place.rank, is_awaited=place.may_be_awaited and is_checked)
+            order.add(workload, place.rank, is_awaited=is_checked)
             order.ranked_by[workload] = place.member
     yield from syncs.values()
-
-
-def is_in_earlier_wave(first: Object, then: Object, stack: Stack) -> bool:
-    """Return True if Argo CD may apply an object only after another one is healthy."""
-    later = _sync_places(then, stack)
-    for application, place in _sync_places(first, stack).items():
-        if place.member != first and _checks_applications(stack) is False:
-            break
-        if application in later:
-            return place.may_be_awaited and place.rank < later[application].rank
-    return False
 
 
 def _helm_orders(workloads: list[Workload], stack: Stack) -> Iterator[Order]:
     releases = defaultdict[Hashable, _Helm](_Helm)
     for workload in workloads:
-        gitops_object = workload.applied_by
+        gitops_object = applier(workload, stack)
         if gitops_object and gitops_object.kind != "helmrelease":
             continue
+        release: Hashable = gitops_object
+        if workload.is_live and not gitops_object:
+            # A file has one rendered chart, but a namespace has many. Helm does not mark its hooks.
+            instance = workload.metadata.labels.get("app.kubernetes.io/instance")
+            release = workload.namespace, instance or workload
         if rank := _helm_rank(workload):
             is_awaited = helm_waits_for(workload, stack.release(gitops_object))
-            releases[gitops_object, workload.chart].add(workload, rank, is_awaited=is_awaited)
+            releases[release].add(workload, rank, is_awaited=is_awaited)
     yield from releases.values()
 
 
 def _sync_places(resource: Object, stack: Stack) -> dict[Reference | None, _SyncPlace]:
     """Return an object's place in each Application above it, the nearest first.
 
-    None stands for an unknown Application, which may apply all that has no other.
+    None stands for an unknown Application, which may apply all files that name no other.
     """
     places: dict[Reference | None, _SyncPlace] = {}
-    may_be_awaited = True
     for member in owner_chain(resource, stack):
         if isinstance(member, Release) and member != resource:
             break
-        if member != resource and not isinstance(member, Application):
-            # An ApplicationSet is healthy as soon as it has created its Applications.
-            may_be_awaited = False
-        gitops_object = member.applied_by
+        gitops_object = applier(member, stack)
         if gitops_object and gitops_object.kind != "application":
             continue
-        rank = _argo_rank(member)
+        if member.is_live and not gitops_object:
+            break
+        rank = _argo_rank(member, is_tracked=gitops_object is not None)
         if rank is None:
             break
-        places.setdefault(gitops_object, _SyncPlace(member, rank, may_be_awaited))
+        places.setdefault(gitops_object, _SyncPlace(member, rank))
     return places
 
 
-@once_per_stack
-def _checks_applications(stack: Stack) -> bool | None:
-    """Return whether an app of apps waits for its Applications, or None if that is unknown.
+def _checks_applications(stack: Stack) -> bool:
+    """Return True if the stack shows that an app of apps waits for its Applications.
 
     It does so only with a health check for them in the settings of Argo CD.
     """
-    answer = None
     for settings in stack.all(ConfigMap):
         if settings.name != "argocd-cm":
             continue
@@ -198,9 +182,7 @@ def _checks_applications(stack: Stack) -> bool | None:
         older_form = settings.values.get("resource.customizations", "")
         if re.search(r"argoproj\.io/(Application\b|\*)", older_form) and "health.lua" in older_form:
             return True
-        if settings.chart is None or not settings.chart.lacks_values:
-            answer = False
-    return answer
+    return False
 
 
 def _helm_rank(resource: Object) -> Rank | None:
@@ -209,7 +191,7 @@ def _helm_rank(resource: Object) -> Rank | None:
     return Rank(Phase.DURING, 0)
 
 
-def _argo_rank(resource: Object) -> Rank | None:
+def _argo_rank(resource: Object, *, is_tracked: bool) -> Rank | None:
     annotations = resource.annotations
     wave = _number(annotations.get(WAVE, ""))
     if hooks := hooks_of(resource, ARGO_HOOK):
@@ -217,7 +199,7 @@ def _argo_rank(resource: Object) -> Rank | None:
     hooks = hooks_of(resource, HOOK)
     if not hooks:
         return Rank(Phase.DURING, wave)
-    if resource.applied_by is None:
+    if not is_tracked:
         # Helm itself may run this hook.
         return None
     if WAVE not in annotations:

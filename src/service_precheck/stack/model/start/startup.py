@@ -17,7 +17,6 @@ from itertools import pairwise
 from typing import NamedTuple, cast
 
 from service_precheck.protocols.kube.options import Spec, names_cluster
-from service_precheck.stack.model.graphs import components, reachable_from_any
 from service_precheck.stack.model.names.targets import object_of
 from service_precheck.stack.model.needs.migrations import awaited_migrations
 from service_precheck.stack.model.needs.waits import ContainerWait, waits
@@ -93,12 +92,13 @@ _MET = Need((), 0)
 class Startup:
     """The start of a stack, as if its waits were the only problem. The cost is linear.
 
-    is_cautious: also respect the orders that depend on unseen settings of Argo CD.
+    awaits_guesses: pretend that `auto` has no timeout, to find the cycles that only it ends.
     waits: what each workload waits for.
     reached: each reachable stage and need, with the parts that were enough for it.
     """
 
-    def __init__(self, stack: Stack, *, is_cautious: bool = False) -> None:
+    def __init__(self, stack: Stack, *, awaits_guesses: bool = False) -> None:
+        self._awaits_guesses = awaits_guesses
         self.stack = stack
         self.waits = {workload: waits(workload, stack) for workload in stack.workloads}
         self._needs = defaultdict[Stage, list[Need | Stage]](list)
@@ -107,7 +107,7 @@ class Startup:
             self._add_workload(workload)
         for release in stack.releases:
             self._add_release(release)
-        for order in orders(stack, is_cautious=is_cautious):
+        for order in orders(stack):
             self._add_order(order)
         self._users = self._find_users()
         self.reached = self._play()
@@ -126,24 +126,6 @@ class Startup:
                 node = self._unmet_parts(node)[0]
             if node in path:
                 yield list(_links(path[path.index(node) :]))
-
-    def waits_on_cycles(self) -> Iterator[ContainerWait]:
-        """Yield the waits on all cycles, also on those that overlap."""
-        unmet = {node: self._unmet_parts(node) for node in self._users if node not in self.reached}
-        component = components(unmet)
-        for node, (first, *_) in unmet.items():
-            # The need of a wait has only one part.
-            match node:
-                case Need(reason=ContainerWait() as wait) if component[node] == component[first]:
-                    yield wait
-
-    def waits_for(self, subjects: set[Object]) -> Iterator[ContainerWait]:
-        """Yield the waits that need one of some workloads or releases, also through others."""
-        starts: list[Need | Stage] = [stage for stage in self._needs if stage.subject in subjects]
-        for node in reachable_from_any(starts, self._users.__getitem__):
-            match node:
-                case Need(reason=ContainerWait() as wait):
-                    yield wait
 
     def _unmet_parts(self, node: Need | Stage) -> list[Need | Stage]:
         return [part for part in self._parts(node) if part not in self.reached]
@@ -233,6 +215,8 @@ class Startup:
 
     def _to_pass(self, node: Node, wait: ContainerWait, workload: Workload) -> Need:
         """Return what a target or a group needs to be ready, or skipped by `#on-timeout=start`."""
+        if wait.guessed_from and self._awaits_guesses:
+            return self._of_node(node, wait, workload)
         if may_start_without(node):
             return _MET
         ready = self._of_node(node, wait, workload)

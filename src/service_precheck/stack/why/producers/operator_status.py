@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from service_precheck.core.verdict import Verdict
 from service_precheck.stack.model.objects.base import Object
-from service_precheck.stack.model.objects.operators.backing_services import BackingServiceResource
+from service_precheck.stack.model.objects.cloudnative_pg import PostgresCluster
 from service_precheck.stack.model.objects.operators.custom import CustomResource
 from service_precheck.stack.model.objects.operators.secret_producers import (
     ExternalSecret,
@@ -76,8 +76,7 @@ def state_of(resource: Object, verdict: Verdict) -> str:
 
 
 def _is_hibernated(resource: Object) -> bool:
-    is_stopped = isinstance(resource, BackingServiceResource) and resource.creates.is_stopped
-    return is_stopped and "cnpg.io/hibernation" in resource.annotations
+    return isinstance(resource, PostgresCluster) and resource.is_hibernated
 
 
 def _messages(cluster: Cluster, resource: Object, verdict: Verdict) -> list[str]:

@@ -20,7 +20,7 @@ from service_precheck.stack.model.objects.operators.secret_producers import Secr
 from service_precheck.stack.model.objects.parsing import class_for
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
-from service_precheck.stack.model.producers.kinds import PRODUCER_KINDS
+from service_precheck.stack.model.producers.producer import PRODUCER_KINDS
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Step, Subject
 from service_precheck.stack.why.reading.cluster import Cluster

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.operators.applications import Application
-from service_precheck.stack.model.producers.kinds import kinds_for
+from service_precheck.stack.model.producers.producer import kinds_for
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, Subject
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN

@@ -15,8 +15,12 @@ from service_precheck.stack.model.objects.operators.custom import CustomResource
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.parsing import class_for
 from service_precheck.stack.model.objects.stack import Stack
-from service_precheck.stack.model.producers.kinds import PRODUCER_KINDS, kinds_for
-from service_precheck.stack.model.producers.producer import gitops_object, producer
+from service_precheck.stack.model.producers.producer import (
+    PRODUCER_KINDS,
+    gitops_object,
+    kinds_for,
+    producer,
+)
 from service_precheck.stack.why.answer.steps import Named
 
 from .releases import Releases

@@ -6,12 +6,14 @@ from a Secret or a file, and it is the only source for causes such as a refused 
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import chain
 
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import ExitStatus
 from service_precheck.kubernetes.masking import without_values
-from service_precheck.stack.model.containers.gates import gate
+from service_precheck.stack.model.containers.gates import GateCall, gate
+from service_precheck.stack.model.containers.guesses import at_offered_port, guessed_targets
 from service_precheck.stack.model.needs.mentions import valid_targets
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject, is_job
@@ -53,6 +55,7 @@ def _waiting_in_init(
     if lines:
         steps = follow(cluster, container, nodes, lines)
     elif not from_spec:
+        steps = dependencies.follow_all(_guessed(cluster, container))
         for target in targets_in(nodes):
             steps += dependencies.suspected(target)
     if steps:
@@ -71,7 +74,8 @@ def _init_log(
     if not from_spec:
         return cluster.requests.log(container, like=_likeness(container))
     explained = {step.target for step in from_spec if isinstance(step.to, Subject)}
-    if explained == set(map(described, targets_in(nodes))) and _shows_all_targets(container):
+    is_complete = _shows_all_targets(container) and not _call(cluster, container).auto
+    if is_complete and explained == set(map(described, targets_in(nodes))):
         # The log can add only an obstacle on the gate's side.
         return cluster.requests.log(container, spare="obstacles")
     return cluster.requests.log(container, spare="targets", like=_likeness(container))
@@ -159,7 +163,7 @@ def _last_lines(container: LiveContainer, log: str) -> list[GateLine]:
 def later(cluster: Cluster, container: LiveContainer) -> list[Step]:
     """Return what is in the way of a gate that has not started yet."""
     dependencies = Dependencies(cluster, container, "will then wait for {}")
-    return dependencies.follow_all(nodes_of(cluster, container))
+    return dependencies.follow_all((*nodes_of(cluster, container), *_guessed(cluster, container)))
 
 
 def follow(
@@ -172,12 +176,15 @@ def follow(
     """Follow the targets in a gate's spec, and those that only its log shows."""
     dependencies = Dependencies(cluster, container, words, lines)
     steps = dependencies.follow_all(nodes)
+    call = _call(cluster, container)
     for line in _only_in_log(lines, nodes):
         node = node_in(line)
-        if node is None:
-            steps += dependencies.reported(line)
-        else:
-            steps += dependencies.follow(node, line)
+        if node and call.auto:
+            node = at_offered_port(node, container.pod.namespace, cluster.stack)
+        found = dependencies.follow(node, line) if node else dependencies.reported(line)
+        # Only `auto` can have added this target, so its wait has a timeout.
+        is_guess = call.auto and not call.unknown
+        steps += [replace(step, is_limited=True) for step in found] if is_guess else found
     waiter = LiveWaiter(cluster, container)
     steps = [to_migration(waiter, step) for step in steps]
     if any(map(_leads_to_job, steps)):
@@ -221,8 +228,20 @@ def _lacks_data(step: Step) -> bool:
 
 def nodes_of(cluster: Cluster, container: LiveContainer) -> Sequence[Node]:
     """Return the targets and groups whose addresses the spec of a gate shows."""
-    found = gate(container.resolved(cluster.stack))
+    found = _call(cluster, container)
     return found.targets + found.partial
+
+
+def _guessed(cluster: Cluster, container: LiveContainer) -> list[Node]:
+    """Return the targets of `auto` that the spec shows. The log is better, if there is one."""
+    auto = _call(cluster, container).auto
+    if auto is None:
+        return []
+    return guessed_targets(auto, nodes_of(cluster, container), container.resolved(cluster.stack))
+
+
+def _call(cluster: Cluster, container: LiveContainer) -> GateCall:
+    return gate(container.resolved(cluster.stack))
 
 
 def node_in(line: GateLine) -> Node | None:

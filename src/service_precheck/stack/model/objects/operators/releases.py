@@ -75,11 +75,6 @@ class Release(FluxObject):
             return None
         return source_reference(written.kind, written.namespace or self.namespace, written.name)
 
-    @property
-    def lists_post_renderers(self) -> bool:
-        """True if the manifest has the list `postRenderers`, even an empty one."""
-        return self.spec.post_renderers is not None
-
     @cached_property
     def inventory(self) -> list[Reference]:
         """The objects that the release has applied."""

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+from service_precheck.stack.model.api.conversion import Fields
 from service_precheck.stack.model.api.documents import Document
-from service_precheck.stack.model.api.meta import Labels, Reference, matches
-from service_precheck.stack.model.api.secret_operators import (
-    ClusterExternalSecretSpec,
-    ExternalSecretSpec,
-    IssuerRef,
-    SealedSecretSpec,
-    StoreProvider,
-    StoreRef,
-)
+from service_precheck.stack.model.api.meta import Reference
 
 from .custom import CustomResource
+
+
+class _StoreRef(Fields, frozen=True):
+    kind: str = "SecretStore"
+    name: str = ""
+
+
+class _IssuerRef(Fields, frozen=True):
+    group: str = "cert-manager.io"
+    kind: str = "Issuer"
+    name: str = ""
 
 
 class SecretProducer(CustomResource):
@@ -47,18 +51,16 @@ class Certificate(SecretProducer):
     def __init__(self, document: Document) -> None:
         super().__init__(document)
         self.secret_name = self._read(str, "spec", "secretName")
-        issuer = self._read(IssuerRef, "spec", "issuerRef")
+        issuer = self._read(_IssuerRef, "spec", "issuerRef")
         self._set_provider(issuer.group, issuer.kind, issuer.name)
 
 
 class SealedSecret(SecretProducer):
-    """A SealedSecret. If it `is_patch`, it only adds keys to a Secret."""
+    """A SealedSecret."""
 
     def __init__(self, document: Document) -> None:
         super().__init__(document)
-        self.spec = self._read(SealedSecretSpec, "spec")
         self.secret_name = self.name
-        self.is_patch = self.annotations.get("sealedsecrets.bitnami.com/patch") == "true"
 
 
 class ExternalSecret(SecretProducer):
@@ -66,10 +68,9 @@ class ExternalSecret(SecretProducer):
 
     def __init__(self, document: Document) -> None:
         super().__init__(document)
-        self.spec = spec = self._read(ExternalSecretSpec, "spec")
-        self.secret_name = spec.target.name or self.name
-        self._policy = spec.target.creation_policy
-        store = spec.secret_store_ref
+        self.secret_name = self._read(str, "spec", "target", "name") or self.name
+        self._policy = self._read(str, "spec", "target", "creationPolicy")
+        store = self._read(_StoreRef, "spec", "secretStoreRef")
         self._set_provider(self.reference.group, store.kind, store.name)
 
     @property
@@ -78,38 +79,3 @@ class ExternalSecret(SecretProducer):
         if self._policy == "None" or self.condition("Ready").reason == "SecretMissing":
             return []
         return super().products
-
-
-class ClusterExternalSecret(CustomResource):
-    """An object that creates an ExternalSecret with the same `spec` in several namespaces."""
-
-    def __init__(self, document: Document) -> None:
-        super().__init__(document)
-        self._outer = self._read(ClusterExternalSecretSpec, "spec")
-        self.spec = self._outer.external_secret_spec
-        self.secret_name = self.spec.target.name or self._outer.external_secret_name or self.name
-
-    def covers(self, namespace: str, labels: Labels) -> bool:
-        """Return True if a namespace with some labels gets the Secret."""
-        if namespace in self._outer.namespaces:
-            return True
-        selectors = filter(None, (self._outer.namespace_selector, *self._outer.namespace_selectors))
-        return any(matches(selector, labels) for selector in selectors)
-
-
-class SecretStore(CustomResource):
-    """A SecretStore or a ClusterSecretStore."""
-
-    def is_meant_by(self, wanted: StoreRef, namespace: str) -> bool:
-        """Return True if a reference in a namespace names this store."""
-        if (wanted.kind, wanted.name) != (self.kind, self.name):
-            return False
-        return self.kind == "ClusterSecretStore" or namespace == self.namespace
-
-    @property
-    def source_namespace(self) -> str:
-        """The namespace of this cluster whose Secrets it provides, or ""."""
-        provider = self._try_to_read(StoreProvider, "spec", "provider").kubernetes
-        if provider is None or provider.auth_ref or "kubernetes.default" not in provider.server.url:
-            return ""
-        return provider.remote_namespace

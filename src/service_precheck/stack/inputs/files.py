@@ -1,0 +1,181 @@
+"""Read the documents of Kubernetes objects from files, folders and standard input."""
+
+from __future__ import annotations
+
+import codecs
+import json
+import os
+import re
+import shlex
+import sys
+from pathlib import Path
+
+from service_precheck.core.errors import invalid
+from service_precheck.kubernetes.objects import Json, part, text
+from service_precheck.stack.model.api.documents import Document
+from service_precheck.targets.masking import mask
+
+from .documents import InvalidYaml, load
+from .skipped_inputs import BrokenFile, SkippedInput, SkipReason
+
+STDIN = Path("-")
+_SUFFIXES = (".yaml", ".yml", ".json")
+_SKIPPED_FOLDERS = (".git", ".terraform", ".venv", "node_modules")
+# A folder with one of these files is the input of another tool.
+_UNRENDERED = {
+    "Chart.yaml": SkipReason.CHART,
+    "kustomization.yaml": SkipReason.KUSTOMIZATION,
+    "kustomization.yml": SkipReason.KUSTOMIZATION,
+    "Kustomization": SkipReason.KUSTOMIZATION,
+}
+_RENDERERS = {SkipReason.CHART: "helm template", SkipReason.KUSTOMIZATION: "kustomize build"}
+_COMPOSE_FILES = ("compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml")
+_MANIFEST = re.compile(r'^(apiVersion|kind):|^ {0,4}(\{ *"?|\t?")apiVersion"? *:', re.MULTILINE)
+# The markup of Go templates, Jinja, ERB and envsubst.
+_MARKUP = re.compile(r"\{[{%#]|<%|%\{|^ *\$", re.MULTILINE)
+# How a value from SOPS starts, as text and in base64.
+_CIPHERTEXT = ("ENC[AES256_GCM,", "RU5DW0FFUzI1Nl9HQ00s")
+
+
+class ManifestFiles:
+    """The `documents` of each file that has some, and the inputs that are `broken` or `skipped`.
+
+    `namespace` is for objects that do not name one. `program` is our command, for advice.
+    """
+
+    def __init__(self, namespace: str, program: str) -> None:
+        self._namespace = namespace
+        self._program = program
+        self._seen: set[str] = set()
+        self.documents: dict[Path, list[Document]] = {}
+        self.broken: set[BrokenFile] = set()
+        self.skipped: set[SkippedInput] = set()
+
+    def add(self, given: str) -> None:
+        """Read a path that the user has named. `-` is standard input. Raises UsageError."""
+        path = Path(given)
+        try:
+            if given == "-":
+                self._parse(STDIN, _decoded(sys.stdin.buffer.read()))
+            elif os.path.isdir(given):
+                self._reject_unrendered(path, os.listdir(path))
+                self._add_folder(path)
+            else:
+                source = _decoded(path.read_bytes())
+                self._reject_unrendered(path.parent, [path.name])
+                self._parse(path, source)
+        except OSError as error:
+            raise invalid(f"cannot read the file: {error.strerror}", given=mask(given)) from error
+
+    def _reject_unrendered(self, folder: Path, names: list[str]) -> None:
+        if kind := _unrendered(names):
+            pipe = f"{_RENDERERS[kind]} {shlex.quote(str(folder))} | {self._program} -"
+            problem = f"this is a {kind.name.lower()}, not plain YAML"
+            raise invalid(problem, f"render it: {pipe}", given=mask(str(folder)))
+
+    def _add_folder(self, top: Path) -> None:
+        """Read the manifests below a folder. Like kubectl, this enters no link to a folder."""
+        for folder, subfolders, names in os.walk(top, onerror=self._add_unreadable):
+            if kind := _unrendered(names):
+                self._skip(kind, Path(folder))
+                subfolders.clear()
+                continue
+            subfolders[:] = sorted(set(subfolders).difference(_SKIPPED_FOLDERS))
+            for name in sorted(names):
+                if name.endswith(_SUFFIXES):
+                    self._add_if_manifest(Path(folder, name))
+
+    def _add_if_manifest(self, file: Path) -> None:
+        if file.name in _COMPOSE_FILES:
+            self._skip(SkipReason.COMPOSE, file)
+        elif os.path.islink(file):
+            # In a pull request, a link could lead to any file of the CI runner.
+            self._skip(SkipReason.LINK, file)
+        elif os.path.isfile(file):
+            try:
+                source = _decoded(file.read_bytes())
+            except OSError as error:
+                self._add_unreadable(error)
+                return
+            if _looks_like_manifest(source):
+                self._parse(file, source)
+
+    def _add_unreadable(self, error: OSError) -> None:
+        problem = f"cannot read the file: {error.strerror}"
+        self.broken.add(BrokenFile(str(error.filename), 1, problem, "check its permissions"))
+
+    def _skip(self, kind: SkipReason, path: Path) -> None:
+        self.skipped.add(SkippedInput(kind, name_of(path)))
+
+    def _parse(self, path: Path, source: str) -> None:
+        if os.path.abspath(path) in self._seen:
+            return
+        self._seen.add(os.path.abspath(path))
+        if _is_helm_template(path, source):
+            self._skip(SkipReason.TEMPLATE, path)
+            return
+        try:
+            for manifest, line in load(source):
+                self._add_document(manifest, path, line)
+        except InvalidYaml as error:
+            nearby = source.split("\n")[max(error.line - 2, 0) : error.line]
+            if path != STDIN and any(map(_MARKUP.search, nearby)):
+                self._skip(SkipReason.TEMPLATE, path)
+            else:
+                self.broken.add(BrokenFile(name_of(path), error.line, str(error)))
+
+    def _add_document(self, manifest: Json, path: Path, line: int) -> None:
+        readable = _without_ciphertext(manifest)
+        document = Document(readable, self._namespace, f"{name_of(path)}:{line}")
+        is_opaque = document.kind.startswith(_CIPHERTEXT)
+        if is_opaque or readable is not manifest or document.kind == "SealedSecret":
+            self.skipped.add(SkippedInput(SkipReason.ENCRYPTED, document.source))
+        if is_opaque:
+            return
+        if "{{" in document.name + document.namespace:
+            self._skip(SkipReason.TEMPLATE, path)
+        elif document.kind and document.api_version:
+            self.documents.setdefault(path, []).append(document)
+        elif manifest.keys() >= {"apiVersion", "metadata", "spec"}:
+            problem = "the object lacks its kind or apiVersion"
+            self.broken.add(BrokenFile(name_of(path), line, problem, "add it"))
+        elif part(manifest, "services"):
+            self._skip(SkipReason.COMPOSE, path)
+
+
+def name_of(path: Path) -> str:
+    """Return a path as messages show it."""
+    return "standard input" if path == STDIN else str(path)
+
+
+def _unrendered(names: list[str]) -> SkipReason | None:
+    return next((kind for name, kind in _UNRENDERED.items() if name in names), None)
+
+
+def _is_helm_template(path: Path, source: str) -> bool:
+    # `helm template --output-dir` writes rendered files to a folder with the same name.
+    return "templates" in path.parts and "{{" in source and not source.startswith("---\n# Source:")
+
+
+def _looks_like_manifest(source: str) -> bool:
+    """Return False for the files of other tools, which need not even be valid."""
+    try:
+        return not part(json.loads(source)).keys().isdisjoint(("apiVersion", "kind"))
+    except (ValueError, RecursionError):
+        return bool(_MANIFEST.search(source))
+
+
+def _decoded(data: bytes) -> str:
+    """Return the text of a file. Windows PowerShell writes UTF-16."""
+    encoding = "utf-16" if data.startswith(codecs.BOM_UTF16) else "utf-8-sig"
+    return data.decode(encoding, "replace").replace("\r\n", "\n")
+
+
+def _without_ciphertext(manifest: Json) -> Json:
+    """Return a manifest with None for each value that SOPS has encrypted, or else itself."""
+    for name in ("data", "stringData"):
+        values = part(manifest, name)
+        keys = [key for key in values if text(values, key).startswith(_CIPHERTEXT)]
+        if keys:
+            manifest = manifest | {name: values | dict.fromkeys(keys)}
+    return manifest

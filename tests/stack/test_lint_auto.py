@@ -1,0 +1,76 @@
+"""`lint` and `graph` expand `auto` as far as the manifests allow."""
+
+from pathlib import Path
+
+import pytest
+import yaml
+
+from service_precheck.stack.lint.rules import findings
+from tests.helpers.process import call
+from tests.stack.builders import (
+    Json,
+    annotated,
+    graph_of,
+    pod,
+    service,
+    verdicts,
+    with_pod,
+    workload,
+)
+from tests.stack.inputs.trees import manifest
+
+SERVERS = (workload("db"), service("db", ports=[{"port": 3306}]))
+HIDDEN = {"secretKeyRef": {"name": "login", "key": "value"}}
+
+
+def client(variables: Json, targets: str = "auto", base: Json | None = None) -> Json:
+    """Return an annotated workload with some variables."""
+    return annotated(with_pod(base or workload("web"), **pod("web", variables)["spec"]), targets)
+
+
+@pytest.mark.parametrize(
+    ("variables", "targets", "expected"),
+    [
+        ({"DB_HOST": "db"}, "auto", []),
+        ({"PGHOST": "db"}, "auto", ["warning port"]),
+        ({"PGHOST": "db", "PGPORT": HIDDEN}, "auto", []),
+        ({"DB_HOST": "old"}, "auto", ["warning missing"]),
+        ({"DB_HOST": "old"}, "auto#ignore=DB_HOST", []),
+        ({"REDIS_URL": HIDDEN, "PGHOST": "localhost"}, "auto#timeout=1m", []),
+        ({}, "auto#ingore=A", ["error target"]),
+    ],
+)
+def test_rules(variables: Json, targets: str, expected: list[str]) -> None:
+    """A guess only delays a start, so its problems are warnings."""
+    assert verdicts(client(variables, targets), *SERVERS) == expected
+
+
+def test_a_cycle() -> None:
+    """The hook would wait for three minutes in each installation."""
+    hook = client({"DB_HOST": "db"}, base=workload("keys", kind="Job", hook="pre-install"))
+    (finding,) = findings(graph_of(hook, *SERVERS))
+    assert (finding.level, finding.rule) == ("warning", "cycle")
+    assert finding.remedy.endswith("write auto#ignore=DB_HOST")
+
+
+@pytest.mark.parametrize(("allowed", "expected"), [("web", []), ("other", ["warning port"])])
+def test_a_blocked_connection(allowed: str, expected: list[str]) -> None:
+    """Workloads often share their settings, although only some may reach the server."""
+    spec = {"ingress": [{"from": [{"podSelector": {"matchLabels": {"app": allowed}}}]}]}
+    policy = manifest("NetworkPolicy", "db", "networking.k8s.io/v1", spec=spec)
+    assert verdicts(client({"DB_HOST": "db"}), policy, *SERVERS) == expected
+
+
+def test_graph(tmp_path: Path) -> None:
+    """The addresses may come from a Secret and from a mounted file."""
+    web = client({"URL": HIDDEN}, "auto#file=/etc/web/a.ini")
+    spec = web["spec"]["template"]["spec"]
+    spec["containers"][0]["volumeMounts"] = [{"name": "a", "mountPath": "/etc/web"}]
+    spec["volumes"] = [{"name": "a", "configMap": {"name": "a"}}]
+    secret = manifest("Secret", "login", stringData={"value": "mysql://app:hunter2@db/shop"})
+    file = manifest("ConfigMap", "a", data={"a.ini": "[redis]\nhost = kv"})
+    (tmp_path / "stack.yaml").write_text(yaml.safe_dump_all([web, secret, file, *SERVERS]))
+    output = call("graph", str(tmp_path)).stdout
+    assert "waits for db:3306" in output
+    assert "waits for kv:6379" in output
+    assert "hunter2" not in output
