@@ -3,7 +3,6 @@
 | module | what it knows |
 |---|---|
 | `dependencies` | which edges of a client mean the same |
-| `waves` | which workloads can start together |
 | `namespace` | in which namespace the manifests are meant to run |
 | `graph`, `show`, `drawing` | how to print all this as text, as JSON or as a diagram |
 """

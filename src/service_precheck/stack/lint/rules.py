@@ -14,7 +14,10 @@ from service_precheck.stack.lint.gates.passwords import check_passwords
 from service_precheck.stack.lint.gates.programs import check_programs
 from service_precheck.stack.lint.gates.renamed import renamed_service
 from service_precheck.stack.lint.gates.sources import check_sources
-from service_precheck.stack.lint.upgrades.check import check_upgrades
+from service_precheck.stack.lint.upgrades.jobs import check_job
+from service_precheck.stack.lint.upgrades.quorums import check_count, check_members
+from service_precheck.stack.lint.upgrades.requirements import unlimited_waits
+from service_precheck.stack.lint.upgrades.rollouts import check_replicas, check_rollout
 from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.model.containers.resolved import resolved_containers
 from service_precheck.stack.model.needs.edges import Edge, needs
@@ -90,4 +93,15 @@ def _of_workload(workload: Workload, stack: Stack) -> Iterator[Finding]:
         # An injected gate has only the sources of the application.
         if not is_injected(container.spec):
             yield from check_sources(container)
-    yield from check_upgrades(workload, stack)
+    yield from _check_upgrades(workload, stack)
+
+
+def _check_upgrades(workload: Workload, stack: Stack) -> Iterator[Finding]:
+    """Yield a warning for each wait that is unsafe when a pod is replaced."""
+    all_required = list(unlimited_waits(workload, stack))
+    for required in all_required:
+        yield from check_job(required, stack)
+        yield from check_rollout(required, stack)
+        yield from check_replicas(required, stack)
+        yield from check_count(required, stack)
+    yield from check_members(all_required, stack)

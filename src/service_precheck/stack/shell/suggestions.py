@@ -7,10 +7,12 @@ command whose meaning is known, because any other may be a secret.
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import dropwhile
 from posixpath import basename
 
+from service_precheck.catalogue.rows import MIN_QUORUM_SIZE
 from service_precheck.core.errors import InvalidInput, UsageError, suggestion
 from service_precheck.core.project import documentation
 from service_precheck.kubernetes.kinds import built_in
@@ -23,7 +25,6 @@ from service_precheck.targets.target import quoted
 from .script import SHELLS, Command, Context, commands_of
 from .syntax import UNKNOWN
 from .tools import FILE_TESTS, INERT, WAIT_FOR_KIND, Role
-from .upgrades import safer_waits
 from .waits import (
     OWN_COMMAND,
     Address,
@@ -52,6 +53,13 @@ _DEFAULT_CONDITIONS = {
     "node": "ready",
     "pod": "ready",
 }
+_FOR_JOBS = "wait for what the Job creates, or use #timeout=5m#on-timeout=start"
+_FOR_ROLLOUTS = "wait for one ready pod, with kube://service/NAME, which ignores the rollout"
+_FOR_MEMBERS = "put the members of a quorum into quorum(...)"
+# The kind in `kube://[NAMESPACE/]KIND/NAME`, or in `kube://[NAMESPACE/]KIND#selector=`.
+_NAMED_KIND = re.compile(r"kube://(?:[^/#]+/)?([^/#]+)/")
+_SELECTED_KIND = re.compile(r"kube://(?:[^/#]+/)?([^/#]+)#(?:selector|all)")
+_ORDINAL = re.compile(r"-\d+\b")
 
 
 def suggest(arguments: Sequence[str]) -> InvalidInput | None:
@@ -143,7 +151,7 @@ class _Advice:
             remedy += " -- COMMAND"
         if left_out := [part for part in dict.fromkeys(self.left_out) if part != OWN_COMMAND]:
             remedy += f" (this suggestion leaves out {', '.join(left_out)})"
-        if changes := safer_waits(self.targets):
+        if changes := _safer_waits(self.targets):
             remedy += f"; but in a long-running pod, {', and '.join(changes)}"
         return InvalidInput(problem, remedy)
 
@@ -340,3 +348,28 @@ def _is_valid(target: str) -> bool:
     except UsageError:
         return False
     return True
+
+
+def _safer_waits(targets: list[str]) -> list[str]:
+    """Return what a long-running pod should do instead of waiting for these targets."""
+    changes = [_safer_wait(target) for target in targets]
+    siblings = Counter(_ORDINAL.sub("", target) for target in set(targets))
+    if any(count >= MIN_QUORUM_SIZE for count in siblings.values()):
+        changes.append(_FOR_MEMBERS)
+    return list(dict.fromkeys(filter(None, changes)))
+
+
+def _safer_wait(target: str) -> str:
+    written = _SELECTED_KIND.match(target) or _NAMED_KIND.match(target)
+    kind = built_in(written[1]) if written else None
+    if kind is None or "#absent" in target:
+        return ""
+    if kind.name == "job":
+        return _FOR_JOBS
+    if re.search("#(condition|exists|jsonpath|same-node)", target):
+        return ""
+    if kind.name in ("daemonset", "deployment", "statefulset"):
+        return _FOR_ROLLOUTS
+    if kind.name == "pod" and "#selector=" in target:
+        return _FOR_ROLLOUTS
+    return ""

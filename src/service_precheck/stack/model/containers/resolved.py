@@ -18,7 +18,6 @@ from service_precheck.stack.model.objects.configs import Config, ConfigMap, Secr
 from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.objects.workloads import Where, Workload
 
-from .links import link_named, links_in, may_link
 from .secrets import SecretValue, Unknown, Value, revealed, secret_values
 
 # Linux starts no program with a longer variable.
@@ -28,6 +27,12 @@ VARIABLE = re.compile(r"\$\(([A-Za-z_.-][\w.-]*)\)")
 _AUTOMATIC = ("HOME", "HOSTNAME", "PATH")
 
 Values = Mapping[str, Value]
+# The variables that match `url` contain `tcp://IP:PORT`.
+_LINK = re.compile(
+    r"(?P<service>[A-Z\d_]{1,63}?)_(?:SERVICE_(?:HOST|PORT(?:_\w+)?)"
+    r"|PORT_\d+_(?:TCP|UDP|SCTP)_(?:ADDR|PORT|PROTO)|(?P<url>PORT(?:_\d+_(?:TCP|UDP|SCTP))?))"
+)
+_LINK_USE = re.compile(r"\b(?P<service>[A-Z\d_]+)_SERVICE_(?:HOST|PORT)\b")
 
 
 @dataclass(frozen=True, eq=False)
@@ -174,7 +179,7 @@ class ResolvedContainer:
         """The service links that the container mentions."""
         found: dict[str, str] = {}
         for content in self.texts:
-            found |= links_in(content, self.workload, self.stack)
+            found |= _links_in(content, self.workload, self.stack)
         return found
 
     def may_set(self, name: str) -> bool:
@@ -198,14 +203,14 @@ class ResolvedContainer:
         """
         if name in _AUTOMATIC or self.may_set(name):
             return True
-        link = link_named(name)
+        link = _link_named(name)
         if link is None or (as_port and link.is_url):
             return False
-        return may_link(link.service, self.workload, self.stack)
+        return _may_link(link.service, self.workload, self.stack)
 
     def linked_service(self, name: str) -> str:
         """Return the name of the Service without which the container lacks a variable, or ""."""
-        link = link_named(name)
+        link = _link_named(name)
         if link is None or link.service == "kubernetes" or self.may_set(name):
             return ""
         return link.service
@@ -242,3 +247,46 @@ def as_started(word: str, values: Mapping[str, str]) -> str:
 
 def _public(values: Values) -> dict[str, str]:
     return {name: value for name, value in values.items() if isinstance(value, str)}
+
+
+@dataclass(frozen=True)
+class ServiceLink:
+    """A variable for a Service. If it `is_url`, it contains `tcp://IP:PORT`."""
+
+    service: str
+    is_url: bool
+
+
+def _link_named(variable: str) -> ServiceLink | None:
+    """Return the link that would have a variable's name, or None."""
+    match = _LINK.fullmatch(variable)
+    if not match:
+        return None
+    return ServiceLink(_service_in(match), is_url=bool(match["url"]))
+
+
+def _service_in(match: re.Match[str]) -> str:
+    return match["service"].lower().replace("_", "-")
+
+
+def _may_link(name: str, workload: Workload, stack: Stack) -> bool:
+    """Return True if a workload may get the variables of a Service, even an unknown one."""
+    if name == "kubernetes":
+        return True
+    if not workload.pod.enable_service_links:
+        return False
+    service = stack.services.get((workload.namespace, name))
+    return service is None or service.has_cluster_ip
+
+
+def _links_in(content: str, workload: Workload, stack: Stack) -> dict[str, str]:
+    """Return the hosts and ports that a text uses. The Service's name replaces its address."""
+    if "_SERVICE_" not in content:
+        return {}
+    values = {}
+    for use in _LINK_USE.finditer(content):
+        service = stack.services.get((workload.namespace, _service_in(use)))
+        if service is None or not service.ports or not _may_link(service.name, workload, stack):
+            continue
+        values[use[0]] = service.name if use[0].endswith("HOST") else str(service.ports[0])
+    return values

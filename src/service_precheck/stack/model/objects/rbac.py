@@ -2,11 +2,27 @@
 
 from __future__ import annotations
 
+from service_precheck.stack.model.api.conversion import Fields
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.meta import ObjectReference
-from service_precheck.stack.model.api.rbac import RoleRules
 
 from .base import Object
+
+
+class AccessRule(Fields, frozen=True):
+    """An item of a role's `rules`. Without `resource_names`, it applies to all objects."""
+
+    api_groups: tuple[str, ...] = ()
+    resources: tuple[str, ...] = ()
+    resource_names: tuple[str, ...] = ()
+    verbs: tuple[str, ...] = ()
+
+
+class RoleRules(Fields, frozen=True):
+    """The content of a role. With an `aggregation_rule`, it gets the rules of other roles."""
+
+    rules: tuple[AccessRule, ...] = ()
+    aggregation_rule: Fields | None = None
 
 
 class AccessRole(Object):

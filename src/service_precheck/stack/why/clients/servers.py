@@ -4,9 +4,11 @@ from dataclasses import replace
 
 from service_precheck.core.causes import Cause
 from service_precheck.stack.model.api.sources import SourceKind
+from service_precheck.stack.model.objects.pods import Pod
+from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.route import Route
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.steps import Blocker, Diagnosis, Edit, editable
+from service_precheck.stack.why.answer.steps import Blocker, Diagnosis, Edit, Subject, editable
 from service_precheck.stack.why.logs.quotes import fails_to_connect
 from service_precheck.stack.why.pods import settings
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
@@ -32,7 +34,6 @@ from .causes import (
     has_connected,
 )
 from .network import blocked_by, no_local_pod
-from .revisions import old_revision, unfinished_rollout
 from .waiter import FailedAttempt, LiveWaiter
 
 
@@ -90,7 +91,7 @@ def _obstacle(waiter: LiveWaiter, attempt: FailedAttempt, route: Route) -> Block
         case None if target.port:
             return _silent_wait(waiter, route)
         case cause if cause in WRONG_ANSWERS and target.scheme.name.startswith("http"):
-            return old_revision(waiter, route)
+            return _old_revision(waiter, route)
         case _:
             return None
 
@@ -133,7 +134,7 @@ def _silent_wait(waiter: LiveWaiter, route: Route) -> Blocker | None:
         return _closed_port(waiter, route)
     if loop.uses_http and not fails_to_connect(waiter.cluster.requests.log(loop)):
         # Many loops print no status. Unless the connection fails, the answer must be wrong.
-        return old_revision(waiter, route)
+        return _old_revision(waiter, route)
     return None
 
 
@@ -146,7 +147,7 @@ def _closed_port(waiter: LiveWaiter, route: Route) -> Blocker | None:
         port = route.port_of(pod)
         if passes_probe_on(pod, port):
             continue
-        if rollout := unfinished_rollout(waiter, route):
+        if rollout := _unfinished_rollout(waiter, route):
             return rollout
         return not_listening(waiter.cluster, pod, port)
     return None
@@ -183,3 +184,52 @@ def _blame_both(
     advice += settings.or_sources(server, *server_kinds)
     advice += settings.restart_advice(cluster, to_restart)
     return replace(reported, objects=(owner.reference, waiter.workload.reference), advice=advice)
+
+
+def _old_revision(waiter: LiveWaiter, route: Route) -> Blocker | None:
+    """Return what keeps the ready pods of a route from being updated, or None."""
+    pods = ready_pods_in(route)
+    owner = waiter.cluster.stack.owner(pods[0])
+    if all(_is_held_back(pod, owner) for pod in pods):
+        return _held_back(waiter.cluster, owner, pods)
+    return _unfinished_rollout(waiter, route)
+
+
+def _unfinished_rollout(waiter: LiveWaiter, route: Route) -> Subject | None:
+    """Return another workload at the end of a route whose rollout is incomplete, or None."""
+    for server in route.servers:
+        if server == waiter.workload:
+            continue
+        has_old_pods = server.status.updated_replicas < server.status.replicas
+        if has_old_pods and not waiter.cluster.is_up(server):
+            return waiter.cluster.subjects(server)[0]
+    return None
+
+
+def _is_held_back(pod: Pod, owner: Workload) -> bool:
+    """Return True if the update strategy of a StatefulSet keeps a pod at an old revision."""
+    newest = owner.status.update_revision
+    if not newest or pod.revision == newest:
+        return False
+    if owner.updates_on_delete:
+        return pod.name in owner.pod_names
+    return pod.name in owner.pods_below_partition
+
+
+def _held_back(cluster: Cluster, owner: Workload, pods: list[Pod]) -> Diagnosis:
+    strategy = owner.spec.update_strategy
+    if owner.updates_on_delete:
+        setting = "the update strategy OnDelete"
+        remedy = "run " + cluster.command(owner.namespace, f"delete pod {pods[0].name}")
+        if len(pods) > 1:
+            remedy += " and replace the others one at a time"
+    else:
+        setting = f"partition: {strategy.rolling_update.partition}"
+        remedy = f"lower the partition in {owner}"
+    who = f"{pods[0].name} runs" if len(pods) == 1 else f"{len(pods)} pods run"
+    reason = f"the StatefulSet {cluster.called(owner)} has {setting}"
+    sentence = f"{who} an old revision, because {reason}"
+    command = cluster.command(owner.namespace, "get pods -L controller-revision-hash")
+    newest = owner.status.update_revision
+    advice = f"if the client needs the revision {newest}, {remedy}; otherwise check its request"
+    return Diagnosis(CauseKind.OUTDATED, sentence, (owner.reference,), command, advice)

@@ -1,12 +1,12 @@
 """Choose the lines of a log that matter. They are not masked yet."""
 
+import json
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
 from service_precheck.kubernetes.masking import LABEL, MAX_LINE_LENGTH
-
-from . import records
 
 # Only this many different lines, or rounds of a loop, count as the end of a log.
 _LAST = 10
@@ -72,6 +72,25 @@ _GIVES_UP = re.compile(
 )
 _SEVERE = re.compile(r"error|fatal|panic|exception", re.IGNORECASE)
 _MILD = re.compile(r"\b(?:warn(?:ing)?|info|debug|waiting)\b", re.IGNORECASE)
+# The names of the fields in lower case, the best first. A dot may stand for a nested object.
+# CloudNativePG wraps PostgreSQL's own lines in `record`, and Serilog's names start with `@`.
+_LEVELS = (
+    *("record.error_severity", "level_name", "level", "lvl", "levelname", "loglevel"),
+    *("log.level", "severity", "@l", "@level"),
+)
+_MESSAGES = (
+    *("record.message", "msg", "message", "fields.message", "renderedmessage", "messagetemplate"),
+    *("@m", "@mt", "@message"),
+)
+_ERRORS = (
+    *("record.detail", "error", "err", "error.message", "err.message", "fields.error"),
+    *("attr.error", "attr.errmsg"),
+    *("exception", "exception.message", "thrown.message", "stack_trace", "exc_info", "@x"),
+)
+# pino and Bunyan write numbers.
+_LEVEL_NAMES = {10: "trace", 20: "debug", 30: "info", 40: "warn", 50: "error", 60: "fatal"}
+_PAIR = re.compile(r'([\w.@/-]++)=("(?>(?:\\.|[^"\\])*)"|[^\s"]*+)(?:\s++|$)')
+_LOGFMT = re.compile(rf"(?>(?:{_PAIR.pattern})+)")
 
 
 def log_excerpt(log: str) -> list[str]:
@@ -84,7 +103,7 @@ def log_excerpt(log: str) -> list[str]:
 
 def readable(line: str) -> str:
     """Return `LEVEL: MESSAGE: ERROR` for a line in JSON or logfmt, and any other line as it is."""
-    record = records.read(line)
+    record = _record_in(line)
     if record is None:
         return line
     message, error = _in_one_line(record.message), _in_one_line(record.error)
@@ -192,3 +211,52 @@ def _messages(log: str) -> list[str]:
         lines = without_frames
     newest_first = list(dict.fromkeys(reversed(lines)))
     return [line.strip() for line in reversed(newest_first[:_LAST])]
+
+
+class Record(NamedTuple):
+    """The parts of a line that a reader needs. Each may be "", or have several lines."""
+
+    level: str
+    message: str
+    error: str
+
+
+def _record_in(line: str) -> Record | None:
+    """Read a line in JSON or logfmt. Return None for another format, or without a message."""
+    try:
+        fields = dict(_fields(line.strip()))
+    except (ValueError, RecursionError):
+        return None
+    level = _first(fields, _LEVELS)
+    if isinstance(number := fields.get("level"), int) and not level:
+        level = _LEVEL_NAMES.get(number, "")
+    message = _first(fields, _MESSAGES)
+    if level and not message:
+        # This is structlog's name. In a line without a level, it may mean anything.
+        message = _first(fields, ("event",))
+    error = _first(fields, _ERRORS)
+    return Record(level, message, error) if message or error else None
+
+
+def _fields(line: str) -> Iterator[tuple[str, object]]:
+    if line.startswith("{"):
+        for name, value in json.loads(line).items():
+            yield name.lower(), value
+            if isinstance(value, dict):
+                yield from ((f"{name}.{key}".lower(), inner) for key, inner in value.items())
+    elif _LOGFMT.fullmatch(line):
+        for name, value in _PAIR.findall(line):
+            yield name.lower(), _unquoted(value) if value.startswith('"') else value
+
+
+def _unquoted(value: str) -> str:
+    try:
+        return str(json.loads(value, strict=False))
+    except ValueError:
+        # Go has more escapes than JSON.
+        return value[1:-1].replace('\\"', '"')
+
+
+def _first(fields: dict[str, object], names: tuple[str, ...]) -> str:
+    texts = (value.strip() for value in map(fields.get, names) if isinstance(value, str))
+    return next(filter(None, texts), "")

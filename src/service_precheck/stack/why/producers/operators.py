@@ -22,13 +22,20 @@ from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.producers.producer import PRODUCER_KINDS
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
-from service_precheck.stack.why.answer.steps import Blockers, Diagnosis, Edit, Step, Subject
+from service_precheck.stack.why.answer.steps import (
+    Blocker,
+    Blockers,
+    Diagnosis,
+    Edit,
+    Step,
+    Subject,
+)
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
 from service_precheck.stack.why.reading.producers import GitOpsObject
 from service_precheck.stack.why.reading.requests import only
 
-from . import argo_cd, providers
+from . import argo_cd
 from .operator_status import diagnose, fencing, is_switched_off, reports_failure, state_of
 
 
@@ -203,5 +210,27 @@ def blockers(cluster: Cluster, resource: Object, spec: Spec | None = None) -> Bl
     if spec and verdict.hint:
         cause = replace(cause, advice=verdict.hint)
     if isinstance(resource, SecretProducer):
-        return [providers.blocker_of(cluster, resource, cause)]
+        return [_provider_blocker(cluster, resource, cause)]
     return [cause]
+
+
+def _provider_blocker(cluster: Cluster, producer: SecretProducer, own_cause: Diagnosis) -> Blocker:
+    """Return the fault of the provider of an object that is not ready, or else its own cause."""
+    wanted = producer.provider
+    if wanted is None:
+        return own_cause
+    provider = cluster.producers.get(wanted)
+    if isinstance(provider, CustomResource):
+        if provider.condition("Ready").is_false:
+            return Subject(provider)
+        return own_cause
+    if cluster.requests.find(wanted.full_kind, wanted.namespace) is None:
+        return own_cause
+    return replace(
+        own_cause,
+        kind=CauseKind.MISSING,
+        sentence=f"there is no {wanted.kind} {cluster.called(wanted)}",
+        objects=(wanted,),
+        command=cluster.command(wanted.namespace, f"get {wanted.full_kind}"),
+        advice=Edit(f"then add the {wanted.kind}, or correct its name and kind", producer),
+    )

@@ -6,13 +6,17 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.secret_producers import Certificate
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selects, selects_a_role
+from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Blockers, Diagnosis, Step, Subject
+from service_precheck.stack.why.producers.reports import quote_message
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import UNLISTED_KINDS, only
 
 from . import routers, services
-from .load_balancers import address_steps
 from .ports import dead_end_cause, stray_pods
+
+# A cloud may need this many seconds to provide an address.
+_PROVISIONING = 300
 
 
 def faults(cluster: Cluster) -> list[Step]:
@@ -30,7 +34,7 @@ def faults(cluster: Cluster) -> list[Step]:
             steps += _likely_faults(cluster, service)
     for service in cluster.stack.services.values():
         if service.namespace == cluster.home:
-            steps += address_steps(cluster, service)
+            steps += _address_steps(cluster, service)
     return [step for step in steps if _is_news(cluster, step.to)]
 
 
@@ -59,7 +63,7 @@ def seems_to_work(cluster: Cluster, service: Service) -> bool:
 
 def service_steps(cluster: Cluster, service: Service) -> list[Step]:
     """Return what is in the way of any port of a Service, or of its external address."""
-    return _port_steps(cluster, service) + address_steps(cluster, service)
+    return _port_steps(cluster, service) + _address_steps(cluster, service)
 
 
 def _port_steps(cluster: Cluster, service: Service) -> list[Step]:
@@ -103,3 +107,23 @@ def _other_templates(cluster: Cluster) -> list[Workload]:
     """Return the CronJobs, and the ReplicaSets whose controllers are not in the stack."""
     found = only(Workload, cluster.requests.get(UNLISTED_KINDS, cluster.home))
     return [workload for workload in found if not cluster.stack.get(workload.controller)]
+
+
+def _address_steps(cluster: Cluster, service: Service) -> list[Step]:
+    """Return one step if a Service waits for its external address, and otherwise none."""
+    if not service.lacks_external_address or service.metadata.deletion_timestamp:
+        return []
+    sentence = f"the LoadBalancer {cluster.called(service)} has no external address"
+    warnings = tuple(quote_message(event.message) for event in cluster.events(service))
+    kind = CauseKind.ADDRESS
+    if warnings:
+        advice = "then fix what its controller reports"
+    elif cluster.now - service.created < _PROVISIONING:
+        kind = CauseKind.STARTING
+        sentence += " yet"
+        advice = "a cloud may need a few minutes"
+    else:
+        advice = "then check that a load balancer controller runs, or use another type"
+    command = cluster.command(service.namespace, f"describe service {service.name}")
+    cause = Diagnosis(kind, sentence, (service.reference,), command, advice)
+    return [Step(Subject(service), "gets no traffic from a load balancer", cause, warnings[:1])]

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.names.hosts import Place
+from service_precheck.stack.model.objects.operators.secret_producers import Certificate
 from service_precheck.stack.model.objects.routers import Forwarding, GatewayRoute, Ingress, Router
 from service_precheck.stack.model.routing.faults import NoPort, NoService
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
@@ -13,7 +14,7 @@ from service_precheck.stack.why.answer.words import listed
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.requests import only
 
-from . import certificates, gateways, services
+from . import gateways, services
 from .missing import no_object
 from .ports import no_port
 
@@ -31,7 +32,7 @@ def faults(cluster: Cluster, router: Router) -> list[Step]:
     found = []
     if isinstance(router, Ingress):
         found += _missing_class(cluster, router)
-        found += certificates.faults(cluster, router)
+        found += _certificate_faults(cluster, router)
     if isinstance(router, GatewayRoute):
         # A controller also objects to the idle backends.
         is_known = any(_blockers(cluster, router, backend) for backend in router.forwardings)
@@ -116,7 +117,7 @@ def notes(cluster: Cluster, routers: list[Router]) -> Iterator[str]:
     for router in routers:
         yield from _backend_notes(cluster, router)
     for ingress in only(Ingress, routers):
-        yield from certificates.notes(cluster, ingress)
+        yield from _certificate_notes(cluster, ingress)
 
 
 def _switched_off(cluster: Cluster, routers: list[Router]) -> Iterator[Named]:
@@ -135,3 +136,20 @@ def _backend_notes(cluster: Cluster, router: Router) -> Iterator[str]:
             yield f"{router} sends {backend.requests} to {name}, which kubectl cannot read."
         elif backend.is_idle and _blockers(cluster, router, backend):
             yield f"The backend {name} of {router} does not work, but its weight is 0."
+
+
+def _certificate_faults(cluster: Cluster, ingress: Ingress) -> Iterator[Step]:
+    """Yield a step to each Certificate that reports that it is not ready."""
+    for secret in ingress.tls_secrets:
+        producer = cluster.producers.get(cluster.producers.of(secret))
+        if isinstance(producer, Certificate) and producer.condition("Ready").is_false:
+            yield Step(Subject(ingress), f"needs {secret} for TLS", Subject(producer))
+
+
+def _certificate_notes(cluster: Cluster, ingress: Ingress) -> Iterator[str]:
+    """Yield a sentence for each Certificate that cert-manager should have created."""
+    if not ingress.orders_certificates:
+        return
+    for secret in ingress.tls_secrets:
+        if cluster.producers.of(secret) is None:
+            yield f"{ingress} asks cert-manager for {secret}, but kubectl shows no Certificate."
