@@ -12,6 +12,7 @@ import json
 import re
 import subprocess
 import sys
+import tempfile
 from collections import defaultdict
 from fnmatch import fnmatch
 from pathlib import Path
@@ -58,7 +59,7 @@ def _matches(names: list[str], labels: list[str]) -> bool:
 
 
 def other_variables() -> dict[str, str]:
-    """Return the applications' first 500 variables that yield no target."""
+    """Return 500 of the applications' variables that yield no target, some of them twice."""
     variables: dict[str, str] = {}
     for line in LABELS.read_text().splitlines():
         variables |= json.loads(line)["env"]
@@ -66,6 +67,7 @@ def other_variables() -> dict[str, str]:
         for node in targets:
             for name in next(leaves(node)).found_in:
                 del variables[name]
+    variables |= {f"OTHER_{name}": value for name, value in variables.items()}
     assert len(variables) >= VARIABLES
     return dict(list(variables.items())[:VARIABLES])
 
@@ -74,6 +76,8 @@ def instructions(targets: list[str], variables: dict[str, str]) -> int:
     """Return how many instructions the gate needs for targets that are ready."""
     gate = Path(sys.executable).with_name("service-precheck")
     counter = ("valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null")
+    # valgrind needs a folder that exists.
+    variables = variables | {"TMPDIR": tempfile.gettempdir()}
     done = subprocess.run(
         [*counter, gate, *targets], env=variables, capture_output=True, text=True, check=True
     )

@@ -7,8 +7,10 @@ is for: `SHOP_DB_HOST` is the host of the connection `shopdb`, which leads to a 
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from enum import Enum, auto
 from functools import lru_cache
+from itertools import pairwise
 from typing import NamedTuple
 
 from service_precheck.catalogue.rows import Category, KnownService
@@ -70,6 +72,10 @@ _ENDINGS = {
 }
 # These count only after a backing service: in `REDIS_IP`, but not in `POD_IP`.
 _BACKING_ENDINGS = _endings(Meaning.URL, "conn str string connectionstring") | {"ip": Meaning.HOST}
+# The name of each address contains one of these, in lower case.
+ADDRESS_CLUE = re.compile(
+    "addr|broker|conn|datasource|dsn|fqdn|host|ip|nodes|point|quorum|seeds|server|str|ur[il]"
+)
 _WHOLE_NAMES = {"h": Meaning.HOST, "u": Meaning.CREDENTIAL, "chown": Meaning.CREDENTIAL}
 # Unlike `PROXY_PASS`, these are not passwords.
 _PROXY_DIRECTIVES = ("ProxyPass", "fastcgi_pass", "grpc_pass", "proxy_pass", "uwsgi_pass")
@@ -84,22 +90,40 @@ CATEGORIES = {
     "cache": Category.CACHE,
 }
 # After these words, a name still means the server itself, unlike `mongo-express` or `KAFKA_UI`.
-_QUALIFIER = re.compile(
-    r"conn(ect(ion)?)?|bootstrap|cluster|server|service|svc|config|default|main|master|primary|ha"
-    r"|direct|headless|replicas?|read(er|only)?|writer?|r[ow]|pool(er)?|internal|private|a?sync"
-    r"|prisma|alchemy|sessions?|queue|url|\d+"
-)
+_QUALIFIERS = {
+    *("conn", "connect", "connection", "bootstrap", "cluster", "server", "service", "svc", "url"),
+    *("config", "default", "main", "master", "primary", "ha", "direct", "headless", "internal"),
+    *("replica", "replicas", "read", "reader", "readonly", "write", "writer", "ro", "rw", "pool"),
+    *("pooler", "private", "sync", "async", "prisma", "alchemy", "session", "sessions", "queue"),
+}
 # `APP_HOST` is the application's own name.
 _OWN_CONNECTIONS = ("", "app", "base", "http", "server", "web")
 
-# These may be anywhere in a name whose words are joined with underscores.
+# These may be anywhere in the name of a setting whose value is another name.
 _NAME = re.compile("name|label|config|cluster|account|class")
-_NO_DESTINATION = re.compile(
-    r"(?:^|_)(?:listen(?:ers?)?|bind|advertised?|announce|no_?proxy|non_proxy|allow(?:ed)?|trusted"
-    r"|whitelist|cors|origins?|redirect|callback|public|runbook|documentation|xmlns|audiences?"
-    r"|(?:ext|external|root|site|virtual|v)_?(?:url|host|hostname|endpoint)s?)(?:_|$)"
-    r"|(?:^|_)(?:image|description|summary|help|server_name|header|sans?)$"
-)
+# A program does not connect to an address with one of these in its name, as one word or as two.
+_NO_DESTINATION = {
+    *("listen", "listener", "listeners", "bind", "advertise", "advertised", "announce", "public"),
+    *("noproxy", "nonproxy", "allow", "allowed", "trusted", "whitelist", "cors", "redirect"),
+    *(
+        "origin",
+        "origins",
+        "callback",
+        "runbook",
+        "documentation",
+        "xmlns",
+        "audience",
+        "audiences",
+    ),
+    *(
+        start + end + plural
+        for start in ("ext", "external", "root", "site", "virtual", "v")
+        for end in ("url", "host", "hostname", "endpoint")
+        for plural in ("", "s")
+    ),
+}
+# These count only at the end of the name.
+_NO_DESTINATION_ENDINGS = ("image", "description", "summary", "help", "header", "san", "sans")
 
 
 class Key(NamedTuple):
@@ -125,7 +149,7 @@ class Key(NamedTuple):
     @property
     def connections(self) -> tuple[str, ...]:
         """The connection, and then a more general one: `DB_READ_HOST` may use `DB_PORT`."""
-        general = "".join(word for word in self.subject if not _QUALIFIER.fullmatch(word))
+        general = "".join(word for word in self.subject if not _is_qualifier(word))
         return tuple(filter(None, (self.connection, general)))
 
     @property
@@ -139,7 +163,7 @@ class Key(NamedTuple):
         # Error trackers and mailers have a DSN, too, but they say so.
         if self.name == "DSN" or self.words[-1:] == ("datasource",):
             return Category.DATABASE
-        words = [word for word in self.subject if not _QUALIFIER.fullmatch(word)]
+        words = [word for word in self.subject if not _is_qualifier(word)]
         return CATEGORIES.get(words[-1]) if words else None
 
     @property
@@ -154,7 +178,11 @@ class Key(NamedTuple):
         # In `PUBLIC_API_DATABASE_URL`, the end outranks the word `public`.
         if self.names_backing_service and self.meaning in (Meaning.URL, Meaning.HOST):
             return False
-        return bool(_NO_DESTINATION.search("_".join(self.words)))
+        if self.words[-2:] == ("server", "name"):
+            return True
+        if self.words and self.words[-1] in _NO_DESTINATION_ENDINGS:
+            return True
+        return not _NO_DESTINATION.isdisjoint((*self.words, *map("".join, pairwise(self.words))))
 
     @property
     def is_skipped(self) -> bool:
@@ -198,7 +226,7 @@ def key_named(name: str) -> Key:
     if key.words[-3:-1] == ("connection", "strings"):
         # .NET puts the subject last, as in `ConnectionStrings__Redis`.
         return key._replace(meaning=Meaning.URL, subject=key.words[-1:])
-    found = _by_ending(key, _ENDINGS, after=re.compile(r"\d+"))
+    found = _by_ending(key, _ENDINGS, after=str.isdecimal)
     if found.meaning in (*ADDRESSES, Meaning.PORT):
         return found
     if found.meaning is Meaning.CREDENTIAL or "passw" in letters:
@@ -210,17 +238,17 @@ def key_named(name: str) -> Key:
     if found.is_name:
         return key._replace(meaning=found.meaning)
     # A backing service's address has more forms, such as `DB_CONN` and `DB_HOST_READ`.
-    found = _by_ending(key, _ENDINGS | _BACKING_ENDINGS, after=_QUALIFIER)
+    found = _by_ending(key, _ENDINGS | _BACKING_ENDINGS, after=_is_qualifier)
     is_backing_service = found.meaning in ADDRESSES and (found.backing_service or found.category)
     if is_backing_service and not _NAME.search(key.words[-1]):
         return found._replace(is_doubtful=True)
     return key._replace(meaning=Meaning.NAME) if _NAME.search(letters) else key
 
 
-def _by_ending(key: Key, endings: dict[str, Meaning], after: re.Pattern[str]) -> Key:
-    """Give a key the meaning of its longest ending. The words of `after` may follow this."""
+def _by_ending(key: Key, endings: dict[str, Meaning], after: Callable[[str], bool]) -> Key:
+    """Give a key the meaning of its longest ending. Words that pass `after` may follow this."""
     end = len(key.words)
-    while end and key.words[end - 1] not in endings and after.fullmatch(key.words[end - 1]):
+    while end and key.words[end - 1] not in endings and after(key.words[end - 1]):
         end -= 1
     words = list(key.words[:end])
     # An ending may be two words, as in `HOST_NAME`, or a part of one, as in `PGHOST`.
@@ -241,10 +269,13 @@ def words_in(name: str) -> tuple[str, ...]:
     """Return the words and numbers of a name in lower case. `MySQL` and `neo4j` are one word."""
     words: list[str] = []
     for part in re.findall(r"[A-Za-z\d]+", name):
-        is_product = part.lower() in _PRODUCTS
-        for word in [part] if is_product else re.findall(r"[A-Z]?[a-z\d]+|[A-Z\d]+(?![a-z])", part):
+        is_plain = part.isalpha() and (part.isupper() or part.islower())
+        if is_plain or part.lower() in _PRODUCTS:
+            words.append(part)
+            continue
+        for word in re.findall(r"[A-Z]?[a-z\d]+|[A-Z\d]+(?![a-z])", part):
             words += [word] if word.lower() in _PRODUCTS else re.findall(r"\d+|\D+", word)
-    return tuple(word.lower() for word in words)
+    return tuple(map(str.lower, words))
 
 
 def products_in(name: str) -> list[KnownService]:
@@ -262,10 +293,14 @@ def names_scheme(name: str, scheme: str) -> bool:
 def backing_service_in(name: str) -> KnownService | None:
     """Return the backing service at the end of a name such as `shop-postgres16-rw`, or None."""
     for word in reversed(words_in(name)):
-        if word not in CATEGORIES and not _QUALIFIER.fullmatch(word):
+        if word not in CATEGORIES and not _is_qualifier(word):
             known = _product(word)
             return known if known and known.category.is_backing_service else None
     return None
+
+
+def _is_qualifier(word: str) -> bool:
+    return word in _QUALIFIERS or word.isdecimal()
 
 
 def _product(word: str) -> KnownService | None:

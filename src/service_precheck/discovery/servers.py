@@ -9,6 +9,7 @@ from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.net.addresses import is_address, read_port
 
 from .keys import (
+    ADDRESS_CLUE,
     CATEGORIES,
     DRIVER_ENDINGS,
     Key,
@@ -33,7 +34,7 @@ _CLUES = (
 )
 _WORD = re.compile(r"[a-z][a-z\d]*|(?<=:)\d+")
 # See "Environment variables" in the documentation of Kubernetes' Services.
-_PORT_LINK = re.compile(r"_PORT_\d+_(?:TCP|UDP|SCTP)(?:_[A-Z]+)?$")
+_PORT_LINK = r"_PORT_\d+_(?:TCP|UDP|SCTP)(?:_[A-Z]+)?$"
 
 
 def is_service_link(name: str, value: str) -> bool:
@@ -42,7 +43,7 @@ def is_service_link(name: str, value: str) -> bool:
         return is_address(value)
     if name.endswith("_PORT") and value.startswith(("tcp://", "udp://", "sctp://")):
         return True
-    return bool(_PORT_LINK.search(name))
+    return "_PORT_" in name and bool(re.search(_PORT_LINK, name))
 
 
 class Settings:
@@ -83,8 +84,11 @@ class Settings:
 
     def _has_clue(self, name: str, value: str) -> bool:
         """Return False for most unrelated settings. Reading all names would slow the start."""
-        is_camel_case = not (name.isupper() or name.islower())
-        if is_camel_case or "=" in value or "(" in value:
+        if "=" in value or "(" in value:
+            return True
+        if ":" not in value and not ADDRESS_CLUE.search(name.lower()):
+            return False
+        if not (name.isupper() or name.islower()):
             return True
         port = self._by_letters.get(_letters(name).rpartition("host")[0] + "port", "")
         return any(
