@@ -36,7 +36,14 @@ def test_an_invalid_file(path: str, text: str) -> None:
         settings_in(text, path)
 
 
+def test_a_deep_key() -> None:
+    """The parser would need hundreds of megabytes for this line."""
+    with pytest.raises(Skip):
+        settings_in("a." * 200 + "a = 1", "a.toml")
+
+
 def test_nested_aliases() -> None:
     """A small file with a billion values ends at the limit."""
     lines = [f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}]" for n in range(30)]
+    lines.append("? *a30\n: a key")
     assert 0 < len(settings_in("\n".join(("a0: &a0 {b: c}", *lines)), "a.yaml")) <= MAX_VALUES

@@ -21,7 +21,6 @@ from service_precheck.discovery.keys import Meaning, key_named
         ("REDIS_BACKUP_URL", Meaning.URL, "redisbackup", ""),
         ("REDIS_IP", Meaning.HOST, "redis", "redis"),
         ("POD_IP", Meaning.OTHER, "", ""),
-        ("USE_REDIS", Meaning.SWITCH, "redis", "redis"),
         ("DB_USER_FILE", Meaning.CREDENTIAL, "", ""),
         ("PROXY_PASS", Meaning.CREDENTIAL, "", ""),
         ("PGDATABASE", Meaning.DATABASE_NAME, "", ""),

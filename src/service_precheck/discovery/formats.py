@@ -38,6 +38,9 @@ def settings_in(text: str, path: str) -> dict[str, str]:
 
 def _parse(text: str, suffix: str) -> object:
     if suffix == "toml":
+        # The memory that tomllib needs grows with the square of a key's depth.
+        if re.search(r"(?:\.[\w-]++){100}", text):
+            raise ValueError("nested too deeply")
         return tomllib.loads(text)
     if suffix == "json":
         # .NET's appsettings.json may contain comments.

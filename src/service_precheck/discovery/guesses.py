@@ -12,11 +12,9 @@ from service_precheck.targets.parsing.target_reader import read_target
 from service_precheck.targets.target import Given, Target, quoted
 
 from .servers import Settings, is_service_link
-from .values import Address, Skip
+from .values import MAX_ALTERNATIVES, Address, Skip
 
 MAX_TARGETS = 50
-# A longer list of hosts is cut.
-MAX_ALTERNATIVES = 10
 MAX_NAME_LENGTH = 100
 # With more settings for one server, the advice names its host instead.
 MAX_NAMED_SETTINGS = 3
@@ -94,7 +92,7 @@ def _by_server(addresses: list[Address]) -> Iterable[list[Address]]:
     """Group the addresses that are alternatives. A value may also name unrelated servers."""
     groups = defaultdict(list)
     for address in dict.fromkeys(addresses):
-        groups[None if address.is_assumed else address.service].append(address)
+        groups[address.option, None if address.is_assumed else address.service].append(address)
     return groups.values()
 
 
@@ -164,7 +162,7 @@ def _text(address: Address) -> str:
     if service.native and address.port in service.native.ports:
         return place
     # The probe sends no secret, so it need not know who receives it.
-    if address.is_srv:
+    if address.is_srv and not is_address(address.host):
         return f"mongodb://{address.host}#srv#tls#insecure"
     if not address.uses_tls or service.negotiates_tls:
         return f"{service.name}://{place}"

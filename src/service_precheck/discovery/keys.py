@@ -28,7 +28,6 @@ class Meaning(Enum):
     CREDENTIAL = auto()
     # `DB_TYPE` names the product at `DB_HOST`.
     DRIVER = auto()
-    SWITCH = auto()
     # Databases, clusters and other things often have the name of a Service.
     DATABASE_NAME = auto()
     NAME = auto()
@@ -41,18 +40,8 @@ def _endings(meaning: Meaning, words: str, *suffixes: str) -> dict[str, Meaning]
 
 MAX_NAME_LENGTH = 200
 ADDRESSES = (Meaning.URL, Meaning.HOST, Meaning.ADDRESS)
-DRIVER_ENDINGS = (
-    *(
-        "adapter",
-        "backend",
-        "client",
-        "connection",
-        "dialect",
-        "driver",
-        "engine",
-        "type",
-        "vendor",
-    ),
+DRIVER_ENDINGS = _endings(
+    Meaning.DRIVER, "adapter backend client connection dialect driver engine type vendor"
 )
 _PLURALS = ("s", "list", "slist")
 _ENDINGS = {
@@ -65,8 +54,7 @@ _ENDINGS = {
     **_endings(Meaning.PORT, "port", "number", "value"),
     **_endings(Meaning.CREDENTIAL, "pass passphrase pw pwd salt secret token key", "s", "file"),
     **_endings(Meaning.CREDENTIAL, "auth credential credentials user username login", "s", "file"),
-    **dict.fromkeys(DRIVER_ENDINGS, Meaning.DRIVER),
-    **_endings(Meaning.SWITCH, "enable enabled"),
+    **DRIVER_ENDINGS,
     **_endings(Meaning.DATABASE_NAME, "db database", "name"),
     "id": Meaning.NAME,
 }
@@ -105,16 +93,8 @@ _NAME = re.compile("name|label|config|cluster|account|class")
 _NO_DESTINATION = {
     *("listen", "listener", "listeners", "bind", "advertise", "advertised", "announce", "public"),
     *("noproxy", "nonproxy", "allow", "allowed", "trusted", "whitelist", "cors", "redirect"),
-    *(
-        "origin",
-        "origins",
-        "callback",
-        "runbook",
-        "documentation",
-        "xmlns",
-        "audience",
-        "audiences",
-    ),
+    *("origin", "origins", "callback", "runbook", "documentation", "xmlns"),
+    *("audience", "audiences"),
     *(
         start + end + plural
         for start in ("ext", "external", "root", "site", "virtual", "v")
@@ -129,7 +109,7 @@ _NO_DESTINATION_ENDINGS = ("image", "description", "summary", "help", "header", 
 class Key(NamedTuple):
     """What the name of a setting says.
 
-    subject: the words that say what an address, a port, a driver or a switch is for.
+    subject: the words that say what an address, a port or a driver is for.
     ending: the word that gives the meaning.
     is_doubtful: True if it may only end like an address, as `support` and `ghost` do.
     """
@@ -143,7 +123,7 @@ class Key(NamedTuple):
 
     @property
     def connection(self) -> str:
-        """What a host shares with its port, its driver and its switch, such as `db`; or ""."""
+        """What a host shares with its port and its driver, such as `db`; or ""."""
         return "".join(self.subject)
 
     @property
@@ -217,7 +197,7 @@ class Key(NamedTuple):
 @lru_cache(maxsize=8192)
 def key_named(name: str) -> Key:
     """Return the key for a name in any style: `DB_HOST`, `--db-host`, `-Ddb.host` or `dbHost`."""
-    key = Key(name, words_in(name[-MAX_NAME_LENGTH:].removeprefix("-D")))
+    key = Key(name, _words_in(name[-MAX_NAME_LENGTH:].removeprefix("-D")))
     letters = "".join(key.words)
     if name in _PROXY_DIRECTIVES:
         return key._replace(meaning=Meaning.ADDRESS, subject=key.words)
@@ -229,11 +209,9 @@ def key_named(name: str) -> Key:
     found = _by_ending(key, _ENDINGS, after=str.isdecimal)
     if found.meaning in (*ADDRESSES, Meaning.PORT):
         return found
-    if found.meaning is Meaning.CREDENTIAL or "passw" in letters:
+    if found.meaning is Meaning.CREDENTIAL or "passw" in letters or "secretvalue" in letters:
         return key._replace(meaning=Meaning.CREDENTIAL)
-    if key.words[:1] in (("enable",), ("use",)):
-        return key._replace(meaning=Meaning.SWITCH, subject=key.words[1:])
-    if found.meaning in (Meaning.DRIVER, Meaning.SWITCH):
+    if found.meaning is Meaning.DRIVER:
         return found
     if found.is_name:
         return key._replace(meaning=found.meaning)
@@ -261,11 +239,11 @@ def _by_ending(key: Key, endings: dict[str, Meaning], after: Callable[[str], boo
         last = words.pop() + last
     joined = last.removesuffix(ending)
     is_doubtful = joined not in ("", "mail", *CATEGORIES, *_PRODUCTS)
-    subject = (*words, *words_in(joined), *key.words[end:])
+    subject = (*words, *_words_in(joined), *key.words[end:])
     return Key(key.name, key.words, endings[ending], subject, ending, is_doubtful)
 
 
-def words_in(name: str) -> tuple[str, ...]:
+def _words_in(name: str) -> tuple[str, ...]:
     """Return the words and numbers of a name in lower case. `MySQL` and `neo4j` are one word."""
     words: list[str] = []
     for part in re.findall(r"[A-Za-z\d]+", name):
@@ -280,7 +258,7 @@ def words_in(name: str) -> tuple[str, ...]:
 
 def products_in(name: str) -> list[KnownService]:
     """Return the products in the name of a setting, an image or a scheme, in catalogue order."""
-    names = {known.name for known in map(_product, words_in(name)) if known}
+    names = {known.name for known in map(_product, _words_in(name)) if known}
     return [known for known in SERVICES if known.name in names]
 
 
@@ -292,7 +270,7 @@ def names_scheme(name: str, scheme: str) -> bool:
 @lru_cache(maxsize=8192)
 def backing_service_in(name: str) -> KnownService | None:
     """Return the backing service at the end of a name such as `shop-postgres16-rw`, or None."""
-    for word in reversed(words_in(name)):
+    for word in reversed(_words_in(name)):
         if word not in CATEGORIES and not _is_qualifier(word):
             known = _product(word)
             return known if known and known.category.is_backing_service else None

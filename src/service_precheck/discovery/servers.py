@@ -33,6 +33,7 @@ _CLUES = (
     *("conn", "dsn"),
 )
 _WORD = re.compile(r"[a-z][a-z\d]*|(?<=:)\d+")
+_URL_WITHOUT_PORT = re.compile(r"\w+://[\w.-]+/?")
 # See "Environment variables" in the documentation of Kubernetes' Services.
 _PORT_LINK = r"_PORT_\d+_(?:TCP|UDP|SCTP)(?:_[A-Z]+)?$"
 
@@ -71,6 +72,8 @@ class Settings:
         try:
             if len(value) > MAX_VALUE_LENGTH:
                 raise Skip("its value is too long")
+            if key.says_host and _URL_WITHOUT_PORT.fullmatch(value) and (port := self._port(key)):
+                value = f"{value.rstrip('/')}:{port}"
             found = [server for one in addresses_in(value) for server in self._complete(key, one)]
         except Skip:
             if is_expected:
@@ -78,6 +81,8 @@ class Settings:
             return []
         if found and key.is_no_destination:
             raise Skip("its name shows that the application does not connect to it")
+        if found and self._is_switched_off(key):
+            raise Skip("another setting switches it off")
         if is_expected and not found:
             raise Skip("it is not the address of a database, cache, queue or search server")
         return found
@@ -94,6 +99,13 @@ class Settings:
         return any(
             map(_is_clue, _WORD.findall(f"{name} {value[:MAX_VALUE_LENGTH]} :{port}".lower()))
         )
+
+    def _is_switched_off(self, key: Key) -> bool:
+        """Return True beside `REDIS_ENABLED=false` or `DB_TYPE=sqlite`."""
+        if any(switch.lower() == "false" for switch in self._partners(key, "enabled")):
+            return True
+        drivers = self._partners(key, *DRIVER_ENDINGS) if key.says_host else []
+        return any("sqlite" in driver.lower() for driver in drivers)
 
     def _complete(self, key: Key, address: Address) -> list[Address]:
         """Return an address with its service and its port, or its alternatives, or nothing."""
@@ -123,7 +135,7 @@ class Settings:
 
     def _port(self, key: Key) -> int | None:
         """Return the port for a host, such as `DB_PORT` for `DB_HOST`. Raises Skip."""
-        for text in self._partners(key, "port", "portnumber"):
+        for text in self._partners(key, "port", "portnumber", "hostport"):
             if port := read_port(text):
                 return port
             raise Skip("the setting for its port is not a port number")

@@ -6,7 +6,7 @@ counts as unreadable.
 
 import re
 from contextlib import suppress
-from itertools import takewhile
+from itertools import pairwise, takewhile
 from typing import NamedTuple
 
 from service_precheck.catalogue.lookup import default_port, service_named, tls_schemes
@@ -21,6 +21,8 @@ from service_precheck.targets.target import password_start
 
 from .keys import products_in
 
+# A longer list of hosts is cut.
+MAX_ALTERNATIVES = 10
 UNREADABLE = "it is not an address that the gate can read"
 _SOCKET = "it names a Unix socket"
 # These schemes do not show the protocol.
@@ -42,6 +44,7 @@ class Address(NamedTuple):
     is_database: True if the form of the value is that of a database's connection string.
     is_assumed: True if the service is only one of several that the host may run.
     is_srv: True if the host is the name of MongoDB's SRV record.
+    option: the position of the option that names the host, in a value such as that of JAVA_OPTS.
     """
 
     host: str
@@ -52,6 +55,7 @@ class Address(NamedTuple):
     uses_tls: bool = False
     is_srv: bool = False
     is_assumed: bool = False
+    option: int = 0
 
 
 def addresses_in(value: str) -> list[Address]:
@@ -60,16 +64,32 @@ def addresses_in(value: str) -> list[Address]:
         return _as_driver_reads(value)
     if driver_urls.is_dotnet(value) and not driver_urls.is_dotnet_redis(value):
         return _in_keywords(value)
-    if "://" in value:
-        _, *urls = re.split(_URL_START, value)
-        return [address for url in urls for address in _in_url(url)]
-    return _in_list(value)
+    if "://" not in value:
+        return _in_list(value)
+    options = re.split(r"\s-", value) if value.startswith("-") else [value]
+    return [
+        address._replace(option=position)
+        for position, option in enumerate(options)
+        for address in _in_urls(option)
+    ]
+
+
+def _in_urls(text: str) -> list[Address]:
+    """Return the addresses in a list of URLs."""
+    _, *urls = re.split(_URL_START, text)
+    if any("@" in second and "@" not in first for first, second in pairwise(urls)):
+        # The second URL may be a part of the first one's password.
+        raise Skip(UNREADABLE)
+    return [address for url in urls[:MAX_ALTERNATIVES] for address in _in_url(url)]
 
 
 def _in_url(text: str) -> list[Address]:
     """Return the addresses of the URL at the start of a text."""
     url, *rest = re.split(r'[\s"]', text, maxsplit=1)
-    if rest and "@" in rest[0]:
+    if re.match(r"jdbc:\w+://[^@?/]+/[\w-]*(?:\?|$)", url):
+        # JDBC has its credentials in parameters, or in other settings.
+        url = url.partition("?")[0]
+    elif rest and "@" in rest[0]:
         # The URL may end in the middle of its password.
         raise Skip(UNREADABLE)
     url = url.rstrip("',;}").removesuffix("']")
@@ -165,7 +185,7 @@ def _in_list(value: str) -> list[Address]:
     if value.startswith(('["', "['")):
         value = re.sub("[\"']", "", value[1:-1])
     # The options of StackExchange.Redis follow its hosts.
-    parts = list(takewhile(lambda part: "=" not in part, re.split(r"\s*[,;]\s*", value)))
+    parts = list(takewhile(lambda part: "=" not in part, map(str.strip, re.split("[,;]", value))))
     if any("@" in part for part in parts):
         raise Skip(UNREADABLE)
     found = []

@@ -69,6 +69,9 @@ def _mapping(items: list[object]) -> dict[str, object]:
     """Return the mapping whose keys and values alternate in a list."""
     mapping: dict[str, object] = {}
     for key, value in zip(items[::2], items[1::2], strict=True):
+        if isinstance(key, list | dict):
+            # With aliases, its text could fill the memory.
+            continue
         if key == "<<":
             for merged in value if isinstance(value, list) else [value]:
                 if isinstance(merged, dict):

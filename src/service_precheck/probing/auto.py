@@ -21,8 +21,8 @@ MAX_FILE_BYTES = 256 * 1024
 FILE_TIMEOUT_SECONDS = 5.0
 MAX_NOTES = 100
 NOTHING_FOUND = (
-    "found no database, cache, queue or search server to check; if the addresses are in a "
-    "file, write auto#file=PATH"
+    "found no database, cache, queue or search server to check; name the servers as targets, or "
+    "add their file with auto#file=PATH"
 )
 
 

@@ -50,7 +50,6 @@ def test_many_warnings(capsys: pytest.CaptureFixture[str]) -> None:
     [
         manifest("Job", "a", "batch.example.org/v1", spec={"template": "other"}),
         manifest("Component", "a", "backstage.io/v1", metadata={"name": "a", "labels": ["b"]}),
-        service("a") | {"metadata": {"name": "a", "annotations": {"port": 80}}},
         with_pod(workload("a", replicas="ENC[AES256_GCM,data:x]"), volumes={}, hostNetwork="no"),
     ],
 )

@@ -86,5 +86,5 @@ def test_links() -> None:
     Path("a.yaml").symlink_to("../outside/a.yaml")
     Path("folder").symlink_to("../outside")
     inputs = read({})
-    assert (inputs.stacks, inputs.unseen) == ([], {SkipReason.LINK: ["a.yaml"]})
+    assert (inputs.stacks, inputs.unseen) == ([], {SkipReason.LINK: ["a.yaml", "folder"]})
     assert services(read({}, "a.yaml")) == {"a.yaml": ["a"]}

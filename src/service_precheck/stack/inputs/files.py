@@ -81,6 +81,8 @@ class ManifestFiles:
                 subfolders.clear()
                 continue
             subfolders[:] = sorted(set(subfolders).difference(_SKIPPED_FOLDERS))
+            for link in filter(os.path.islink, (Path(folder, name) for name in subfolders)):
+                self._skip(SkipReason.LINK, link)
             for name in sorted(names):
                 if name.endswith(_SUFFIXES):
                     self._add_if_manifest(Path(folder, name))

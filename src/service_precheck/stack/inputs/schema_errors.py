@@ -65,27 +65,11 @@ class WrongField:
 
 
 def wrong_fields(objects: Iterable[Object]) -> Iterator[WrongField]:
-    """Yield the worst field of each object that is ready to apply, if it has a wrong one."""
+    """Yield the worst field of each object that has a wrong one."""
     for resource in objects:
-        schema_errors = [
-            schema_error
-            for schema_error in resource.schema_errors
-            if not _is_repaired(schema_error)
-        ]
-        yield from _worst(resource, schema_errors)
-
-
-def _is_repaired(schema_error: SchemaError) -> bool:
-    """kustomize puts all annotations of an object in quotes."""
-    return schema_error.expected is Expected.QUOTES and schema_error.path.startswith(
-        "metadata.annotations."
-    )
-
-
-def _worst(resource: Object, schema_errors: list[SchemaError]) -> Iterator[WrongField]:
-    if schema_errors and _has_known_schema(resource):
-        worst = max(schema_errors, key=lambda schema_error: schema_error.is_lost)
-        yield WrongField(resource, worst, len(set(schema_errors)) - 1)
+        if resource.schema_errors and _has_known_schema(resource):
+            worst = max(resource.schema_errors, key=lambda schema_error: schema_error.is_lost)
+            yield WrongField(resource, worst, len(set(resource.schema_errors)) - 1)
 
 
 def _has_known_schema(resource: Object) -> bool:

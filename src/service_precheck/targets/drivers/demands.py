@@ -88,18 +88,11 @@ class Demands:
     key_retrieval: bool = True
     unsupported: tuple[str, ...] = ()
 
-    @property
-    def files(self) -> tuple[str, ...]:
-        """The paths of the files that the gate needs to honour these demands."""
-        return tuple(path for path in (self.ca, self.cert, self.key) if path)
-
     def options(self, scheme: Scheme) -> list[str]:
         """Return the options for a target, encoded and without `#`: `["tls=require", "ca=/ca"]`.
 
-        Raises ValueError if a demand is unsupported, or if it needs TLS and `scheme` has none.
+        Raises ValueError if a demand needs TLS and `scheme` has none.
         """
-        if self.unsupported:
-            raise ValueError(f"no option honours {self.unsupported[0]}")
         values = {}
         if self.tls >= Tls.VERIFIED_CA:
             values["ca"] = self.ca

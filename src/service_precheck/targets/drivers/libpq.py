@@ -55,14 +55,14 @@ _SUPPORTED = {
 }
 
 
-def demands(environment: Mapping[str, str], parameters: Mapping[str, str] | None = None) -> Demands:
+def demands(environment: Mapping[str, str], parameters: Mapping[str, str]) -> Demands:
     """Return the demands of a client with these variables, and these parameters in its URL.
 
     As in libpq, each parameter replaces its variable. A variable never makes the gate less careful,
     so `PGSSLMODE=disable` leaves TLS unspecified. An invalid value counts as unsupported. This
     function reads neither files nor the environment of the process.
     """
-    own = dict(parameters or {})
+    own = dict(parameters)
     if own.get("requiressl") == "1":
         own.setdefault("sslmode", "require")
     if own.get("sslrootcert") and environment.get("PGSSLMODE") != "verify-ca":

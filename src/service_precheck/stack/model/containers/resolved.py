@@ -54,7 +54,7 @@ class ResolvedContainer:
         found = self.stack.named(source.kind.lower(), self.workload.namespace, source.name)
         return found if isinstance(found, Config) else None
 
-    def values_from(self, source: Source) -> Values:
+    def _values_from(self, source: Source) -> Values:
         """Return the known values of a ConfigMap or Secret."""
         match self.config(source):
             case ConfigMap() as config_map:
@@ -70,7 +70,7 @@ class ResolvedContainer:
         found = {}
         for entry in self.spec.env_from:
             if source := entry.source:
-                for key in self.values_from(source):
+                for key in self._values_from(source):
                     name = entry.prefix + key
                     found[name] = EnvVar.from_key(name, source, key)
         for variable in self.spec.env:
@@ -108,7 +108,7 @@ class ResolvedContainer:
     def _value_of(self, variable: EnvVar) -> Value:
         written = Unknown() if variable.value is None else variable.value
         if source := variable.source:
-            return self.values_from(source).get(source.key, written)
+            return self._values_from(source).get(source.key, written)
         if variable.field_path == "metadata.namespace":
             return self.workload.namespace
         return written
@@ -157,7 +157,7 @@ class ResolvedContainer:
     def _files_in(self, volume: Volume) -> Values:
         contents: dict[str, Value] = {}
         for source in volume.sources:
-            values = self.values_from(source)
+            values = self._values_from(source)
             if not source.items:
                 contents.update(values)
             for item in source.items:
@@ -194,7 +194,7 @@ class ResolvedContainer:
     def _shows_all_keys(self, source: Source | None) -> bool:
         if source is None or source.kind is SourceKind.SECRET:
             return False
-        return bool(self.values_from(source))
+        return bool(self._values_from(source))
 
     def may_have(self, name: str, *, as_port: bool = False) -> bool:
         """Return True if the manifest, Kubernetes or the runtime may set a variable.

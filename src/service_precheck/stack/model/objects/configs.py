@@ -38,11 +38,11 @@ class Secret(Config):
 
         No part of it may reach any output.
         """
-        decoded = {key: decoded_value(value) for key, value in self._content.data.items()}
+        decoded = {key: _decoded_value(value) for key, value in self._content.data.items()}
         return {**decoded, **self._content.string_data}
 
 
-def decoded_value(value: str | None) -> str | None:
+def _decoded_value(value: str | None) -> str | None:
     """Return the text of a value in a Secret's `data`, or "" if it is binary."""
     if value is None:
         return None
