@@ -144,6 +144,7 @@ _SHORT_NAMES = {
     "quiet": "-q",
     "output": "-o",
     "namespace": "-n",
+    "selector": "-l",
     "all-namespaces": "-A",
 }
 # What to write instead of the options of similar tools, such as wait-for-it, wait4x, wait-on and

@@ -45,6 +45,14 @@ def test_spellings(tmp_path: Path, words: str) -> None:
     assert "api-database" in headline
 
 
+def test_a_selector(tmp_path: Path) -> None:
+    """`-l` selects workloads in place of a name."""
+    install_kubectl(tmp_path, "04")
+    assert "api-database" in why(tmp_path, "-l", "app=web").stdout.splitlines()[0]
+    for words in ("-l app=other", "-l app=web web", "-l =web"):
+        assert why(tmp_path, *words.split()).status == 2
+
+
 def test_options_reach_kubectl(tmp_path: Path) -> None:
     """Each request goes to the chosen cluster, and so does the next step."""
     requests = install_kubectl(tmp_path, "09")

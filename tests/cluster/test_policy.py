@@ -439,3 +439,11 @@ def test_a_chart_with_auto(own: Namespace, tmp_path: Path) -> None:
     own.apply(story.LOGIN)
     story.assert_cold_start(own, install)
     assert order(own.get("deployment", "shop")["spec"]["template"]) == []
+
+
+def test_why_names_the_policy_for_its_image(namespace: Namespace) -> None:
+    """The workload's own manifest does not contain this image."""
+    with installed(namespace, "--image=registry.invalid/precheck:1"):
+        namespace.apply(annotated("localhost"))
+        until(lambda: "cannot be pulled" in why(namespace), namespace.problems)
+        assert "correct the policy's image" in why(namespace)

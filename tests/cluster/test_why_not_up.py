@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import json
 import re
+import subprocess
 from collections.abc import Callable
 
 import pytest
 
 from tests.cluster.helpers import Namespace, Object, new, until
+from tests.cluster.policy import annotated, through_component
 from tests.cluster.test_basics import BUSYBOX, OURS
 from tests.cluster.test_kube import job, workload
 from tests.cluster.test_why import User
+from tools.cluster.daemons import nodes
 from tools.cluster.settings import kubeconfig
 
 pytestmark = [pytest.mark.timeout(400)]
@@ -55,6 +58,42 @@ def test_a_pod_that_is_ready_between_restarts(namespace: Namespace) -> None:
     assert (cause["kind"], cause["objects"]) == ("probe", ["deployment/kiosk"])
     assert re.findall(r"\d{4}", cause["text"]) == ["9000", "8000"]
     assert cause["steps"][-1]["quotes"][-1].endswith("open")
+
+
+def test_a_liveness_probe_that_gets_404(namespace: Namespace) -> None:
+    """The server answers, so more time would not help. The question is a label selector."""
+    liveness = {"httpGet": {"port": 8000, "path": "/helth"}, "periodSeconds": 1}
+    container = server(livenessProbe=liveness, readinessProbe=None)
+    namespace.apply(workload("Deployment", "kiosk", container))
+    until(lambda: max(namespace.restarts().values(), default=0) >= 2, namespace.problems)
+    (cause,) = why(namespace, "-l", "app in (kiosk)")["causes"]
+    assert "/helth" in cause["text"]
+    assert "time" not in cause["advice"]
+
+
+def test_a_gate_that_waits_again(namespace: Namespace) -> None:
+    """As after a node's restart, a pod loses its sandbox. The application has not crashed."""
+    namespace.apply(
+        workload("Deployment", "db", server()),
+        new("Service", "db", spec={"selector": {"app": "db"}, "ports": [{"port": 8000}]}),
+        through_component(annotated("db:8000", terminationGracePeriodSeconds=1)),
+    )
+    namespace.wait_ready()
+    namespace.kubectl("scale", "deployment/db", "--replicas=0")
+    until(lambda: len(namespace.pods()) == 1, namespace.problems)
+    pod = namespace.get("pod", "shop")
+    (node,) = (node for node in nodes() if node.name == pod["spec"]["nodeName"])
+    ctr = ("ctr", f"--address={node.socket}", "--namespace=k8s.io")
+    labels = (
+        f'labels."io.kubernetes.pod.uid"=={pod["metadata"]["uid"]},'
+        'labels."io.cri-containerd.kind"==sandbox'
+    )
+    sandbox = subprocess.check_output([*ctr, "containers", "list", "--quiet", labels], text=True)
+    subprocess.run([*ctr, "tasks", "kill", "--signal=KILL", sandbox.strip()], check=True)
+    running = "--for=jsonpath={.status.initContainerStatuses[0].state.running.startedAt}"
+    namespace.kubectl("wait", "pod/shop", running, "--timeout=2m")
+    (cause,) = why(namespace)["causes"]
+    assert (cause["kind"], cause["objects"]) == ("off", ["deployment/db"])
 
 
 @pytest.mark.parametrize("policy", ["Never", "OnFailure"])

@@ -1,26 +1,32 @@
-"""The guide to Argo CD, under a real Argo CD. Only the images and the repository's URL differ."""
+"""The guide to Argo CD, and `why`, under a real Argo CD. The guide gets other images and URLs."""
 
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
 import yaml
 
 from service_precheck.stack.model.api.injection import COMPONENT_GATE
-from tests.cluster.helpers import Cluster, Namespace, Object, gate_result, until
+from service_precheck.stack.model.start.orders import ARGO_HOOK, WAVE
+from tests.cluster.helpers import Cluster, Namespace, Object, gate_result, new, until
 from tests.cluster.policy import (
     GATE_IMAGE,
     annotated,
     labelled,
     order,
     repository_of,
+    through_component,
     wait_for_policy,
+    why,
 )
+from tests.cluster.test_kube import job, workload
+from tests.cluster.test_why_not_up import server
 from tests.helpers.deploy import image_fields
 from tests.helpers.guides import commands, guide
 from tools.cluster import argo_cd
@@ -112,3 +118,58 @@ def test_the_component(namespace: Namespace) -> None:
     shop = application("shop")
     shop["spec"]["source"] = {"repoURL": Path.cwd().as_uri(), "path": "app"}
     assert order(sync(shop, namespace)) == [COMPONENT_GATE]
+
+
+def marked(resource: Object, annotation: str, value: str) -> Object:
+    return resource | {"metadata": resource["metadata"] | {"annotations": {annotation: value}}}
+
+
+def waiting(kind: str, target: str) -> Object:
+    return labelled(through_component(annotated(target)), kind)
+
+
+DB = workload("Deployment", "db", server())
+DB_SERVICE = new("Service", "db", spec={"selector": {"app": "db"}, "ports": [{"port": 8000}]})
+# The source of each Application, and some words of the answer.
+STUCK: dict[str, tuple[Callable[[], list[Object]], str]] = {
+    "early hook": (
+        lambda: [marked(waiting("Job", "db:8000"), ARGO_HOOK, "PreSync"), DB, DB_SERVICE],
+        r"needs a later part .* only after the PreSync hook job/shop\.",
+    ),
+    "early wave": (
+        lambda: [waiting("Deployment", "db:8000"), marked(DB, WAVE, "1"), DB_SERVICE],
+        r"needs a later part .* applies deployment/db only after deployment/shop\.",
+    ),
+    "late hook": (
+        lambda: [
+            waiting("Deployment", "kube://job/migrate"),
+            marked(job("migrate", "true"), ARGO_HOOK, "PostSync"),
+        ],
+        "the job migrate is probably a hook that Argo CD runs only after deployment/shop",
+    ),
+    "failed hook": (
+        lambda: [marked(job("migrate", "echo x exists; exit 1"), ARGO_HOOK, "PreSync"), DB],
+        r"not up: the job migrate has failed\. .* the PreSync hook job/migrate .* x exists",
+    ),
+    "unknown kind": (
+        lambda: [new("Widget", "w", "a.test/v1"), DB],
+        'failed to sync widget/w.* "Widget" CRD is installed',
+    ),
+}
+
+
+@pytest.mark.parametrize("case", STUCK)
+def test_why_a_sync_is_stuck(namespace: Namespace, case: str) -> None:
+    """`why` names the cause long before the sync would count as slow."""
+    objects, words = STUCK[case]
+    account = f"--serviceaccount={namespace.name}:default"
+    namespace.kubectl("create", "rolebinding", "gate", "--clusterrole=view", account)
+    Path("app").mkdir()
+    Path("app/all.yaml").write_text(yaml.safe_dump_all(objects()))
+    commit()
+    shop = application("shop")
+    shop["spec"]["source"] = {"repoURL": Path.cwd().as_uri(), "path": "app"}
+    shop["spec"]["destination"]["namespace"] = namespace.name
+    namespace.cluster.kubectl("apply", "--filename=-", stdin=json.dumps(shop))
+    until(lambda: bool(re.search(words, why(namespace))), lambda: why(namespace), timeout=60)
+    print(why(namespace))

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 
 from service_precheck.core.errors import invalid
 from service_precheck.kubernetes.kinds import built_in, is_namespace
+from service_precheck.kubernetes.selector import check_selector
 from service_precheck.stack.inputs.kubectl import Kubectl
 from service_precheck.stack.why.answer import show
 from service_precheck.stack.why.answer.answer import Conclusion
@@ -27,6 +28,14 @@ def _namespace(text: str) -> str:
     return text
 
 
+def _selector(text: str) -> str:
+    try:
+        check_selector(text)
+    except ValueError as error:
+        raise invalid(str(error), "write a label selector, such as app=shop") from None
+    return text
+
+
 FORMATS = {"text": show.text, "json": show.as_json, "mermaid": show.mermaid}
 EXIT_STATUSES = {
     Conclusion.UP: 0,
@@ -39,6 +48,11 @@ OPTIONS = (
         "namespace",
         ValueKind("NAME", _namespace),
         "the namespace (default: that of kubectl's context)",
+    ),
+    Option(
+        "selector",
+        ValueKind("LABELS", _selector),
+        "explain the workloads or pods with these labels, in place of a name",
     ),
     Option("context", TEXT, "the context of kubectl (default: its current one)"),
     Option("kubeconfig", PATH, "the kubeconfig file (default: the one that kubectl uses)"),
@@ -66,10 +80,12 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
         raise invalid(problem, "write -n NAMESPACE")
     parsed = SYNTAX.read(arguments)
     options, question = parsed.options, _question(parsed.operands)
+    if question and options["selector"]:
+        raise invalid("there is both a name and a selector", "write only one of them")
     flags = (f"--{name}={options[name]}" for name in ("context", "kubeconfig") if options[name])
     namespace = options["namespace"] or ""
     cluster = Cluster(Kubectl(tuple(flags)), namespace, time.time(), logs=not options["no-logs"])
-    answer = why(cluster, question)
+    answer = why(cluster, question, options["selector"] or "")
     print(*FORMATS[options["output"]](answer), sep="\n")
     return EXIT_STATUSES[answer.verdict]
 

@@ -150,37 +150,43 @@ def test_no_line_takes_long(piece: str) -> None:
 @pytest.mark.parametrize(
     ("log", "words"),
     [
-        ("starting\nlistening\n", ["listening"]),
-        ("starting\n\x1b[31mFATAL: no config\x1b[0m\nbye\n", ["FATAL: no config", "bye"]),
+        ("starting\nlistening\n", ["starting", "listening"]),
+        (
+            "starting\n\x1b[31mFATAL: no config\x1b[0m\nbye\n",
+            ["starting", "FATAL: no config", "bye"],
+        ),
         ("error: no db\n" * 50, ["error: no db"]),
         (
             (
                 'Traceback (most recent call last):\n  File "app.py", line 1\n    main()\n'
                 "KeyError: 'URL'\n"
             ),
-            ["KeyError: 'URL'"],
+            ['File "app.py", line 1', "main()", "KeyError: 'URL'"],
         ),
         (
             "java.lang.IllegalStateException: no pool\n"
-            + "\tat a.B.c(B.java:1)\n" * 80
+            + "\tat a.B.d(B.java:2)\n\tat a.B.c(B.java:1)\n" * 40
             + "Caused by: java.net.ConnectException: refused\n\t... 12 more\n",
             [
                 "java.lang.IllegalStateException: no pool",
+                "...",
+                "at a.B.c(B.java:1)",
                 "Caused by: java.net.ConnectException: refused",
+                "... 12 more",
             ],
         ),
         (
             "panic: no config\n\ngoroutine 1 [running]:\nmain.main()\n\t/app/main.go:9 +0x1d\n",
-            ["panic: no config"],
+            ["panic: no config", "goroutine 1 [running]:", "main.main()", "/app/main.go:9 +0x1d"],
         ),
-        ("starting\n  Error: no config\n", ["Error: no config"]),
+        ("starting\n  Error: no config\n", ["starting", "Error: no config"]),
         ("password:\nhunter2\n", ["password: hunter2"]),
         ("", []),
     ],
     ids=["no error", "colours", "repeated", "Python", "Java", "Go", "indented", "label", "empty"],
 )
 def test_log_excerpt(log: str, words: list[str]) -> None:
-    """The excerpt has the last errors and the last line, without stack traces."""
+    """The excerpt has the last errors and the real last lines."""
     assert log_excerpt(log) == words
 
 
@@ -190,7 +196,7 @@ def test_an_old_error_of_a_loop_is_not_quoted() -> None:
     If the error has changed, the first one would mislead.
     """
     log = "nc: Connection refused\nwaiting for db\n" + "nc: timed out\nwaiting for db\n" * 20
-    assert log_excerpt(log) == ["nc: timed out", "waiting for db"]
+    assert log_excerpt(log) == ["waiting for db", "nc: timed out", "waiting for db"]
 
 
 @pytest.mark.parametrize("quote", ["", '"', '\\"'])

@@ -45,7 +45,7 @@ def test_the_log_behind_a_failing_probe() -> None:
     (key,) = (key for key in snapshot.logs if key.endswith("/api"))
     snapshot.logs[key] = "recovering\n" + "write error: No space left on device, token=abc\n" * 21
     (cause,) = snapshot.document("web")["causes"]
-    event, log = cause["steps"][-1]["quotes"]
+    event, *_, log = cause["steps"][-1]["quotes"]
     assert event == "Readiness probe failed: HTTP probe failed with statuscode: 404"
     assert log.endswith("write error: No space left on device, token=***")
 

@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+from service_precheck.stack.why.reading.replies import SPARE_LOGS
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import ask, expect
 from tests.stack.why.situations import API_FAILS_ITS_PROBE, many
@@ -21,7 +22,7 @@ def test_missing_permissions(word: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("stack", "name", "logs"), [("04", "web", 0), ("83", "web", 1)])
+@pytest.mark.parametrize(("stack", "name", "logs"), [("04", "web", 0), ("83", "web", 2)])
 def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
     """The number of requests does not grow with the number of gates that wait for the same
     thing."""
@@ -37,6 +38,18 @@ def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
     assert "100" in text.splitlines()[0]
     assert all(f"copy{number}" in text for number in range(98))
     assert len(text.splitlines()) < 30
+
+
+def test_the_logs_of_many_ready_workloads() -> None:
+    """The answer says how many it has left out. A question about one of them reads its log."""
+    snapshot = Snapshot.of("48")
+    many(snapshot, "shop", SPARE_LOGS + 1)
+    assert "Left out 3 logs" in ask(snapshot).notes
+    logs = {request for request in snapshot.requests if request.startswith("logs")}
+    assert len(logs) == SPARE_LOGS
+    assert not any(request.startswith(f"logs copy{SPARE_LOGS}") for request in logs)
+    ask(snapshot, f"copy{SPARE_LOGS}")
+    assert any(request.startswith(f"logs copy{SPARE_LOGS}") for request in snapshot.requests)
 
 
 def test_a_log_that_is_gone() -> None:

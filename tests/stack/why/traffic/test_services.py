@@ -64,13 +64,10 @@ def test_pods_that_declare_only_a_port_for_probes() -> None:
 
 
 def test_a_namesake_in_another_namespace() -> None:
-    """The advice names it only if the waiter's namespace already uses it."""
-    snapshot = Snapshot.of("66")
-    assert "elsewhere" not in snapshot.text("cart")
-    (container,) = snapshot.manifest("Deployment", "cart")["spec"]["template"]["spec"]["containers"]
-    container["env"] = [{"name": "REDIS_URL", "value": "redis://redis.elsewhere:6379"}]
-    (explanation,) = snapshot.answer("cart").explanations
-    assert "redis.elsewhere.svc" in str(explanation.cause.advice)
+    """The command shows it, and the advice leaves the choice to the user."""
+    (cause,) = Snapshot.of("66").answer("cart").causes
+    assert cause.command == "kubectl get services -A"
+    assert str(cause.advice).startswith("if you mean that one, write redis.elsewhere.svc")
 
 
 def test_a_target_port_that_a_setting_mentions() -> None:
@@ -81,10 +78,10 @@ def test_a_target_port_that_a_setting_mentions() -> None:
     assert is_up_with_note(snapshot, "hotel", "8000", "8080")
 
 
-def test_a_headless_service_without_a_declared_port() -> None:
-    """Its clients may use any port, but it is still named."""
+def test_a_target_port_of_pods_without_a_probe() -> None:
+    """The note names both ports. A headless Service has no target port."""
     snapshot = recorded(stacks.target_port)
+    del snapshot.manifest("Pod", "hotel")["spec"]["containers"][0]["readinessProbe"]
+    assert is_up_with_note(snapshot, "hotel", "8000", "8080")
     snapshot.manifest("Service", "hotel")["spec"]["clusterIP"] = "None"
-    assert is_up_with_note(snapshot, "hotel", "8080")
-    snapshot.manifest("Service", "hotel")["spec"]["ports"][0]["targetPort"] = 8080
     assert snapshot.answer().notes == ()

@@ -79,6 +79,49 @@ def test_an_address_that_may_be_unused() -> None:
     assert causes(snapshot) == ["missing deployment/shop"]
 
 
+def logging(line: str) -> Snapshot:
+    """Return a stack that has long been up. Only this line in shop's log names an address."""
+    snapshot = Snapshot.of("48")
+    snapshot.now += 600
+    snapshot.logs[f"shop/{snapshot.manifest('Pod', 'shop')['metadata']['name']}/shop"] = f"{line}\n"
+    return snapshot
+
+
+@pytest.mark.parametrize("question", ["", "shop"])
+@pytest.mark.parametrize(
+    ("line", "direction", "cause"),
+    [
+        ("connect to orders:80: Connection timed out", "Ingress", "policy networkpolicy/deny"),
+        ("wget: bad address 'orders'", "Egress", "policy networkpolicy/deny"),
+        ("wget: bad address 'api'", "Ingress", "missing deployment/shop"),
+    ],
+)
+def test_the_log_of_a_ready_client(line: str, direction: str, cause: str, question: str) -> None:
+    """It gets the same diagnosis as a client that is not ready."""
+    snapshot = logging(line)
+    policy = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy"}
+    spec = {"podSelector": {}, "policyTypes": [direction]}
+    metadata = {"name": "deny", "namespace": "shop"}
+    snapshot.objects.append({**policy, "metadata": metadata, "spec": spec})
+    assert causes(snapshot, question) == [cause]
+
+
+def test_a_failure_that_the_cluster_does_not_explain() -> None:
+    """The answer quotes it in a note."""
+    found = ask(logging("GET http://me:hunter2@pay.example.org: connection refused"))
+    assert (found.answer.causes, "hunter2" in found.text) == ([], False)
+    assert "pay.example.org" in found.notes
+
+
+def test_an_old_refusal() -> None:
+    """A ready client may have connected since, so only a recent line blames the server."""
+    snapshot = logging("connect to orders:80: Connection refused")
+    snapshot.manifest("Pod", "orders")["spec"]["containers"][0].pop("readinessProbe", None)
+    assert causes(snapshot) == ["port deployment/orders"]
+    snapshot.logs |= {f"{key} --since-time": "" for key in snapshot.logs}
+    assert causes(snapshot) == []
+
+
 def test_telemetry() -> None:
     """An application works without its collector."""
     snapshot = calling("OTEL_EXPORTER_OTLP_ENDPOINT", "http://collector:4317")

@@ -127,22 +127,6 @@ def undeclared_port(service: Service, port: int, stack: Stack) -> UndeclaredPort
     return UndeclaredPort(service, port, target, declared, tuple(sorted(unused)), is_plausible)
 
 
-def unmatched_ports(service: Service, stack: Stack) -> list[UndeclaredPort]:
-    """Return all ports of a Service if its pods declare and probe only others; or else none."""
-    if not all(any(_probed_ports(member)) for member in members(service, stack)):
-        return []
-    suspicions = []
-    for port in service.ports:
-        suspicion = undeclared_port(service, port, stack)
-        if suspicion is None:
-            return []
-        # A headless Service ignores its target ports, but they show what its clients use.
-        if service.is_headless and len(suspicion.unused) < len(suspicion.declared):
-            return []
-        suspicions.append(suspicion)
-    return suspicions
-
-
 @once_per_stack
 def dead_end(service: Service, stack: Stack) -> UndeclaredPort | None:
     """Return the first port of a Service if all of its ports most likely lead nowhere.
@@ -151,8 +135,10 @@ def dead_end(service: Service, stack: Stack) -> UndeclaredPort | None:
     """
     if not service.has_cluster_ip:
         return None
-    suspicions = unmatched_ports(service, stack)
-    if any(suspicion.is_plausible for suspicion in suspicions):
+    if not all(any(_probed_ports(member)) for member in members(service, stack)):
+        return None
+    suspicions = [undeclared_port(service, port, stack) for port in service.ports]
+    if any(suspicion is None or suspicion.is_plausible for suspicion in suspicions):
         return None
     return next(iter(suspicions), None)
 

@@ -63,7 +63,7 @@ CAUSE_KINDS = {
         "A Job or one of its attempts has failed, or it keeps running after one of its containers "
         "has finished"
     ),
-    CauseKind.HOOK: "Pods probably wait for a Helm hook that runs only after they are ready",
+    CauseKind.HOOK: "Pods probably wait for a hook that runs only after they are ready",
     CauseKind.OFF: (
         "A workload is scaled to zero, suspended or paused, a release is suspended, "
         "or a database is hibernated or fenced"
@@ -97,7 +97,5 @@ CAUSE_KINDS = {
         "The host is outside the cluster, or in a namespace that you are not allowed to read"
     ),
     CauseKind.UNKNOWN: "A pod is stuck, and neither its log nor the cluster shows why",
-    CauseKind.STARTING: (
-        "Nothing is broken: a workload is still starting, or a Rollout is waiting to be promoted"
-    ),
+    CauseKind.STARTING: "A workload is still starting, or a Rollout is waiting to be promoted",
 }

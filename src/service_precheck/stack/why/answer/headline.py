@@ -6,6 +6,7 @@ from service_precheck.stack.model.objects.networking import Service
 from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.routers import Router
+from service_precheck.stack.model.objects.workloads import Workload
 
 from .answer import Answer, Conclusion, Explanation
 from .cause_kinds import CauseKind
@@ -14,8 +15,6 @@ from .words import first_few, listed, pods_are_ready
 
 # The sentence contains at most this many causes.
 MAX_CAUSES = 3
-# It counts the workloads that are up if there are more than this.
-_MAX_UP = 5
 # These objects pass traffic on.
 ROUTES = Router | Service
 _NUMBERS = ("one", "two", "three", "four", "five", "six", "seven", "eight", "nine")
@@ -29,20 +28,21 @@ def headline(answer: Answer) -> str:
         case Conclusion.UNKNOWN:
             return _unknown(answer)
         case Conclusion.STARTING:
-            return _starting(answer.causes)
+            return _starting(answer)
         case Conclusion.BROKEN:
             return _broken(answer)
 
 
 def _up(answer: Answer) -> str:
-    if answer.name:
-        state = "complete" if is_job(answer.resources[0]) else "up"
-        return f"{answer.name} is {state}."
-    if len(answer.resources) > _MAX_UP:
-        names = f"{len(answer.resources)} workloads"
+    if not answer.name:
+        state = "All pods are ready"
+    elif all(map(is_job, answer.resources)):
+        return f"{answer.name} is complete."
+    elif isinstance(answer.resources[0], Workload):
+        state = f"All pods of {answer.name} are ready"
     else:
-        names = listed(workload.name for workload in answer.resources)
-    return f"Everything in {answer.namespace} is up: {names}."
+        state = f"The cluster shows no problem with {answer.name}"
+    return f"{state}. No connection was tested."
 
 
 def _unknown(answer: Answer) -> str:
@@ -53,11 +53,12 @@ def _unknown(answer: Answer) -> str:
     return f"Cannot tell whether {topic} is up: kubectl cannot list {unread}."
 
 
-def _starting(causes: list[Diagnosis]) -> str:
-    sentences = _first_sentences(causes)
-    if len(causes) > MAX_CAUSES:
-        sentences += f"; {len(causes) - MAX_CAUSES} more are starting"
-    return f"Nothing is broken: {sentences}."
+def _starting(answer: Answer) -> str:
+    waits = [f"{step.subject.name} {step.text}" for step in answer.steps if step.target]
+    sentences = [*waits[:1], _first_sentences(answer.causes)]
+    if len(answer.causes) > MAX_CAUSES:
+        sentences.append(f"{len(answer.causes) - MAX_CAUSES} more are starting")
+    return f"Not ready yet: {'; '.join(sentences)}."
 
 
 def _broken(answer: Answer) -> str:

@@ -24,7 +24,7 @@ def text(answer: Answer) -> Iterator[str]:
     """Yield the lines of the answer for people."""
     yield escaped(headline(answer), _MAX_LINE)
     if answer.verdict is Conclusion.UP:
-        yield f"Checked {listed(answer.checked)}."
+        yield f"Checked {listed(answer.checked)} for the namespace {answer.namespace}."
     elif answer.verdict is Conclusion.UNKNOWN:
         yield "The objects that kubectl could read show no problem."
         yield ""

@@ -1,5 +1,6 @@
 """Explain a failed attempt in the order of a connection: the name, the network, the server."""
 
+from service_precheck.core.causes import Cause
 from service_precheck.net.addresses import is_address
 from service_precheck.stack.model.names.hosts import LOCAL
 from service_precheck.stack.model.objects.networking import Service
@@ -44,7 +45,9 @@ def explain_attempt(waiter: LiveWaiter, attempt: FailedAttempt) -> Blocker | Non
             return wrong_settings
     if not waiter.has_tried_since(service.created):
         return waiter.just_ready(cluster.called(service))
-    if attempt.cause in NO_DNS:
+    # Many programs report a DNS server that does not answer as an unknown name.
+    is_unknown = attempt.cause is Cause.NAME_NOT_FOUND and not waiter.container.is_gate
+    if attempt.cause in NO_DNS or (is_unknown and cluster.policies_against_dns(waiter.pod)):
         return no_dns_server(cluster, waiter.pod)
     if isinstance(destination, Route):
         return explain_servers(waiter, attempt, destination)

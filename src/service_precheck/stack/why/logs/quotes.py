@@ -3,6 +3,7 @@
 import json
 import re
 from collections.abc import Iterable, Iterator
+from itertools import groupby
 from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
@@ -10,6 +11,7 @@ from service_precheck.kubernetes.masking import LABEL, MAX_LINE_LENGTH
 
 # Only this many different lines, or rounds of a loop, count as the end of a log.
 _LAST = 10
+_QUOTED_LINES = 3
 _COLOUR = re.compile(r"\x1b\[[\d;]*[mK]")
 # A line of a stack trace.
 _FRAME = re.compile(
@@ -94,11 +96,21 @@ _LOGFMT = re.compile(rf"(?>(?:{_PAIR.pattern})+)")
 
 
 def log_excerpt(log: str) -> list[str]:
-    """Return at most three lines from the end of a log: its last errors, and its last line."""
-    lines = _messages(_last_rounds("\n".join(map(readable, log.splitlines()))))
-    errors = list(filter(_is_error, lines))
-    chosen = {*errors[-2:], *lines[-1:]}
-    return [line for line in lines if line in chosen]
+    """Return the last lines of a log. Its last errors come first, and `...` marks each gap."""
+    log = "\n".join(map(readable, log.splitlines()))
+    lines = [line for line, _ in groupby(map(str.strip, _lines(log)))]
+    positions = {line: position for position, line in enumerate(lines)}
+    errors = [positions[line] for line in _messages(log) if _is_error(line)]
+    chosen = {*errors[-2:], *range(len(lines))[-_QUOTED_LINES:]}
+    shown = (
+        lines[at] if at in chosen else "..." for at in range(min(chosen, default=0), len(lines))
+    )
+    return [line for line, _ in groupby(shown)]
+
+
+def last_message(log: str) -> str:
+    """Return the last line of a log that is not a part of a stack trace, or ""."""
+    return readable("".join(_messages(log)[-1:]))
 
 
 def readable(line: str) -> str:
@@ -130,13 +142,10 @@ def errors_in(lines: Iterable[str]) -> list[str]:
     return [re.sub(r"\d\d:\d\d:\d\d[.,]?\d*", "", line) for line in lines if _ERROR.search(line)]
 
 
-def _last_rounds(log: str) -> str:
+def _last_rounds(lines: list[str]) -> list[str]:
     """Return the last rounds of a loop that repeats its last line. Earlier errors may be over."""
-    lines = log.rstrip().splitlines()
     repeats = [at for at, line in enumerate(lines) if line == lines[-1]]
-    if len(repeats) < _LAST:
-        return log
-    return "\n".join(lines[repeats[-_LAST] :])
+    return lines if len(repeats) < _LAST else lines[repeats[-_LAST] :]
 
 
 def connection_errors(log: str) -> list[str]:
@@ -199,17 +208,22 @@ def fails_to_connect(log: str) -> bool:
     return False
 
 
-def _messages(log: str) -> list[str]:
-    """Return the last ten different lines of a log, without stack traces."""
+def _lines(log: str) -> list[str]:
+    """Return the lines of a log that are not empty, without colours."""
     # If a line ends with the label, the next one contains the secret.
     log = re.sub(rf"(?i)({LABEL}:) *\n", r"\1 ", _COLOUR.sub("", log))
     # Before version 14, libpq names the host and the port only in indented lines.
     log = re.sub(r"\n\t(?=Is the server running on host|TCP/IP connections on port)", " ", log)
-    lines = [line.rstrip() for line in log.splitlines() if line.strip()]
+    return [line.rstrip() for line in log.splitlines() if line.strip()]
+
+
+def _messages(log: str) -> list[str]:
+    """Return the last ten different lines of a log, without stack traces."""
+    lines = _lines(log)
     without_frames = [line for line in lines if not _FRAME.match(line[:MAX_LINE_LENGTH])]
     if without_frames:
         lines = without_frames
-    newest_first = list(dict.fromkeys(reversed(lines)))
+    newest_first = list(dict.fromkeys(reversed(_last_rounds(lines))))
     return [line.strip() for line in reversed(newest_first[:_LAST])]
 
 

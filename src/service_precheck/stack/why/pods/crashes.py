@@ -13,7 +13,7 @@ from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKind, containers_of
 from service_precheck.stack.why.reading.destinations import place_in
 
-from .explainer import ContainerExplainer, refused_port
+from .explainer import WRONG_PROBE, ContainerExplainer, refused_port
 
 # If a container has ended for one of these reasons, its log does not explain why.
 REASONS_WITHOUT_LOG = ("OOMKilled", "StartError", "ContainerCannotRun")
@@ -90,14 +90,14 @@ class CrashedContainer(ContainerExplainer):
 
     def _killed_by_probe(self, probe: ProbeKind, message: str) -> Step:
         container = self._container
-        sentence = f"the {probe} probe of {self._name} fails, so the kubelet keeps killing it"
+        sentence = f"{self._probe_fails(probe)}, so the kubelet keeps killing it"
         refused = refused_port(message)
         ports = _serving_ports(self._pod)
         if refused and ports and refused not in ports:
             declared = f"the pod declares only {listed(ports)}"
             sentence += f" (the probe uses port {refused}, but {declared})"
             action = f"then correct the port of the {probe} probe"
-        elif container.is_ready and container.spec.readiness_probe:
+        elif WRONG_PROBE.search(message) or (container.is_ready and container.spec.readiness_probe):
             action = "if the application works, correct the probe"
         else:
             allowed = duration(container.time_allowed(probe))

@@ -12,6 +12,9 @@ from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKi
 STUCK = 120
 # Kubernetes may need this many seconds to react to a change.
 MOMENT = 10
+# The kubelet's words for a probe that gets a status from 400 to 499.
+CLIENT_ERROR = "statuscode: 4"
+WRONG_PROBE = re.compile(rf"{CLIENT_ERROR}|executable file not found|: not found")
 ASK_AGAIN = "if you have just fixed something, run precheck why again"
 
 
@@ -88,6 +91,11 @@ class ContainerExplainer(Explainer):
         # cannot run.
         message = re.sub(r"rpc error: .*process: ", "", message[:2000])
         return " ".join(container.quoted(message.splitlines()[:3])).removesuffix(":")
+
+    def _probe_fails(self, probe: ProbeKind) -> str:
+        """Return a sentence such as "the liveness probe of shop fails at /healthz"."""
+        path = re.split("[?;]", self._container.probed_path(probe))[0]
+        return f"the {probe} probe of {self._name} fails{f' at {path}' if path else ''}"
 
     def _cannot_run(self, words: str, what: str, message: str, command: str = "") -> Step:
         advice = self._edit("then correct the command or the image")

@@ -4,6 +4,8 @@ import re
 from dataclasses import replace
 
 from service_precheck.core.text import duration
+from service_precheck.stack.model.api.injection import COMPONENT_GATE, is_injected
+from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Step, editable
@@ -13,6 +15,9 @@ from .explainer import MOMENT, STUCK, Explainer
 from .missing import missing_in_message, reference_to
 
 _IMAGE_REASONS = ("ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName")
+_POLICY = Reference(
+    "admissionregistration.k8s.io", "mutatingadmissionpolicy", "", "service-precheck"
+)
 _VOLUME_REASONS = ("FailedMount", "FailedAttachVolume", "FailedMapVolume")
 # A busy kubelet reports these problems, and solves them on its own.
 _PASSING = re.compile(r"failed to sync \w+ cache|no relationship found|not registered")
@@ -55,6 +60,11 @@ class PendingPod(Explainer):
             action = "then check the node's access to the registry, or correct the image"
         sentence = f"the image {container.image} cannot be pulled"
         cause = self._cause(CauseKind.IMAGE, sentence, self._edit(action))
+        if is_injected(container.spec) and container.name != COMPONENT_GATE:
+            sentence += ", and the admission policy service-precheck adds it as the gate"
+            command = self._cluster.command("", "get mutatingadmissionpolicies")
+            advice = "then correct the policy's image or switch it off, and recreate the pods"
+            cause = Diagnosis(CauseKind.IMAGE, sentence, (_POLICY,), command, advice)
         if _DENIED.search(message):
             cause = replace(cause, products=self._pod.pull_secrets)
         # Each layer of the container runtime repeats the image before it adds its own words.

@@ -14,13 +14,18 @@ from service_precheck.stack.why.reading.containers import LiveContainer, ProbeKi
 from service_precheck.stack.why.reading.destinations import place_in
 from service_precheck.targets.target import Target
 
-from .explainer import ASK_AGAIN, MOMENT, STUCK, ContainerExplainer, refused_port
+from .explainer import (
+    ASK_AGAIN,
+    CLIENT_ERROR,
+    MOMENT,
+    STUCK,
+    WRONG_PROBE,
+    ContainerExplainer,
+    refused_port,
+)
 
 # A startup probe that allows more time only prevents restarts, like those in the monitor's guides.
 _MAX_START_SECONDS = 7 * 86_400
-# The kubelet's words for a probe that gets a status from 400 to 499.
-_CLIENT_ERROR = "statuscode: 4"
-_WRONG_PROBE = re.compile(rf"{_CLIENT_ERROR}|executable file not found|: not found")
 # "The database is ready" is not enough, because a migration may log it before it starts.
 _SERVES = re.compile(
     r"(?i)\b(?:listening|listens|serving \w+) (?:on|at)\b"
@@ -35,17 +40,17 @@ class StartedContainer(ContainerExplainer):
     def wrong_probe(self) -> str:
         """Return the readiness probe's message if its path or command does not exist, or ""."""
         message = self._failure_of(ProbeKind.READINESS)
-        return message if _WRONG_PROBE.search(message) else ""
+        return message if WRONG_PROBE.search(message) else ""
 
     def lacks_probed_path(self) -> bool:
         """Return True if the container answers its readiness probe, but rejects the request."""
-        return _CLIENT_ERROR in self._failure_of(ProbeKind.READINESS)
+        return CLIENT_ERROR in self._failure_of(ProbeKind.READINESS)
 
     def not_ready(self) -> Step:
         """Explain why the container runs, but is not ready."""
         probe = self._container.probe
         message = self._failure_of(probe)
-        if self._is_early(probe) and not _WRONG_PROBE.search(message):
+        if self._is_early(probe) and not WRONG_PROBE.search(message):
             return self._still_starting(probe)
         return self._failing_probe(probe, message)
 
@@ -69,10 +74,7 @@ class StartedContainer(ContainerExplainer):
 
     def _failing_probe(self, probe: ProbeKind, message: str) -> Step:
         container = self._container
-        sentence = f"the {probe} probe of {self._name} fails"
-        path = re.split("[?;]", container.probed_path(probe))[0]
-        if path:
-            sentence += f" at {path}"
+        sentence = self._probe_fails(probe)
         # The application, something that it needs, or the probe itself may be at fault.
         action = "look for the reason in this log; if the application works, check the probe"
         advice: Advice = self._edit(action)

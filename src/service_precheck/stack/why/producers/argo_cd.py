@@ -5,11 +5,11 @@ a manual sync, which is not a fault.
 """
 
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.operators.applications import Application
+from service_precheck.stack.model.objects.operators.applications import Application, ResourceResult
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject
-from service_precheck.stack.why.answer.words import first_few
+from service_precheck.stack.why.answer.words import MAX_NAMES, first_few
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
 from service_precheck.stack.why.reading.requests import only
@@ -33,28 +33,47 @@ def applications_for(cluster: Cluster, namespace: str) -> list[Application]:
 def blocked_steps(cluster: Cluster, application: Application) -> list[Step]:
     """Return what keeps Argo CD from applying the latest revision, if anything does."""
     operation = application.status.operation_state
-    messages = [operation.message]
-    advice = "then push a fix to Git"
     if application.source_errors:
         state = "cannot compare its source with the cluster"
         messages = [error.message for error in application.source_errors]
         advice = "then correct its source, or Argo CD's access to it"
-    elif operation.phase == "Running" and operation.retry_count:
-        state = "has failed to sync, and is retrying"
-    elif _has_failed_to_sync(application):
+        return [report(cluster, application, CauseKind.ARGO_CD, state, *messages, advice=advice)]
+    if not _has_failed_to_sync(application):
+        return []
+    failed = operation.results_in(*_FAILED_PHASES)
+    hooks = [result for result in failed if result.hook_type]
+    if to_hooks := _to_workloads(cluster, application, hooks, "has failed to sync, because of"):
+        return to_hooks
+    state = f"has failed to sync {first_few(list(map(str, failed)))}".strip()
+    messages = [result.message for result in failed[:MAX_NAMES]] or [operation.message]
+    advice = "then push a fix to Git"
+    if operation.phase == "Running":
+        state += ", and is retrying"
+    else:
+        advice += f", or retry with argocd app sync {application.name}"
         if operation.phase not in _FAILED_PHASES:
             messages = [application.condition("SyncError").message]
-        state = "has failed to sync"
-        advice += f", or retry with argocd app sync {application.name}"
-    else:
-        return []
     return [report(cluster, application, CauseKind.ARGO_CD, state, *messages, advice=advice)]
+
+
+def _to_workloads(
+    cluster: Cluster, application: Application, results: list[ResourceResult], words: str
+) -> list[Step]:
+    """Return a step to each workload among the results of a sync that is not up."""
+    found = []
+    for result in results if application.is_local else ():
+        cluster.requests.include(result.namespace)
+        for down in cluster.down_among(only(Workload, [cluster.stack.get(result.reference)])):
+            found.append(Step(Subject(application), f"{words} {result}", down))
+    return found
 
 
 def _has_failed_to_sync(application: Application) -> bool:
     phase = application.status.operation_state.phase
+    if phase == "Running":
+        return application.status.operation_state.retry_count > 0
     # After a revert in Git, nothing needs a sync, and the old failure stays in the status.
-    if application.status.sync.status == "Synced" or phase == "Running":
+    if application.status.sync.status == "Synced":
         return False
     return phase in _FAILED_PHASES or application.condition("SyncError").is_present
 
@@ -93,16 +112,30 @@ def steps(cluster: Cluster, application: Application, namespace: str) -> list[St
     blocked = blocked_steps(cluster, application)
     if blocked:
         return blocked
-    absent = []
-    for member in application.members:
-        if member.namespace != namespace:
-            continue
-        # Since version 3, Argo CD does not store the health of each object by default.
-        if member.health.status == "Missing" or is_gone(cluster, member.reference):
-            absent.append(str(member.reference))
-    if not absent:
-        return []
-    return [_not_created(cluster, application, first_few(absent))]
+    if later := [str(item) for item in application.held_back if item.namespace == namespace]:
+        words = f"applies {first_few(later)} only after"
+        if waits := _to_workloads(cluster, application, application.awaited, words):
+            return waits
+    if absent := _absent(cluster, application, namespace):
+        return [_not_created(cluster, application, first_few(absent))]
+    return []
+
+
+def _absent(cluster: Cluster, application: Application, namespace: str) -> list[str]:
+    # Since version 3, Argo CD does not store the health of each object by default.
+    return [
+        str(member.reference)
+        for member in application.members
+        if member.namespace == namespace
+        and (member.health.status == "Missing" or is_gone(cluster, member.reference))
+    ]
+
+
+def is_in_the_way(cluster: Cluster, application: Application, product: Reference) -> bool:
+    """Return True if the `steps` of an Application may explain a missing or empty object."""
+    if blocked_steps(cluster, application) or _absent(cluster, application, cluster.home):
+        return True
+    return product in application.held_back and bool(steps(cluster, application, cluster.home))
 
 
 def _not_created(cluster: Cluster, application: Application, names: str) -> Step:

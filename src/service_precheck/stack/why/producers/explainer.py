@@ -65,7 +65,8 @@ class ProducerExplainer:
                 Subject(gitops_object),
                 waits=False,
             )
-            for gitops_object in filter(self._blocked_steps, gitops_objects)
+            for gitops_object in gitops_objects
+            if any(step.to != subject for step in self._blocked_steps(gitops_object))
         ]
 
     def _blocked_steps(self, gitops_object: GitOpsObject) -> list[Step]:

@@ -32,7 +32,7 @@ def to_producer(cluster: Cluster, step: Step, cause: Diagnosis) -> list[Step]:
 def _to_application(
     cluster: Cluster, step: Step, cause: Diagnosis, application: Application
 ) -> list[Step]:
-    if argo_cd.steps(cluster, application, cluster.home):
+    if any(argo_cd.is_in_the_way(cluster, application, product) for product in cause.products):
         return [_continued(step, cause, Subject(application))]
     advice = f"then correct the source of {application}, or run argocd app sync {application.name}"
     return [with_advice(step, cause, advice)]

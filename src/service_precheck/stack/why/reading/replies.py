@@ -8,6 +8,7 @@ the search starts again. So a search needs only a few rounds, however many workl
 from collections import defaultdict
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from itertools import islice
 
 from service_precheck.kubernetes.kinds import split_kind
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
@@ -16,9 +17,11 @@ from service_precheck.stack.inputs.kubectl import Kubectl, Reply
 Request = tuple[str, ...]
 
 AT_ONCE = 8
-# Each log costs a run of kubectl. The search reads logs that it can do without only if at most this
-# many have the same purpose.
-SPARE_LOGS = 8
+# Each log costs a run of kubectl. Of the logs that the search can do without, it reads at most this
+# many for each purpose.
+SPARE_LOGS = 16
+# Each of these logs may show a fault of its own. Of many other logs, a few would add nothing.
+READY_CLIENTS = "ready clients"
 LATER = Reply(error="not requested yet")
 API_VERSIONS = ("api-versions",)
 API_RESOURCES = ("api-resources", "--namespaced", "--verbs=list", "--output=name")
@@ -64,12 +67,16 @@ class Replies:
     def fetch(self) -> bool:
         """Make the requests that the search has noted. Return False if there are none."""
         wanted = dict(self._wanted)
-        for requests in self._spare.values():
-            if len(requests) <= SPARE_LOGS:
-                wanted |= requests
+        for purpose, requests in self._spare.items():
+            if purpose == READY_CLIENTS or len(requests) <= SPARE_LOGS:
+                wanted |= dict.fromkeys(islice(requests, SPARE_LOGS))
         new = [request for request in wanted if request not in self.known]
         self.run(new)
         return bool(new)
+
+    def count_left_out(self) -> int:
+        """Return the number of spare requests beyond the limit."""
+        return len(set[Request]().union(*self._spare.values()).difference(self.known))
 
     def run(self, requests: Sequence[Request]) -> None:
         """Make some requests now, several at a time."""

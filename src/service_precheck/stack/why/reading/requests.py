@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 
 from service_precheck.core.errors import invalid
+from service_precheck.core.text import counted
 from service_precheck.kubernetes.kinds import built_in, is_namespace
 from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.inputs.kubectl import Kubectl, Reply
@@ -246,6 +247,8 @@ class Requests:
         """Yield a sentence for each kind of information that the search has lacked."""
         if self._lacks_log:
             yield "Without --no-logs, this answer may be more precise."
+        if count := self._replies.count_left_out():
+            yield f"Left out {counted(count, 'log')}. To read a workload's log, ask for it by name."
         yield from self.notes_about(self._noted)
 
     def notes_about(self, words: Iterable[str]) -> Iterator[str]:

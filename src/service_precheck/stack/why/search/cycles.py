@@ -7,9 +7,11 @@ from itertools import chain
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.graphs import components, with_edges
 from service_precheck.stack.model.objects.networking import Service
+from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.operators.releases import Release
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selects
+from service_precheck.stack.model.start.orders import ARGO_HOOK, WAVE
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis, Edit, Step, Subject
 from service_precheck.stack.why.answer.words import first_few, listed
@@ -86,6 +88,14 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
     if all(isinstance(step.subject.resource, Release) for step in steps):
         sentence = f"Flux's dependencies form a cycle through {names}"
         return _cycle(cluster, members, sentence, "then correct dependsOn")
+    for step in steps:
+        if isinstance(step.subject.resource, Application) and isinstance(step.to, Subject):
+            sentence = f"{step.to.name} needs a later part of its sync: Argo CD {step.text}"
+            advice = f"then give it a higher {WAVE} than what it needs"
+            if "PreSync" in step.text:
+                advice += f", and {ARGO_HOOK}: Sync"
+            advice += f"; end the running sync with argocd app terminate-op {step.subject.name}"
+            return _cycle(cluster, (step.to.reference,), sentence, advice)
     sentence = f"{names} wait for each other"
     if len(members) > 2:
         sentence += " in a cycle"

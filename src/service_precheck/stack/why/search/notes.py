@@ -20,7 +20,8 @@ from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.routers import GatewayRoute, Ingress, Router
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.answer import Explanation
-from service_precheck.stack.why.answer.words import times
+from service_precheck.stack.why.answer.words import MAX_QUOTE_LENGTH, times
+from service_precheck.stack.why.logs.quotes import fails_to_connect, last_message
 from service_precheck.stack.why.producers import operators
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import (
@@ -69,12 +70,20 @@ def doubts(cluster: Cluster, examined: list[Object]) -> list[str]:
     workloads = only(Workload, examined)
     return [
         *_recent_restarts(cluster, workloads),
+        *_note("These logs end with a failed connection", list(_complaints(cluster, workloads))),
         *services.notes(cluster, only(Service, examined)),
         *routers.notes(cluster, only(Router, examined)),
         *_suspended(cluster, only(Release, examined)),
         *_unsettled(only(Application, examined)),
         *_unread_callees(cluster, workloads),
     ]
+
+
+def _complaints(cluster: Cluster, workloads: list[Workload]) -> Iterator[str]:
+    for workload in workloads:
+        for container, log in calls.ready_logs(cluster, workload):
+            if fails_to_connect(line := last_message(log)):
+                yield f"{container.pod.name} ({container.quoted([line])[0][:MAX_QUOTE_LENGTH]})"
 
 
 def _recent_restarts(cluster: Cluster, workloads: list[Workload]) -> list[str]:

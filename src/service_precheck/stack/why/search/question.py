@@ -19,8 +19,10 @@ from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import should_be_up
 from service_precheck.stack.why.reading.requests import (
     GITOPS_KINDS,
+    KINDS,
     LISTED_WORKLOADS,
     ROUTER_KINDS,
+    only,
 )
 
 # Several workloads or pods; or one Service, Ingress, release or object of an operator.
@@ -88,6 +90,18 @@ def asked(cluster: Cluster, text: str) -> Topic:
         if topic:
             return topic
     return _not_found(cluster, question)
+
+
+def selected(cluster: Cluster, selector: str) -> list[Workload]:
+    """Return the workloads that match a label selector, or whose pods do. Raises UsageError."""
+    kinds, option = ",".join(KINDS), f"--selector={selector}"
+    matches = cluster.settled(lambda: cluster.requests.get(kinds, cluster.home, option))
+    known = only(Workload, (cluster.stack.get(match.reference) for match in matches))
+    owners = set(map(cluster.stack.owner, known))
+    if found := [workload for workload in active(cluster) if workload in owners]:
+        return found
+    remedy = "compare it with kubectl get pods --show-labels"
+    raise _error(cluster, f"no active workload matches {selector}", remedy)
 
 
 def _custom(cluster: Cluster, question: _Question) -> Topic | None:

@@ -16,14 +16,16 @@ from service_precheck.stack.why.reading.requests import only
 from . import notes
 from .blind_spots import blind_spots
 from .clients import problems_of_clients, services_for
-from .question import Topic, active, asked, empty_namespace
+from .question import Topic, active, asked, empty_namespace, selected
 from .walk import Walk, find_causes, only_broken
 
 
-def why(cluster: Cluster, question: str) -> Answer:
-    """Explain `KIND/NAME`, `NAME`, or the whole namespace for "". Raises UsageError."""
+def why(cluster: Cluster, question: str, selector: str = "") -> Answer:
+    """Explain `KIND/NAME`, `NAME`, some labels, or else the whole namespace. Raises UsageError."""
+    if selector:
+        return _about_topic(cluster, selected(cluster, selector), selector)
     if question:
-        return _about_name(cluster, question)
+        return _about_topic(cluster, asked(cluster, question), question.rpartition("/")[2])
     return _about_namespace(cluster)
 
 
@@ -48,9 +50,7 @@ def _about_namespace(cluster: Cluster) -> Answer:
     return replace(answer, notes=(*answer.notes, *others, *lacks))
 
 
-def _about_name(cluster: Cluster, question: str) -> Answer:
-    topic = asked(cluster, question)
-    name = question.rpartition("/")[2]
+def _about_topic(cluster: Cluster, topic: Topic, name: str) -> Answer:
     explanations = find_causes(cluster, lambda walk: walk.from_topic(topic, name))
     down, explanations = _result(cluster, topic, explanations, name)
     if not down:

@@ -10,16 +10,14 @@ from functools import cache
 from service_precheck.core.errors import similar
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.names.hosts import Place
-from service_precheck.stack.model.needs.edges import needs
 from service_precheck.stack.model.objects.base import Object
 from service_precheck.stack.model.objects.networking import Service
-from service_precheck.stack.model.objects.stack import Stack, once_per_stack
 from service_precheck.stack.model.routing.pod_names import host_of_pod
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Edit, is_job
-from service_precheck.stack.why.answer.words import listed
+from service_precheck.stack.why.answer.words import first_few
 from service_precheck.stack.why.pods.settings import edit_name
-from service_precheck.stack.why.producers.helm_hooks import runs_after_upgrades
+from service_precheck.stack.why.producers.hooks import runs_after_upgrades
 from service_precheck.stack.why.reading.cluster import Cluster
 
 # Each round of the search asks again, and comparing names is slow.
@@ -93,40 +91,15 @@ def no_service(cluster: Cluster, place: Place, waiter: Object) -> Diagnosis:
             sentence = f"{cause.sentence}, only {workload}"
             advice = f"then create a Service for {workload}"
             return replace(cause, sentence=sentence, objects=(place.reference,), advice=advice)
-    if hosts := _related_hosts(cluster, place, waiter):
-        action = f"then create it, or write {listed(hosts, 'or')}"
-        return replace(cause, advice=edit_name(cluster, waiter, name, action))
-    return cause
-
-
-def _related_hosts(cluster: Cluster, missing: Place, waiter: Object) -> list[str]:
-    """Return the hosts of those Services in other namespaces that the waiter may mean.
-
-    The same name is not enough: that Service may be the database of production, or of another team.
-    """
-    everywhere = "--all-namespaces", f"--field-selector=metadata.name={missing.service}"
-    hosts = []
-    for namesake in cluster.requests.get("services", "", *everywhere):
-        place = Place(namesake.name, namesake.namespace)
-        is_own = place.namespace == waiter.namespace
-        if is_own or _is_used_from(waiter.namespace, place, cluster.stack):
-            hosts.append(place.host)
-    return hosts
-
-
-def _is_used_from(namespace: str, place: Place, stack: Stack) -> bool:
-    """Return True if a workload of a namespace already needs the Service at a place."""
-    start = [place.service, place.namespace]
-    return any(address.split(".")[:2] == start for address in _addresses_in(namespace, stack))
-
-
-@once_per_stack
-def _addresses_in(namespace: str, stack: Stack) -> set[str]:
-    found: set[str] = set()
-    for workload in stack.workloads:
-        if workload.namespace == namespace:
-            found.update(edge.address for edge in needs(workload, stack))
-    return found
+    everywhere = "--all-namespaces", f"--field-selector=metadata.name={name}"
+    others = [namesake.namespace for namesake in cluster.requests.get("services", "", *everywhere)]
+    if others:
+        # Such a Service may be the database of production, or of another team.
+        sentence = f"{cause.sentence}, but there is one in namespace {first_few(others)}"
+        host = Place(name, others[0] if len(others) == 1 else "NAMESPACE").host
+        advice = edit_name(cluster, waiter, name, f"if you mean that one, write {host}")
+        cause = replace(cause, sentence=sentence, advice=advice)
+    return replace(cause, command=cluster.command("", "get services -A"))
 
 
 def broken_alias(cluster: Cluster, alias: Service, place: Place) -> Diagnosis:

@@ -22,7 +22,7 @@ from service_precheck.stack.model.routing.faults import (
     OtherServiceName,
     UnknownPortName,
 )
-from service_precheck.stack.model.routing.ports import unmatched_ports
+from service_precheck.stack.model.routing.ports import undeclared_port
 from service_precheck.stack.model.routing.route import Outside, Route
 from service_precheck.stack.model.routing.selectors import (
     as_selector,
@@ -78,9 +78,12 @@ def likely_blockers(
 def notes(cluster: Cluster, examined: list[Service]) -> Iterator[str]:
     """Yield a sentence for each wrong port that is too doubtful to be a cause."""
     for service in examined:
-        for suspicion in unmatched_ports(service, cluster.stack)[:1]:
-            sentence = wrong_port(cluster, suspicion, service).sentence
-            yield f"Check that something listens on port {suspicion.target}: {sentence}."
+        for port in service.ports:
+            suspicion = undeclared_port(service, port, cluster.stack)
+            # The clients of a headless Service choose the port themselves.
+            if suspicion and service.has_cluster_ip:
+                sentence = wrong_port(cluster, suspicion, service).sentence
+                yield f"Check that something listens on port {suspicion.target}: {sentence}."
         for stray in stray_pods(cluster, service):
             yield f"Check a selector: {stray.cause.sentence}."
 

@@ -10,8 +10,9 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.faults import NoService
 from service_precheck.stack.why.answer.steps import Blocker, Step, Subject
 from service_precheck.stack.why.reading.cluster import Cluster
-from service_precheck.stack.why.reading.containers import main_containers
+from service_precheck.stack.why.reading.containers import LiveContainer, main_containers
 from service_precheck.stack.why.reading.destinations import Unreadable, leads_to
+from service_precheck.stack.why.reading.replies import READY_CLIENTS
 from service_precheck.stack.why.traffic import services
 
 from . import programs
@@ -24,7 +25,6 @@ def steps(cluster: Cluster, workload: Workload, *, is_asked: bool) -> list[Step]
     question names the workload, or if its log complains.
     """
     found = []
-    needs_log = is_asked
     for edge in _edges(cluster, workload):
         if _is_telemetry(cluster, edge):
             continue
@@ -32,17 +32,18 @@ def steps(cluster: Cluster, workload: Workload, *, is_asked: bool) -> list[Step]
         if leads_to(destination, workload):
             continue
         if isinstance(destination, NoService) and not (is_asked and edge.is_sure):
-            needs_log = True
             continue
         for blocker in services.likely_blockers(cluster, workload, edge.address, edge.port):
-            needs_log = True
-            if _is_switched_off(blocker) and not is_asked:
-                continue
-            if edge.is_sure:
+            if edge.is_sure and (is_asked or not _is_switched_off(blocker)):
                 found.append(_step(workload, edge, blocker))
-    if needs_log and not found:
-        return _in_log(cluster, workload)
-    return found
+    return found or _in_log(cluster, workload)
+
+
+def ready_logs(cluster: Cluster, workload: Workload) -> Iterator[tuple[LiveContainer, str]]:
+    """Yield the main containers of one ready pod, each with the end of its log."""
+    if pod := next(filter(cluster.is_ready, cluster.current_pods(workload)), None):
+        for container in main_containers(pod):
+            yield container, cluster.requests.log(container, spare=READY_CLIENTS)
 
 
 def unread_hosts(cluster: Cluster, workload: Workload) -> Iterator[str]:
@@ -75,14 +76,10 @@ def _step(workload: Workload, edge: Edge, blocker: Blocker) -> Step:
 
 def _in_log(cluster: Cluster, workload: Workload) -> list[Step]:
     """Return the steps from a ready pod's log, which also shows addresses from Secrets."""
-    pod = next(filter(cluster.is_ready, cluster.current_pods(workload)), None)
-    if pod is None:
-        return []
     telemetry = {edge.address for edge in _edges(cluster, workload) if _is_telemetry(cluster, edge)}
     found = []
-    for container in main_containers(pod):
-        log = cluster.requests.log(container, spare="calls")
-        for step in programs.in_log(cluster, container, log):
+    for container, log in ready_logs(cluster, workload):
+        for step in programs.in_log(cluster, container, log, "is ready"):
             if step.awaited and step.awaited.host not in telemetry:
                 words = f"cannot reach {step.target}"
                 found.append(replace(step, subject=Subject(workload), text=words, waits=False))

@@ -21,7 +21,7 @@ from service_precheck.stack.why.pods.claims import unbound
 from service_precheck.stack.why.pods.explainer import ASK_AGAIN
 from service_precheck.stack.why.pods.missing import missing, reference_to
 from service_precheck.stack.why.producers import operators
-from service_precheck.stack.why.producers.helm_hooks import pending_hook
+from service_precheck.stack.why.producers.hooks import pending_hook
 from service_precheck.stack.why.reading.requests import LISTED_WORKLOADS, only
 from service_precheck.stack.why.traffic import services
 from service_precheck.stack.why.traffic.missing import may_be_pending_hook, no_object

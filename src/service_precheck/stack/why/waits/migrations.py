@@ -10,7 +10,7 @@ from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Blocker, Diagnosis, Step, Subject
 from service_precheck.stack.why.clients.waiter import LiveWaiter
-from service_precheck.stack.why.producers.helm_hooks import pending_hook, runs_after_upgrades
+from service_precheck.stack.why.producers.hooks import pending_hook, runs_after_upgrades
 
 
 def to_migration(waiter: LiveWaiter, step: Step) -> Step:

@@ -6,6 +6,7 @@ complains about.
 
 from dataclasses import replace
 
+from service_precheck.core.causes import Cause
 from service_precheck.stack.model.api.containers import Probe
 from service_precheck.stack.model.objects.events import Event
 from service_precheck.stack.model.objects.pods import Pod
@@ -13,7 +14,7 @@ from service_precheck.stack.model.objects.workloads import Where
 from service_precheck.stack.why.answer.steps import Step
 from service_precheck.stack.why.clients.waiter import EXIT_SECONDS
 from service_precheck.stack.why.logs import gate_log
-from service_precheck.stack.why.logs.quotes import connection_errors, log_excerpt, readable
+from service_precheck.stack.why.logs.quotes import connection_errors, last_message, readable
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import (
     LiveContainer,
@@ -28,6 +29,9 @@ from . import gates
 from .dependencies import Dependencies
 from .logged_hosts import LoggedFailure, failures_in
 from .loops import command_targets, command_waits, stuck_loop
+
+# A ready client may have connected since an older refusal, without a line in its log.
+_RECENT_SECONDS = 60
 
 
 def waiting(cluster: Cluster, container: LiveContainer) -> list[Step]:
@@ -117,7 +121,7 @@ def in_log(
 ) -> list[Step]:
     """Return what is in the way of the Services that a log complains about.
 
-    `state` describes a container that fails, such as "is not ready". A loop has none.
+    `state` describes an application's container, such as "is not ready". A loop has none.
     """
     words = None
     if state:
@@ -130,7 +134,7 @@ def in_log(
         # The command of a loop shows more about its targets than its log does.
         if state and not found:
             found = dependencies.failed(target, failure.cause)
-            if found and not _is_current(cluster, container, target):
+            if found and not _is_current(cluster, container, failure):
                 continue
         steps += _with_quotes(found, _quotes(cluster, container, failure, log))
     return steps
@@ -144,7 +148,7 @@ def _quotes(
     cluster: Cluster, container: LiveContainer, failure: LoggedFailure, log: str
 ) -> tuple[str, ...]:
     # The last error may be another one, so the reader must see it, too.
-    lines = dict.fromkeys((readable(failure.line), *log_excerpt(log)[-1:]))
+    lines = dict.fromkeys((readable(failure.line), last_message(log)))
     quotes = container.quoted(lines)
     host = failure.target.host
     if not _gate_checks_only_name(cluster, container.pod, host):
@@ -163,9 +167,9 @@ def _gate_checks_only_name(cluster: Cluster, pod: Pod, host: str) -> bool:
     return False
 
 
-def _is_current(cluster: Cluster, container: LiveContainer, target: Target) -> bool:
+def _is_current(cluster: Cluster, container: LiveContainer, failure: LoggedFailure) -> bool:
     """Return True unless all failures to reach a target came before its pods were ready."""
-    since = _reachable_since(cluster, container, target)
+    since = _reachable_since(cluster, container, failure.target)
     if container.is_crashing(cluster.now):
         if since < container.end.started_at:
             return True
@@ -173,11 +177,13 @@ def _is_current(cluster: Cluster, container: LiveContainer, target: Target) -> b
             return False
         log = cluster.requests.log(container, previous=bool(container.running_since), since=since)
     else:
+        if container.is_ready and failure.cause is Cause.REFUSED:
+            since = max(since, cluster.now - _RECENT_SECONDS)
         if since < container.running_since:
             return True
         log = cluster.requests.log(container, since=since)
     recent = failures_in(cluster, container, log)
-    return any(failure.target.host == target.host for failure in recent)
+    return any(other.target.host == failure.target.host for other in recent)
 
 
 def _reachable_since(cluster: Cluster, container: LiveContainer, target: Target) -> float:

@@ -5,6 +5,7 @@ from dataclasses import replace
 from service_precheck.stack.model.api.meta import Condition
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Where, Workload
+from service_precheck.stack.model.start.orders import ARGO_HOOK
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis, Step, Subject
 from service_precheck.stack.why.answer.words import times
@@ -79,6 +80,8 @@ class JobAttempts:
     def _failure(self) -> Diagnosis:
         if self._end is None:
             return self._cause("keeps failing")
+        if ARGO_HOOK in self._job.annotations:
+            return self._cause("has failed", "then fix the cause, and sync again")
         return self._cause(
             "has failed and will not be retried", "then fix the cause, and recreate the job"
         )

@@ -25,8 +25,8 @@ def pod_steps(cluster: Cluster, pod: Pod) -> list[Step]:
     if not pod.node:
         return UnscheduledPod(cluster, pod).steps()
     holding = [container for container in containers_of(pod) if container.holds_back]
-    # After the restart rule RestartAllContainers, init containers run in an initialized pod.
-    runs_again = any(container.must_end and container.running_since for container in holding)
+    # A pod stays initialized if its init containers run again, as after a restart of its node.
+    runs_again = any(item.must_end and (item.running_since or item.ended) for item in holding)
     if runs_again or (holding and not pod.condition("Initialized").is_true):
         return _init_steps(cluster, holding[0], holding[1:])
     steps = []

@@ -29,6 +29,47 @@ class Assessment(Fields, frozen=True):
     message: str = ""
 
 
+class ListedResource(Fields, frozen=True):
+    """An object in the status of an Application."""
+
+    group: str = ""
+    kind: str = ""
+    namespace: str = ""
+    name: str = ""
+
+    @property
+    def reference(self) -> Reference:
+        """The reference to the object."""
+        return Reference(self.group, self.kind.lower(), self.namespace, self.name)
+
+
+class ManagedResource(ListedResource, frozen=True):
+    """An object of an Application. It `requires_pruning` if the source no longer has it."""
+
+    status: str = ""
+    health: Assessment = Assessment()
+    hook: bool = False
+    requires_pruning: bool = False
+
+
+class ResourceResult(ListedResource, frozen=True):
+    """What a sync has done with an object. Even a plain object has a `hook_phase`."""
+
+    hook_phase: str = ""
+    hook_type: str = ""
+    message: str = ""
+
+    def __str__(self) -> str:
+        hook = f"the {self.hook_type} hook " if self.hook_type else ""
+        return f"{hook}{self.reference}"
+
+
+class SyncResult(Fields, frozen=True):
+    """The objects that a sync has reached so far."""
+
+    resources: tuple[ResourceResult, ...] = ()
+
+
 class SyncOperation(Fields, frozen=True):
     """The running or the last sync. It stays in the phase Running while it retries."""
 
@@ -36,23 +77,11 @@ class SyncOperation(Fields, frozen=True):
     message: str = ""
     retry_count: int = 0
     started_at: Timestamp = Timestamp()
+    sync_result: SyncResult = SyncResult()
 
-
-class ManagedResource(Fields, frozen=True):
-    """An object of an Application. It `requires_pruning` if the source no longer has it."""
-
-    group: str = ""
-    kind: str = ""
-    namespace: str = ""
-    name: str = ""
-    health: Assessment = Assessment()
-    hook: bool = False
-    requires_pruning: bool = False
-
-    @property
-    def reference(self) -> Reference:
-        """The reference to the object."""
-        return Reference(self.group, self.kind.lower(), self.namespace, self.name)
+    def results_in(self, *phases: str) -> list[ResourceResult]:
+        """Return the results of the objects that are in one of these phases."""
+        return [result for result in self.sync_result.resources if result.hook_phase in phases]
 
 
 class ApplicationStatus(Fields, frozen=True):
@@ -99,6 +128,19 @@ class Application(CustomResource):
     def products(self) -> list[Reference]:
         """The members."""
         return [member.reference for member in self.members]
+
+    @property
+    def awaited(self) -> list[ResourceResult]:
+        """The hooks that must finish, and the objects that must be healthy, for a sync to go on."""
+        operation = self.status.operation_state
+        return operation.results_in("Running") if operation.phase == "Running" else []
+
+    @property
+    def held_back(self) -> list[Reference]:
+        """The new or changed members that come after the awaited objects."""
+        reached = {result.reference for result in self.status.operation_state.sync_result.resources}
+        changed = (member.reference for member in self.members if member.status == "OutOfSync")
+        return [member for member in changed if member not in reached] if self.awaited else []
 
     @property
     def source_errors(self) -> list[Condition]:

@@ -1,4 +1,4 @@
-"""Recognize a Job that Helm creates only after the pods that wait for it are ready.
+"""Recognize a Job that Helm or Argo CD creates only after the pods that wait for it are ready.
 
 With `--wait`, Helm runs post-install and post-upgrade hooks after the rollout. Until then, a hook
 is only in the release's Secret, which the search never reads. So the evidence is indirect.
@@ -8,11 +8,16 @@ See "Chart Hooks" in the documentation of Helm.
 import re
 
 from service_precheck.stack.model.objects.base import HOOK, Object
+from service_precheck.stack.model.objects.operators.applications import Application
 from service_precheck.stack.model.objects.pods import Pod
 from service_precheck.stack.model.objects.workloads import Workload
+from service_precheck.stack.model.start.orders import ARGO_HOOK
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Diagnosis
 from service_precheck.stack.why.reading.cluster import Cluster
+from service_precheck.stack.why.reading.requests import only
+
+from .reports import describe_with_group
 
 # Helm adds these annotations to all objects of a release, except the hooks.
 _RELEASE_NAME = "meta.helm.sh/release-name"
@@ -28,11 +33,18 @@ def runs_after_upgrades(job: Object | None) -> bool:
 
 
 def pending_hook(cluster: Cluster, pod: Pod, what: str) -> Diagnosis | None:
-    """Return the cause that a pod waits for a hook, or None if Helm cannot be waiting for the pod.
+    """Return the cause that a pod waits for a hook, or None if no tool can be waiting for the pod.
 
     `what` names the Job that has not run, such as "the job migrate".
     """
     workload = cluster.stack.owner(pod)
+    for application in only(Application, cluster.producers.gitops_objects(workload)):
+        # The status does not list a hook before the sync has reached it.
+        if workload.reference in (result.reference for result in application.awaited):
+            sentence = f"{what} is probably a hook that Argo CD runs only after {workload} is ready"
+            advice = f"if so, give it {ARGO_HOOK}: Sync, and the sync wave of {workload}"
+            command = describe_with_group(cluster, application.reference)
+            return Diagnosis(CauseKind.HOOK, sentence, (workload.reference,), command, advice)
     name = workload.annotations.get(_RELEASE_NAME, "")
     namespace = workload.annotations.get(_RELEASE_NAMESPACE, "")
     if not _VALID_NAME.fullmatch(name) or not _VALID_NAME.fullmatch(namespace):
