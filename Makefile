@@ -27,7 +27,7 @@ WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 1); \
 
 BIN := .venv/bin
 SUITE :=
-TEST_SUITES := fast slow lowest newest system services image docker cluster policy operator
+TEST_SUITES := fast slow lowest newest system services image docker cluster policy operator wine
 BENCH_SUITES := local cluster outages
 # Expands to SUITE, or to the first of the suites $(1) if SUITE is empty.
 suite = $(or $(filter $(or $(SUITE),$(firstword $(1))),$(1)),unknown)
@@ -186,6 +186,10 @@ test-policy: dist/image.stamp
 test-operator: dist/image.stamp
 	$(SERVERS) operator
 	$(PYTEST) tests/operator -m operator $(ARGS)
+
+test-wine: .venv/dev.stamp
+	$(SERVERS) wine
+	$(BIN)/python -m tests.laptop.under_wine $(ARGS)
 
 test-unknown:
 	$(error "$(SUITE)" is not a suite; use one of: $(TEST_SUITES))

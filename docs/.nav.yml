@@ -41,6 +41,7 @@ nav:
       - reference/lint.md
       - reference/inputs.md
       - reference/extras.md
+      - reference/platforms.md
       - reference/library.md
       - reference/monitor.md
       - reference/django.md

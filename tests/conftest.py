@@ -26,6 +26,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 pytest_plugins = ["tests.helpers.fixtures"]
+# This suite has its own settings, because our helpers do not load on Windows.
+collect_ignore = ["laptop"]
 
 # By default, hypothesis fails a test if one example is slow. That can happen on any busy machine.
 # Each run tries the same examples. `make fuzz` looks for new ones.

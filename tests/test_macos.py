@@ -167,11 +167,11 @@ def test_the_live_table_ends_at_ctrl_c(gate: list[str], enter: Enter) -> None:
 def test_names_that_only_macos_knows(
     monkeypatch: pytest.MonkeyPatch, names: ScriptedDNS, enter: Enter
 ) -> None:
-    """If no DNS server knows a name, the gate asks macOS, which also knows the names of a VPN."""
+    """The gate asks macOS for addresses, which also knows the names of a VPN."""
 
-    def look_up(name: str, *_: object) -> list[tuple[object, ...]]:
-        if name != "db.vpn.example":
-            raise OSError("unknown")
+    def look_up(name: bytes, *_: object) -> list[tuple[object, ...]]:
+        if name != b"db.vpn.example":
+            raise socket.gaierror(socket.EAI_NONAME, "unknown")
         return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", ("127.0.0.1", 0))]
 
     monkeypatch.setattr(socket, "getaddrinfo", look_up)
@@ -179,7 +179,8 @@ def test_names_that_only_macos_knows(
     shared = Shared(Resolver(Set(servers=(names.address,))))
     server = enter(Server(hang))
     assert probe(f"db.vpn.example:{server.port}", shared).ready
-    assert probe("db.vpn.example", shared).seen == "resolves to 127.0.0.1 in the settings of macOS"
+    assert probe("db.vpn.example", shared).seen == "resolves to 127.0.0.1 in the system's resolver"
+    assert not names.queries
     assert probe("dns://db.vpn.example#type=TXT", shared).cause == "name-not-found"
     assert probe("other.example", shared).cause == "name-not-found"
 

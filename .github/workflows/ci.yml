@@ -74,25 +74,24 @@ jobs:
       # Try the commands as they are installed.
       - run: .venv/bin/service-precheck localhost -- .venv/bin/precheck demo --duration 4s
 
-  # The tests need Linux or macOS, so this job installs and runs the plugin as a user does.
-  windows:
-    runs-on: windows-latest
+  # `make test SUITE=wine` runs the same tests under Wine.
+  laptop:
+    runs-on: ${{ matrix.system }}
     timeout-minutes: 15
     strategy:
       fail-fast: false
       matrix:
+        system: [windows-latest, macos-latest]
         python: ["3.11", "3.14"]
-    defaults:
-      run:
-        shell: bash
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
           python-version: ${{ matrix.python }}
-      - run: pipx install --python "$pythonLocation/python.exe" '.[cli]'
-      - run: kubectl precheck lint examples/kubernetes
-      # The runner has kubectl, but no cluster.
-      - run: (kubectl precheck why 2>&1 || true) | grep 'kubectl failed'
-      - run: (kubectl precheck lint - < tests/stack/stacks/33-two-wait-for-each-other/manifests.yaml || true) | grep 'wait for each other'
-      - run: (kubectl precheck localhost 2>&1 || true) | grep 'does not run on Windows'
+      - uses: ikalnytskyi/action-setup-postgres@v7
+        id: postgresql
+      - run: python -m pip install --no-deps --require-hashes -r requirements/test.txt
+      - run: python -m pip install --no-deps --no-build-isolation .
+      - run: python -m pytest tests/laptop
+        env:
+          TEST_SERVERS: ${{ steps.postgresql.outputs.connection-uri }}

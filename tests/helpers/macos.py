@@ -38,13 +38,12 @@ def defined(statements: list[ast.stmt], platform: str) -> Iterator[str]:
                 yield name
 
 
-def only_on_linux(other: str = "darwin") -> list[str]:
-    """Return the names in the standard library that exist on Linux, but not on the other
-    platform."""
+def only_on_linux() -> list[str]:
+    """Return the names in the standard library that exist on Linux, but not on macOS."""
     found: set[str] = set()
     for module in MODULES:
         tree = ast.parse((STUBS / f"{module}.pyi").read_text()).body
-        found |= set(defined(tree, "linux")) - set(defined(tree, other))
+        found |= set(defined(tree, "linux")) - set(defined(tree, "darwin"))
     return sorted(found)
 
 

@@ -90,7 +90,35 @@ SERVERS = {
     "Granian": (WSGI, "granian --workers 4 --port {port} --interface wsgi shop:app"),
     "Celery": (TASKS, "celery --app shop worker --concurrency 4"),
 }
-VARIANTS = {"uWSGI without a master": (WSGI, UWSGI)}
+# The script starts the monitor first, and then a server that forks.
+EMBEDDED = """
+import sys
+from gunicorn.app.base import BaseApplication
+
+class Embedded(BaseApplication):
+    def load_config(self):
+        self.cfg.set("bind", sys.argv[1])
+        self.cfg.set("workers", 4)
+
+    def load(self):
+        return app
+
+Embedded().run()
+"""
+SPAWNING = """
+if __name__ == "__main__":
+    import sys, uvicorn
+    uvicorn.run("__main__:app", port=int(sys.argv[1]), workers=4)
+"""
+VARIANTS = {
+    "uWSGI without a master": (WSGI, UWSGI),
+    "gunicorn in a script": (WSGI + EMBEDDED, "python shop.py 127.0.0.1:{port}"),
+    "uvicorn in a script": (ASGI + SPAWNING, "python shop.py {port}"),
+    "gunicorn's dirty worker": (
+        "from gunicorn.dirty import DirtyApp\nclass Model(DirtyApp): ...",
+        "gunicorn -b 127.0.0.1:{port} --dirty-app shop:Model --dirty-workers 1 builtins:print",
+    ),
+}
 
 
 class Server(Replica):

@@ -1,8 +1,9 @@
-"""A forked child is passive until it starts the monitor."""
+"""A forked child is passive until it starts the monitor, or makes a call."""
 
 from __future__ import annotations
 
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -81,3 +82,46 @@ os.kill(parent, signal.SIGCONT)
 until(lambda: health.status() == "pass")
 """
     run_in_child(code, every=0.1)
+
+
+def test_the_child_joins_at_its_first_call() -> None:
+    """The parent learns of its calls. It runs the checks only after a request."""
+    code = """
+from contextlib import suppress
+for _ in range(30):
+    with suppress(OSError), health.track("db"):
+        raise OSError
+until(lambda: b"30 of 30 calls failed" in urlopen(f"http://127.0.0.1:{port}/healthz").read())
+assert callers == {parent}
+health.request_recorder().open()
+until(lambda: os.getpid() in callers)
+"""
+    run_in_child(code, every=0.1)
+
+
+POOL = """
+import multiprocessing, threading
+from service_precheck import Monitor
+
+health = Monitor("file:///etc#name=db")
+health.check(name="loaded")(lambda: __name__ == "__main__")
+health.start()
+
+def count_threads(starts):
+    if starts:
+        health.start()
+    return threading.active_count()
+
+if __name__ == "__main__":
+    with multiprocessing.get_context("{method}").Pool(1) as pool:
+        print(pool.apply(count_threads, (False,)), pool.apply(count_threads, (True,)) > 1)
+"""
+
+
+@pytest.mark.parametrize("method", ["spawn", "forkserver"])
+def test_a_child_that_imports_the_script_again(tmp_path: Path, method: str) -> None:
+    """It does not run its parent's checks, unless it starts the monitor later, as a worker does."""
+    script = tmp_path / "pool.py"
+    script.write_text(POOL.format(method=method))
+    done = run(command=[sys.executable, str(script)], env={"PYTHONPATH": str(SOURCE)})
+    assert done.stdout == "1 True\n", done.stderr

@@ -310,3 +310,26 @@ def test_killed_worker(tmp_path: Path, enter: Enter, ending: int) -> None:
     )
     os.kill(replica.workers()[0], ending)
     replica.wait_for("/healthz", "1 of 1 request failed; the cause is unknown, and the probes pass")
+
+
+def test_slow_successes(health: Monitor, caplog: pytest.LogCaptureFixture) -> None:
+    """The severity is `major` even between two slow requests, and the log names the settings."""
+    client = shop(health).test_client()
+    for _ in range(3):
+        client.get("/200")
+    until(lambda: health.health().requests.slow == 3 and "exclude_paths" in caplog.text)
+    assert health.severity() == "major"
+    assert headline(health.health()).startswith("3 of 3 requests stalled")
+
+
+def test_excluded_paths() -> None:
+    """They count neither under WSGI nor under ASGI. A mere string would exclude everything."""
+    limits = {"requests": CallLimits(exclude_paths=("/5",))}
+    with closing(Monitor(TARGET, limits=limits)) as health:
+        client = shop(health).test_client()
+        client.get("/200")
+        client.get("/503")
+        asyncio.run(get(health.wrap(FastAPI()), "/503"))
+        assert results(health) == ["ok"]
+    with pytest.raises(ValueError, match="use a tuple"):
+        CallLimits(exclude_paths="/poll")  # type: ignore[arg-type]

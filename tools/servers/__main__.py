@@ -9,7 +9,7 @@ import sys
 from tools.cluster import cloudnative_pg, hadoop
 from tools.cluster import services as cluster_services
 
-from . import chroot, conda, debian, golang, keycloak, maven, npm
+from . import chroot, conda, debian, golang, keycloak, maven, npm, wine
 
 
 def base() -> None:
@@ -90,6 +90,7 @@ SETS = {
     "docker": docker,
     "go": go,
     "image": image,
+    "wine": wine.install,
 }
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from service_precheck.command_line import VARIABLE_PREFIX
@@ -88,7 +89,9 @@ def _show(
 
 def _stop(gate: subprocess.Popen[bytes], number: int) -> None:
     """End the gate. After Ctrl-C, the gate is already ending by itself."""
-    gate.send_signal(number)
+    # Windows cannot send SIGINT.
+    with suppress(ValueError):
+        gate.send_signal(number)
     try:
         gate.wait(EXIT_TIMEOUT_SECONDS)
     except subprocess.TimeoutExpired:

@@ -21,6 +21,8 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
+from service_precheck.targets.target import quoted
+
 CONNECTION_TIMEOUT_SECONDS = 5.0
 # Parts of a DNS reply (RFC 1035, sections 4.1.1 and 4.1.3): the length of its header, its flags,
 # and an A record that is valid for 5 seconds and repeats the name in the query.
@@ -57,10 +59,11 @@ class Services:
             f"127.0.0.1:{server.getsockname()[1]}"
             for server in (self._dns.socket, self._tcp, self._tls.socket, self._web.socket)
         )
+        authority = quoted((self.folder / "ca.pem").as_posix())
         return [
             f"dns://db.demo.test#server={names}#name=db.demo.test",
             f"tcp://{port}#name=cache",
-            f"tls://{vault}#server-name=vault.demo.test#ca={self.folder}/ca.pem#name=vault",
+            f"tls://{vault}#server-name=vault.demo.test#ca={authority}#name=vault",
             f"http://{web}/healthz#name=shop",
         ]
 

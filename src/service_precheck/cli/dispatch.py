@@ -7,7 +7,6 @@ UsageError.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Mapping
 from contextlib import redirect_stdout
 
@@ -15,14 +14,12 @@ from service_precheck.command_line import SUBCOMMANDS
 from service_precheck.core.errors import UsageError
 from service_precheck.engine.state import ExitStatus
 from service_precheck.system import signals
+from service_precheck.system.environment import CAN_RUN_MONITOR, use_utf_8
 
 from . import gate, subcommands
 from .help import OVERVIEW
 from .printing import ResultBuffer, print_error, print_result
 from .syntax import HelpRequested
-
-# These subcommands probe nothing.
-WINDOWS_SUBCOMMANDS = ("why", "lint", "graph", "policy", "causes", "version")
 
 
 def run(arguments: list[str], environment: Mapping[str, str]) -> int:
@@ -37,8 +34,8 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
             return print_result(OVERVIEW, 0)
         case ["--version"]:
             return _run_subcommand("version", [], environment)
-        case [subcommand, *_] if subcommand in SUBCOMMANDS and not _runs_here(subcommand):
-            return _refuse(f"{subcommand} does not run on Windows; run it in WSL")
+        case ["monitor", *_] if not CAN_RUN_MONITOR:
+            return _refuse("monitor does not run on Windows; run it in WSL")
         case ["wait", *rest]:
             signals.install_handlers()
             return gate.run_and_exit(rest, environment, gate.WAIT)
@@ -60,16 +57,8 @@ def _complete() -> int:
         return _refuse(str(error))
 
 
-def _runs_here(subcommand: str) -> bool:
-    return subcommand in WINDOWS_SUBCOMMANDS or sys.platform != "win32"
-
-
 def _run_subcommand(subcommand: str, arguments: list[str], environment: Mapping[str, str]) -> int:
-    if sys.platform == "win32":
-        # Helm and kubectl write UTF-8, but Python expects a local code page in pipes.
-        for stream in (sys.__stdin__, sys.__stdout__, sys.__stderr__):
-            if stream is not None:
-                stream.reconfigure(encoding="utf-8", errors="replace")
+    use_utf_8()
     try:
         with redirect_stdout(ResultBuffer()) as result:
             status = subcommands.load(subcommand).run(arguments, environment)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 from collections.abc import Callable, Mapping
 from typing import Any, NoReturn
 
@@ -92,9 +91,6 @@ def run_and_exit(
 
 def exit_after(gate: Callable[[], ExitStatus]) -> NoReturn:
     """Call a function that runs a gate, and end the process with its result."""
-    if sys.platform == "win32":
-        sys.stderr.write(f"{GATE}: the gate does not run on Windows; run it in WSL\n")
-        sys.exit(ExitStatus.INVALID_INPUT)
     status = ExitStatus.DEFECT
     try:
         status = gate()

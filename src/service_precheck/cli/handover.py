@@ -9,17 +9,15 @@ import re
 from service_precheck.core.text import escaped
 from service_precheck.engine.state import ExitStatus
 from service_precheck.report import output
-from service_precheck.system import cleanup, signals
+from service_precheck.system import signals
 from service_precheck.system.environment import child_environment
 from service_precheck.targets.masking import mask
 
 
 def execute(command: tuple[str, ...]) -> ExitStatus:
     """Replace this process with `command`. If that fails, print why and return the exit status."""
-    cleanup.before_exec()
-    signals.restore_handlers()
     try:
-        os.execvpe(command[0], command, child_environment())
+        signals.replace_process(command, child_environment())
     except OSError as error:
         status, message = _explain(command[0], error)
     except ValueError:

@@ -148,6 +148,7 @@ class MonitorSpanProcessor(SpanProcessor):
                 # One member's success must not hide the loss of another.
                 result = Result.IGNORED
             recorder = self._recorders[route.name]
+            recorder.note_process()
             recorder.end(span_id, call.began, recorder.limits.slow_seconds, result, label)
 
     def _hanging(self, recorder: Recorder) -> list[tuple[int, float]]:

@@ -13,6 +13,7 @@ from service_precheck.net.addresses import read_port
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.tls_settings import Settings
 from service_precheck.system import extras
+from service_precheck.system.environment import home_folder
 from service_precheck.system.files import file_version, read_secret, read_text
 
 from .access import Access
@@ -66,8 +67,8 @@ def own_namespace() -> str:
 def _default_files() -> list[str]:
     """Return the paths of the kubeconfig files that kubectl uses by default, if they exist."""
     if listed := os.environ.get("KUBECONFIG"):
-        return [path for path in listed.split(":") if path and not _is_missing(path)]
-    home = os.environ.get("HOME")
+        return [path for path in listed.split(os.pathsep) if path and not _is_missing(path)]
+    home = home_folder()
     path = f"{home}/.kube/config"
     # In a pod, HOME may come from the image and be unreadable for the pod's user. That is not an
     # error.

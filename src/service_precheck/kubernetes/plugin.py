@@ -24,7 +24,7 @@ from service_precheck.core.text import seconds
 from service_precheck.net import http1, json
 from service_precheck.net.attempt import CANCEL_CHECK_SECONDS, Attempt, Cancelled
 from service_precheck.system import clock, threads
-from service_precheck.system.command import Command, keep_variables
+from service_precheck.system.command import Command, keep_variables, start_command
 from service_precheck.system.environment import child_environment
 
 from .certificate import certificate_error, key_error, memory_file
@@ -185,7 +185,7 @@ class Plugin:
         environment = {**child_environment(), **dict(self._environment)}
         end = self._began + RUN_TIMEOUT_SECONDS
         try:
-            self._run = Command(
+            self._run = start_command(
                 self._path, self._arguments, environment, end, self._hint, separate_errors=True
             )
         except NotReady as error:

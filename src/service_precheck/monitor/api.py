@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
@@ -15,6 +16,7 @@ from service_precheck.engine.state import Settings as WaitSettings
 from service_precheck.library import log_notes, look, parsed, require_positive, wait_for
 from service_precheck.net.addresses import is_address
 from service_precheck.system import clock, prefork
+from service_precheck.system.environment import CAN_RUN_MONITOR
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.masking import mask
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
@@ -44,8 +46,6 @@ FIRST_RESULTS_SECONDS = 1.0
 # After `wait`, the watcher has this long to find the targets ready, too.
 CATCH_UP_SECONDS = 5.0
 
-NO_THREADS = "the monitor does not run, because uWSGI has disabled threads; add --enable-threads"
-
 
 class Monitor:
     """Watches dependencies while the application runs.
@@ -56,9 +56,11 @@ class Monitor:
     dependencies or by name. The name `requests` selects the application's own requests and tasks.
     The monitor logs a warning for each change.
 
-    A process is passive until it calls `start`, `serve`, `wrap` or `wait`, and so is a forked
-    child. A passive process only reads the results of the others. If uWSGI, gunicorn or Celery
-    imports the application before it forks, these calls start the monitor in each worker instead.
+    A process is passive until it calls `start`, `serve`, `wrap` or `wait`. A passive process only
+    reads the results of the others. If uWSGI, gunicorn or Celery imports the application before it
+    forks, these calls start the monitor in each worker instead. Any other child process joins the
+    monitor at its first request, task or tracked call. On Windows, the monitor logs a warning
+    instead of starting, and all dependencies count as usable.
     """
 
     def __init__(
@@ -74,6 +76,7 @@ class Monitor:
         self._settings = Settings(self._read_targets(targets), every, limits=limits)
         self._runner = Runner(self._settings, log_change)
         self._requests = RequestRecorder(self._settings.limits_of(REQUESTS))
+        self._requests.on_first_call = partial(self._join, with_checks=True)
         self._runner.recorders[REQUESTS] = self._requests
         self._checks = Checks()
         self._has_wrapped = False
@@ -83,6 +86,8 @@ class Monitor:
         self._waited: Worker | None = None
         # The calls that a server's workers repeat after the fork.
         self._postponed: list[Callable[[], object]] = []
+        # The process that has last asked for a start.
+        self._asked_in: int | None = None
 
     def _read_targets(self, targets: tuple[str, ...], /) -> Group:
         """Return the parsed targets. The monitor for Django takes them from the settings."""
@@ -103,7 +108,7 @@ class Monitor:
         if results:
             return None if None in results else True
         _require_name(name, self._settings.names())
-        return None
+        return None if CAN_RUN_MONITOR else True
 
     def __contains__(self, name: object) -> bool:
         """Return True if a dependency has this name, even if it is down."""
@@ -131,8 +136,7 @@ class Monitor:
 
     def _read(self) -> Health:
         health = self.health()
-        has_started = self._runner.worker is not None or bool(self._postponed)
-        if not (health.dependencies or has_started or self._has_warned):
+        if not (health.dependencies or self._asked_in or self._has_warned):
             self._has_warned = True
             warn("the monitor has no results; call start(), serve() or wait() in this process")
         return health
@@ -153,7 +157,7 @@ class Monitor:
         the limits). A cancelled call fails if it has used 15% of that time.
 
         This never blocks or swallows an exception. Only the calls of a process that has started
-        the monitor count. Raises KeyError for an unknown name.
+        the monitor count, and those of its children. Raises KeyError for an unknown name.
         """
         recorder = self._runner.recorders.get(name) or self.recorder(name)
         if ignore != ():
@@ -168,8 +172,10 @@ class Monitor:
         recorders = self._runner.recorders
         if name not in recorders:
             _require_name(name, self._tracked_names())
-            limits = self._settings.limits_of(name)
-            recorders.setdefault(name, Recorder(name, limits, self._requests.watchdog))
+            recorder = Recorder(name, self._settings.limits_of(name), self._requests.watchdog)
+            # A child that takes no requests may lack what the checks examine.
+            recorder.on_first_call = partial(self._join, with_checks=False)
+            recorders.setdefault(name, recorder)
         return recorders[name]
 
     def request_recorder(self) -> RequestRecorder:
@@ -328,11 +334,11 @@ class Monitor:
             require_positive(timeout=timeout)
         self._prepare()
         takes_requests = self._has_wrapped or self._settings.app is not None
-        if self._postpone(self._start_for_wait):
+        if self._postpone(self._start_worker):
             if takes_requests and self._runner.was_ready():
                 return look(self._settings.targets)
             return wait_for(self._settings.targets, WaitSettings(timeout))
-        worker = self._start_for_wait()
+        worker = self._start_worker()
         is_first_call, self._waited = self._waited is not worker, worker
         if is_first_call and takes_requests and worker.snapshot().was_ready:
             # The replica stays in service during an outage, so a new worker must answer requests.
@@ -345,28 +351,45 @@ class Monitor:
     def close(self) -> None:
         """Stop the monitor in this process, for example at the end of a test."""
         self._postponed.clear()
+        self._asked_in = None
         self._runner.close()
 
-    def _start_for_wait(self) -> Worker:
+    def _start_worker(self, *, with_checks: bool = True) -> Worker:
         self._prepare()
-        return self._runner.start(with_checks=not self._checks.lacking_loop())
+        return self._runner.start(with_checks=with_checks and not self._checks.lacking_loop())
 
     def _postpone(self, call: Callable[[], object]) -> bool:
-        """Return True if this process must not run the monitor. Its workers then make the call."""
-        if prefork.lacks_threads():
+        """Return True if this process must not run the monitor now, and log the reason."""
+        if obstacle := prefork.monitor_obstacle():
             if not self._has_warned:
                 self._has_warned = True
-                warn(NO_THREADS)
+                warn(f"the monitor does not run, because {obstacle}")
             return True
-        if self._runner.worker is None and prefork.call_in_workers(self._make_postponed_calls):
+        self._asked_in = os.getpid()
+        if self._runner.worker is not None:
+            return False
+        if prefork.repeats_parent():
+            self._asked_in = os.getppid()
+            warn("this child process joins the monitor at its first request or call", logging.INFO)
+        elif prefork.call_in_workers(self._make_postponed_calls):
             self._postponed.append(call)
-            return True
-        return False
+            warn("the monitor will start in the server's workers, not in its parent", logging.INFO)
+        else:
+            return False
+        return True
+
+    def _join(self, *, with_checks: bool) -> None:
+        """Start in a child process, if its parent has asked for a start."""
+        if self._asked_in not in (None, os.getpid()):
+            if not self._postponed:
+                self._postponed.append(partial(self._start_worker, with_checks=with_checks))
+            self._make_postponed_calls()
 
     def _make_postponed_calls(self) -> None:
-        while self._postponed:
+        calls, self._postponed = self._postponed, []
+        for call in calls:
             try:
-                self._postponed.pop(0)()
+                call()
             except (OSError, RuntimeError, UsageError) as error:
                 # The application has no chance to handle this exception.
                 warn(f"the monitor cannot start in process {os.getpid()}: {error}")

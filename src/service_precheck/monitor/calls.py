@@ -16,9 +16,6 @@ MAX_WINDOW_CALLS = 1000
 MAX_SECONDS = 86_400
 # The name of the tally for the application's own requests. No dependency can have it.
 REQUESTS = ""
-# After a slow success, the next calls may take this many times as long before they hang.
-PATIENCE_FACTOR = 1.5
-MAX_SLOW_CALLS = 20
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -31,7 +28,11 @@ class CallLimits:
 
     A call hangs after `slow_seconds`, and counts as failed unless it succeeds in the end. `hanging`
     such calls are enough, if no call has succeeded since they began. So are `failures` writes that
-    a read-only or full server has rejected.
+    a read-only or full server has rejected. So are `hanging` slow successes, while most calls are
+    slow.
+
+    `exclude_paths` applies only to requests. Those whose path starts with one of these do not
+    count, which suits long polls.
 
     Raises ValueError for a value outside its range.
     """
@@ -42,6 +43,7 @@ class CallLimits:
     window_seconds: float = 60
     slow_seconds: float = 5
     hanging: int = 2
+    exclude_paths: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         _require_count("window_calls", self.window_calls, MAX_WINDOW_CALLS)
@@ -50,6 +52,12 @@ class CallLimits:
         require_number("failure_ratio", self.failure_ratio, 1)
         require_number("window_seconds", self.window_seconds)
         require_number("slow_seconds", self.slow_seconds)
+        _require_paths(self.exclude_paths)
+
+
+def _require_paths(paths: object) -> None:
+    if not isinstance(paths, tuple) or not all(type(p) is str and p[:1] == "/" for p in paths):
+        raise ValueError(f'exclude_paths={paths!r} is not valid; use a tuple such as ("/poll",)')
 
 
 def _require_count(name: str, value: object, maximum: int) -> None:
@@ -86,6 +94,7 @@ class Call(NamedTuple):
     ended: float
     result: Result
     error: str = ""
+    is_slow: bool = False
 
 
 class Totals(NamedTuple):
@@ -121,7 +130,6 @@ class Tally:
     hanging: the calls that are too slow and still run. Each counts as ended at its slow limit.
     last_success: when the newest successful call began, or 0.
     rejected: the last few rejected writes, even if other calls have pushed them out of the window.
-    slow: the last few calls that exceeded the slow limit, but did not fail.
     is_blocked: True if a hanging request keeps its process from accepting another one.
     counted: for each worker, the part of its totals that `totals` already contains.
     """
@@ -132,7 +140,6 @@ class Tally:
     last_success: float = 0.0
     totals: Totals = NO_CALLS
     rejected: tuple[Call, ...] = ()
-    slow: tuple[Call, ...] = ()
     is_blocked: bool = False
     counted: tuple[tuple[str, Totals], ...] = ()
 
@@ -172,9 +179,7 @@ class Tally:
                 recent += part.recent[-math.ceil(share * new.calls) :]
         oldest = now - limits.window_seconds
         rejections = (call for part in (self, *parts) for call in part.rejected)
-        slow = newest((call for part in (self, *parts) for call in part.slow), MAX_SLOW_CALLS)
-        overdue = (call for part in parts for call in part.hanging)
-        hanging = [call for call in overdue if not is_usual(call.began, now, slow, limits)]
+        hanging = (call for part in parts for call in part.hanging)
         return Tally(
             self.name,
             newest(recent, limits.window_calls, after=oldest),
@@ -182,7 +187,6 @@ class Tally:
             max(part.last_success for part in (self, *parts)),
             functools.reduce(Totals.plus, news, self.totals),
             newest(rejections, limits.failures, after=oldest),
-            slow,
             any(part.is_blocked for part in parts),
             tuple((key, part.totals) for key, part in sorted(workers.items())),
         )
@@ -191,17 +195,9 @@ class Tally:
 Tallies = tuple[Tally, ...]
 
 
-def is_usual(began: float, now: float, slow: Iterable[Call], limits: CallLimits) -> bool:
-    """Return True if a call overlaps or soon follows a success that took about as long.
-
-    So a series of reports or long polls hangs only until the first one succeeds.
-    """
-    for success in slow:
-        took = success.ended - success.began
-        follows = began < success.ended + min(took, limits.window_seconds)
-        if follows and now - began < PATIENCE_FACTOR * took:
-            return True
-    return False
+def slow_successes(calls: Sequence[Call]) -> list[Call]:
+    """Return the calls that have ended after their slow limit, but have not failed."""
+    return [call for call in calls if call.is_slow and call.result is not Result.FAILED]
 
 
 def newest(calls: Iterable[Call], count: int, after: float = 0.0) -> tuple[Call, ...]:

@@ -115,12 +115,12 @@ def state_of(dependency: Dependency) -> State:
     return dependency.state.replace(ready=True, verdict=ready(dependency.message))
 
 
-def described(dependency: Dependency) -> list[str]:
+def described(dependency: Dependency, line: Callable[[State], str] = words.log_line) -> list[str]:
     """Return lines with the new condition of a dependency, the reason, and hints."""
     state = dependency.state
     verdicts = (leaf.verdict for leaf in words.leaves((state,)))
     hints = (f"  hint: {verdict.hint}" for verdict in verdicts if verdict and verdict.hint)
-    lines = [f"{dependency.condition}: {words.log_line(state_of(dependency))}", *hints]
+    lines = [f"{dependency.condition}: {line(state_of(dependency))}", *hints]
     if dependency.runbook and not dependency.is_up:
         lines.append(f"  runbook: {dependency.runbook}")
     return lines
@@ -128,13 +128,14 @@ def described(dependency: Dependency) -> list[str]:
 
 def log_change(dependency: Dependency) -> None:
     """Log a change. Even a recovery is a warning, because Python hides lower levels by default."""
-    for line in described(dependency):
+    # Some formatters take the braces around the fields of `log_line` for a template.
+    for line in described(dependency, words.line):
         warn(line)
 
 
-def warn(line: str) -> None:
+def warn(line: str, level: int = logging.WARNING) -> None:
     """Write a line to the application's log."""
     logger = logging.getLogger("service_precheck")
     # By default, `dictConfig` disables all loggers that exist. Ours exists after an early outage.
     logger.disabled = False
-    logger.warning("%s", line)
+    logger.log(level, "%s", line)

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from .calls import Call, CallLimits, Tally, failures
+from .calls import Call, CallLimits, Tally, failures, slow_successes
 
 # With little traffic, old successes fill the window. So the limits also apply to its last seconds.
 LATEST_SECONDS = 10.0
@@ -31,12 +31,15 @@ def summarize_failures(
     """Return a summary from when many calls fail or hang, until they have recovered."""
     calls = tally.window(limits, now)
     latest = [call for call in calls if call.ended > now - LATEST_SECONDS]
+    slow = len(slow_successes(calls))
     if _is_stalled(tally, limits):
         text = f"{len(tally.hanging)} calls hang" if len(tally.hanging) > 1 else "1 call hangs"
     elif _many_fail(calls, limits) or _many_fail(latest, limits):
         text = _described(calls)
     elif _rejects_writes(tally, limits, now):
         text = f"writes fail with {tally.rejected[-1].error}"
+    elif slow >= limits.hanging and (_most_are_slow(calls) or _most_are_slow(latest)):
+        text = f"{slow} of {len(calls)} calls took longer than slow_seconds"
     elif before is None:
         return None
     elif _some_still_fail(calls, tally, limits):
@@ -56,6 +59,10 @@ def _allowance(calls: Sequence[Call], limits: CallLimits) -> float:
 
 def _many_fail(calls: Sequence[Call], limits: CallLimits) -> bool:
     return len(failures(calls)) >= _allowance(calls, limits)
+
+
+def _most_are_slow(calls: Sequence[Call]) -> bool:
+    return sum(call.is_slow for call in calls) > len(calls) / 2
 
 
 def _some_still_fail(calls: Sequence[Call], tally: Tally, limits: CallLimits) -> bool:

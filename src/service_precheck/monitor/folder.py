@@ -11,7 +11,6 @@ kernel releases when a process ends.
 from __future__ import annotations
 
 import errno
-import fcntl
 import hashlib
 import os
 import shutil
@@ -21,7 +20,10 @@ from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 
 from service_precheck.core.runtime import Runtime
-from service_precheck.system.environment import detect_runtime
+from service_precheck.system.environment import CAN_RUN_MONITOR, detect_runtime
+
+if CAN_RUN_MONITOR:
+    import fcntl
 
 PARENT = Path("/tmp" if sys.platform == "darwin" else "/dev/shm")
 MAX_FILE_BYTES = 8 << 20

@@ -10,6 +10,10 @@ from .health import Condition, Dependency, Health, Requests
 
 # The headline names at most this many dependencies. It counts them if there are more.
 MAX_NAMED = 2
+SLOW_HINT = (
+    "if slow requests are normal, as with long polls, set slow_seconds or exclude_paths in the "
+    'CallLimits for "requests"'
+)
 ORDER = (Condition.DOWN, Condition.DEGRADED, Condition.UNKNOWN, Condition.DOUBTFUL, Condition.UP)
 
 
@@ -27,16 +31,17 @@ def headline(health: Health) -> str:
 
 def request_summary(requests: Requests) -> str:
     """Return how many of the recent requests have failed or stalled."""
-    if requests.failed and requests.stalled:
+    stalled = requests.stalled + requests.slow
+    if requests.failed and stalled:
         verb = "failed or stalled"
-    elif requests.stalled:
+    elif stalled:
         verb = "stalled"
     elif requests.are_failing and not requests.failed:
         return "Requests failed a moment ago"
     else:
         verb = "failed"
     noun = "request" if requests.total == 1 else "requests"
-    return f"{requests.failed + requests.stalled} of {requests.total} {noun} {verb}"
+    return f"{requests.failed + stalled} of {requests.total} {noun} {verb}"
 
 
 def explanation(health: Health) -> str:

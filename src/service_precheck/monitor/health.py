@@ -118,6 +118,7 @@ class Requests:
     """The application's requests and tasks.
 
     total: the number of the recent and the stalled ones.
+    slow: the number of the recent ones that have succeeded after stalling.
     outage_ended: the `monotonic()` time before which a dependency explains all failures.
     """
 
@@ -127,6 +128,7 @@ class Requests:
     totals: Totals = NO_CALLS
     failure_summary: FailureSummary | None = None
     outage_ended: float = 0.0
+    slow: int = 0
 
     @property
     def are_failing(self) -> bool:

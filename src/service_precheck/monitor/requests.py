@@ -14,7 +14,7 @@ from typing import Any
 
 from service_precheck.system import clock
 
-from .calls import REQUESTS, CallLimits, Result, Tally, failures
+from .calls import REQUESTS, CallLimits, Result, Tally, failures, slow_successes
 from .failure_rules import summarize_failures
 from .health import Requests
 from .loop_watchdog import LoopWatchdog
@@ -62,7 +62,11 @@ class RequestRecorder(Recorder):
         self._has_one_thread = not environ.get("wsgi.multithread", True)
         if COUNTED in environ or environ.get("HTTP_UPGRADE", "").lower() == "websocket":
             return False
-        return not is_probe(environ.get("PATH_INFO", ""), environ.get("HTTP_USER_AGENT", ""))
+        return self.counts(environ.get("PATH_INFO", ""), environ.get("HTTP_USER_AGENT", ""))
+
+    def counts(self, path: str, agent: str) -> bool:
+        """Return False for a health probe, and for a path that the user has excluded."""
+        return not is_probe(path, agent) and not path.startswith(self.limits.exclude_paths)
 
     def open(self) -> OpenRequest:
         """Record that a request begins."""
@@ -186,6 +190,7 @@ def weigh_requests(before: Requests, tally: Tally, limits: CallLimits, now: floa
         total=len(ended) + len(stalled),
         failed=len(failures(ended)),
         stalled=len(stalled),
+        slow=len(slow_successes(ended)),
         totals=tally.totals,
         failure_summary=summarize_failures(before.failure_summary, tally, limits, now),
     )

@@ -13,6 +13,7 @@ from contextlib import closing, suppress
 # Exit handlers run in reverse order. Ours must stop the threads before the library joins them.
 import service_precheck.library  # noqa: F401
 from service_precheck.system import clock
+from service_precheck.system.environment import CAN_RUN_MONITOR
 
 from .changes import Listener
 from .folder import remove_unused
@@ -61,6 +62,8 @@ class Runner:
 
     def _read_passively(self) -> Health:
         """Return fresh results of running workers. Without them, nothing is known or ready."""
+        if not CAN_RUN_MONITOR:
+            return Health(was_ready=True)
         with suppress(OSError), closing(Store(self._settings)) as store:
             store.open()
             snapshot = store.read()
@@ -70,6 +73,8 @@ class Runner:
 
     def was_ready(self) -> bool:
         """Return True if this replica has been ready, even before its container restarted."""
+        if not CAN_RUN_MONITOR:
+            return False
         with suppress(OSError), closing(Store(self._settings)) as store:
             store.open()
             return store.read().was_ready
@@ -153,7 +158,8 @@ def _close_all() -> None:
         runner.close()
 
 
-os.register_at_fork(
-    before=LOCK.acquire, after_in_parent=LOCK.release, after_in_child=_after_fork_in_child
-)
+if CAN_RUN_MONITOR:
+    os.register_at_fork(
+        before=LOCK.acquire, after_in_parent=LOCK.release, after_in_child=_after_fork_in_child
+    )
 atexit.register(_close_all)

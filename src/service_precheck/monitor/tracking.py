@@ -10,6 +10,7 @@ import asyncio
 import functools
 import inspect
 import itertools
+import os
 import secrets
 import threading
 from collections import deque
@@ -23,17 +24,7 @@ from service_precheck.catalogue.faults import is_rejected_write
 from service_precheck.core.text import escaped
 from service_precheck.system import clock
 
-from .calls import (
-    MAX_SLOW_CALLS,
-    MAX_WINDOW_CALLS,
-    Call,
-    CallLimits,
-    Result,
-    Tally,
-    Totals,
-    is_usual,
-    newest,
-)
+from .calls import MAX_WINDOW_CALLS, Call, CallLimits, Result, Tally, Totals, newest
 from .checks import is_async
 from .loop_watchdog import BLOCKED_SECONDS, LoopWatchdog
 
@@ -58,6 +49,7 @@ class Recorder:
 
     sources: functions that return the id and the beginning of each open call that `begin` has not
         seen. The monitor calls them four times a second. They must not block or raise.
+    on_first_call: runs once in each process, so that a forked child can join the monitor.
     """
 
     def __init__(self, name: str, limits: CallLimits, watchdog: LoopWatchdog | None = None) -> None:
@@ -65,6 +57,8 @@ class Recorder:
         self.limits = limits
         self.watchdog = watchdog or LoopWatchdog()
         self.sources: list[Callable[[], Iterable[tuple[int, float]]]] = []
+        self.on_first_call: Callable[[], None] = lambda: None
+        self._pid = 0
         self.reset()
 
     def reset(self) -> None:
@@ -72,16 +66,22 @@ class Recorder:
         self._ids = itertools.count(secrets.randbits(60))
         self._open: OpenCalls = {}
         # The fields of each `Call`. A plain tuple is much quicker to build.
-        self._recent: deque[tuple[int, float, float, Result, str]] = deque(
+        self._recent: deque[tuple[int, float, float, Result, str, bool]] = deque(
             maxlen=self.limits.window_calls
         )
         self._rejected: deque[Call] = deque(maxlen=self.limits.failures)
-        self._slow: deque[Call] = deque(maxlen=MAX_SLOW_CALLS)
         self._calls = self._failed = 0
         self._seconds = self._last_success = 0.0
 
+    def note_process(self) -> None:
+        """Run `on_first_call`, unless this process has already made a call."""
+        if self._pid != os.getpid():
+            self._pid = os.getpid()
+            self.on_first_call()
+
     def begin(self, slow: float) -> tuple[int, float]:
         """Record that a call begins, with its slow limit. Return its id and the time."""
+        self.note_process()
         call_id, began = next(self._ids), clock.monotonic()
         if len(self._open) < MAX_OPEN_CALLS:
             self._open[call_id] = began, slow
@@ -95,8 +95,6 @@ class Recorder:
         if result is OK or result is Result.IGNORED:
             if result is OK and began > self._last_success:
                 self._last_success = began
-            if seconds > slow:
-                self._slow.append(Call(call_id, began, ended, result))
         elif result is not Result.SKIPPED and self._counts_as_failure(result, began, ended, slow):
             error = escaped(error, MAX_ERROR_LENGTH)
             if result is Result.REJECTED:
@@ -107,13 +105,13 @@ class Recorder:
             return
         self._calls += 1
         self._seconds += seconds
-        self._recent.append((call_id, began, ended, result, error))
+        self._recent.append((call_id, began, ended, result, error, seconds > slow))
 
     def tally(self) -> Tally | None:
         """Return the calls so far, or None if no call has ended or hangs."""
         now, open_calls = clock.monotonic(), self._open_calls()
         hanging = [
-            Call(call_id, began, began + slow, Result.FAILED)
+            Call(call_id, began, began + slow, Result.FAILED, is_slow=True)
             for call_id, (began, slow) in open_calls.items()
             if now - began > slow
         ]
@@ -128,7 +126,6 @@ class Recorder:
             self._last_success,
             Totals(*totals),
             tuple(self._rejected.copy()),
-            tuple(self._slow.copy()),
         )
 
     def _open_calls(self) -> OpenCalls:
@@ -146,10 +143,7 @@ class Recorder:
             return True
         if self._is_ignored(began, ended):
             return False
-        if result is not Result.CANCELLED:
-            return True
-        has_hung = ended - began > HUNG_SHARE * slow
-        return has_hung and not is_usual(began, ended, self._slow.copy(), self.limits)
+        return result is not Result.CANCELLED or ended - began > HUNG_SHARE * slow
 
     def _is_ignored(self, began: float, ended: float) -> bool:
         """Return True if a blocked loop may have used up the time of a failed call."""

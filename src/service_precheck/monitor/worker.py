@@ -271,6 +271,8 @@ class Worker:
         if explanation != self._explanation:
             self._explanation = explanation
             self._log.notify(headline.headline(health) if explanation else REQUESTS_BACK)
+            if explanation and not health.requests.failed:
+                self._log.notify(f"  hint: {headline.SLOW_HINT}")
 
     def _post_checks(self, health: Health) -> None:
         with LOCK:

@@ -12,7 +12,7 @@ from .checks import is_async
 from .endpoints import PROBE_PATHS, Reply, reply_for
 from .health import Health
 from .loop_watchdog import running_loop
-from .requests import COUNTED, OpenRequest, RequestRecorder, Upload, is_probe
+from .requests import COUNTED, OpenRequest, RequestRecorder, Upload
 
 App = Callable[..., Any]
 Scope = MutableMapping[str, Any]
@@ -85,7 +85,7 @@ class AsgiMiddleware:
             await self.app(scope, receive, send)
         elif self.health and path in PROBE_PATHS:
             await self._send_reply(reply_for(path, self.health), send)
-        elif COUNTED in scope or is_probe(path, _user_agent(scope)):
+        elif COUNTED in scope or not self.recorder.counts(path, _user_agent(scope)):
             await self.app(scope, receive, send)
         else:
             self.recorder.watchdog.watch(loop)

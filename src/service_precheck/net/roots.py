@@ -38,7 +38,8 @@ def system_roots() -> Roots:
     default = default_roots()
     if os.environ.get("SSL_CERT_FILE") or os.environ.get("SSL_CERT_DIR"):
         return default
-    if default.file or _has_certificates(default.folder):
+    # On Windows, any user could create a folder C:\etc.
+    if sys.platform == "win32" or default.file or _has_certificates(default.folder):
         return default
     for bundle in BUNDLES:
         if os.path.isfile(bundle):

@@ -18,8 +18,9 @@ from .addresses import endpoint
 _RECEIVE_ERRORS = {AF_INET: (socket.IPPROTO_IP, 11), AF_INET6: (socket.IPPROTO_IPV6, 25)}
 if sys.platform == "darwin":
     _KEEP_IDLE = socket.TCP_KEEPALIVE
-elif sys.platform != "win32":
+else:
     _KEEP_IDLE = socket.TCP_KEEPIDLE
+_IN_PROGRESS = errno.EWOULDBLOCK if sys.platform == "win32" else errno.EINPROGRESS
 
 
 def send(sock: socket.socket, data: bytes | memoryview) -> int:
@@ -44,7 +45,7 @@ def udp(address: str, port: int) -> socket.socket:
     """Return a UDP socket with a random port that receives only from one server. Raises OSError."""
     where = endpoint(address, port)
     family = AF_INET if len(where) == 2 else AF_INET6
-    option = None if sys.platform == "darwin" else _RECEIVE_ERRORS[family]
+    option = _RECEIVE_ERRORS[family] if sys.platform == "linux" else None
     return _connecting(family, socket.SOCK_DGRAM, where, option)
 
 
@@ -58,7 +59,7 @@ def _connecting(
         # Do this first. Once the peer has refused the connection, macOS rejects all options.
         if option:
             sock.setsockopt(*option, 1)
-        if (code := sock.connect_ex(where)) not in (0, errno.EINPROGRESS):
+        if (code := sock.connect_ex(where)) not in (0, _IN_PROGRESS):
             raise OSError(code, os.strerror(code))
     except BaseException:
         sock.close()
@@ -121,6 +122,8 @@ _CAUSES = {
     errno.ETIMEDOUT: (Cause.CONNECT_TIMEOUT, "did not answer"),
     errno.ECONNRESET: (Cause.CLOSED_EARLY, "reset the connection"),
     errno.EPIPE: (Cause.CLOSED_EARLY, "closed the connection"),
+    # Windows reports this error in place of EPIPE.
+    errno.ECONNABORTED: (Cause.CLOSED_EARLY, "closed the connection"),
     # Only macOS reports this error, while the peer is closing the connection.
     errno.EPROTOTYPE: (Cause.CLOSED_EARLY, "closed the connection"),
     errno.EHOSTUNREACH: (

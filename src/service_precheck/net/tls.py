@@ -17,7 +17,7 @@ from typing import cast
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
-from service_precheck.system.files import file_version
+from service_precheck.system.files import NONBLOCKING, file_version
 
 from .addresses import plain_host
 from .roots import default_roots, is_system_store, system_roots
@@ -382,7 +382,7 @@ def _create_context(settings: Settings) -> ssl.SSLContext:
     elif (roots := system_roots()) != default_roots():
         _load_authorities(context, roots.file or roots.folder)
     else:
-        context.set_default_verify_paths()
+        context.load_default_certs()
     if settings.cert:
         _load_client_certificate(context, settings)
     return context
@@ -415,7 +415,7 @@ def _unusable(error: Exception, paths: list[str], hint: str = "") -> NotReady:
     """Return the exception for files that OpenSSL refused. Its own error names no file."""
     for path in paths:
         try:
-            os.close(os.open(path, os.O_RDONLY | os.O_NONBLOCK))
+            os.close(os.open(path, os.O_RDONLY | NONBLOCKING))
         except OSError as open_error:
             return blocked(Cause.LOCAL, f"{path} cannot be read: {open_error.strerror}")
     return blocked(Cause.LOCAL, f"{' with '.join(paths)} cannot be used: {_reason(error)}", hint)

@@ -16,8 +16,9 @@ from service_precheck.core.errors import InvalidInput, NotReady, blocked, sugges
 from service_precheck.core.secrets import Secrets, keep_secret, printable, redacted
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.system.command import SECRET_WORDS, Command, keep_variables
+from service_precheck.system.command import SECRET_WORDS, keep_variables, start_command
 from service_precheck.system.environment import child_environment
+from service_precheck.system.files import native_path
 from service_precheck.targets.masking import secrets_in
 from service_precheck.targets.target import Form, Option, Scheme, Target, password_start, quoted
 from service_precheck.targets.values import TEXT
@@ -79,9 +80,9 @@ def check(target: Target) -> Iterable[InvalidInput]:
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Return ready if the command exits with status 0 before the deadline."""
-    path = target.path
+    path = native_path(target.path)
     variables = child_environment()
-    command = Command(path, target.texts("arg"), variables, attempt.deadline)
+    command = start_command(path, target.texts("arg"), variables, attempt.deadline)
     try:
         ended = command.wait(attempt.deadline, attempt.is_abandoned)
     finally:

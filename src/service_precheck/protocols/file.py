@@ -21,7 +21,12 @@ from service_precheck.net import json_rules
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.failures import unproven
 from service_precheck.system.environment import detect_runtime
-from service_precheck.system.files import open_nonblocking
+from service_precheck.system.files import (
+    current_user,
+    native_path,
+    open_nonblocking,
+    require_writable,
+)
 from service_precheck.targets.options.json_option import JSON
 from service_precheck.targets.target import Form, Option, Scheme, Target
 from service_precheck.targets.values import DURATION, FLAG, SIZE, TEXT
@@ -83,7 +88,7 @@ def check(target: Target) -> Iterator[InvalidInput]:
 
 def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it never waits)
     """Return ready if the file exists and meets the options, or with `absent` if it is gone."""
-    path = target.path
+    path = native_path(target.path)
     try:
         found = os.stat(path)
     except OSError as error:
@@ -102,7 +107,7 @@ def probe(target: Target, attempt: Attempt) -> Verdict:  # noqa: ARG001 (it neve
 
 def _check_content(target: Target, found: os.stat_result) -> list[str]:
     """Check and describe the size, the age and the content of a file. Raises NotReady."""
-    path = target.path
+    path = native_path(target.path)
     facts = []
     min_size, max_age = target.number("min-size"), target.number("max-age")
     texts, rules = target.texts("contains"), target.texts("json")
@@ -127,13 +132,13 @@ def _check_content(target: Target, found: os.stat_result) -> list[str]:
 
 def _check_writable(path: str, found: os.stat_result) -> str:
     """Check and describe that this process can write to a file or a folder. Raises NotReady."""
-    user = f"user {os.geteuid()}:{os.getegid()}"
+    user = current_user()
     rights = f"owner {found.st_uid}:{found.st_gid}, mode {stat.S_IMODE(found.st_mode):04o}"
     try:
         if stat.S_ISDIR(found.st_mode):
             _write_temporary_file(path)
         else:
-            _check_permission(path)
+            require_writable(path)
     except OSError as error:
         number = error.errno or 0
         hint = _HOW_TO_WRITE.get(number, "")
@@ -151,13 +156,6 @@ def _write_temporary_file(folder: str) -> None:
     # Where Linux supports O_TMPFILE, the file never has a name.
     with tempfile.TemporaryFile(dir=folder, prefix=".precheck-", buffering=0) as file:
         file.write(b"\n")
-
-
-def _check_permission(path: str) -> None:
-    """Ask the kernel. Opening the file would wake the programs that watch it. Raises OSError."""
-    if not os.access(path, os.W_OK, effective_ids=True):
-        number = errno.EROFS if os.statvfs(path).f_flag & os.ST_RDONLY else errno.EACCES
-        raise OSError(number, os.strerror(number))
 
 
 def _search(path: str, texts: tuple[str, ...]) -> Iterator[str]:

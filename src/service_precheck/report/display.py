@@ -13,7 +13,7 @@ from rich.text import Text
 
 from service_precheck.system import clock, polling
 
-from .output import ATOMIC_WRITE_BYTES, reopened
+from .output import reopened
 
 # How long the last output waits for a slow terminal. A suspended one must not delay the exit.
 FLUSH_TIMEOUT_SECONDS = 0.1
@@ -93,7 +93,9 @@ class Display:
         while self._pending:
             try:
                 if polling.is_writable(self._descriptor):
-                    written = os.write(self._descriptor, self._pending[:ATOMIC_WRITE_BYTES])
+                    written = os.write(
+                        self._descriptor, self._pending[: polling.ATOMIC_WRITE_BYTES]
+                    )
                     self._pending = self._pending[written:]
                     continue
             except BlockingIOError:

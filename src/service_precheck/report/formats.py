@@ -12,6 +12,7 @@ import os
 from service_precheck.command_line import TERMINATION_LOG
 from service_precheck.engine.reports import Progress, Report
 from service_precheck.engine.state import Outcome, State
+from service_precheck.system.environment import HAS_JOB_CONTROL
 from service_precheck.system.files import file_version
 
 from . import output
@@ -66,7 +67,9 @@ def choose(format_name: str, verbose: bool, quiet: bool, termination_log: str) -
     """Return the report that these options of the gate select."""
     output.find_closed_descriptors()
     reports: list[Report] = []
-    if format_name == "auto":
+    if format_name in ("auto", "live") and not HAS_JOB_CONTROL:
+        format_name = "plain"
+    elif format_name == "auto":
         format_name = "live" if _is_terminal() else "plain"
     if format_name == "json":
         from .jsonlines import JsonLines  # noqa: PLC0415 a format loads when it is chosen

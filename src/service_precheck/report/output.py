@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import select
 import sys
 import time
 from collections.abc import Callable, Iterable
@@ -11,11 +10,9 @@ from collections.abc import Callable, Iterable
 from service_precheck.core.secrets import redacted
 from service_precheck.core.text import escaped
 from service_precheck.system import polling
+from service_precheck.system.environment import HAS_JOB_CONTROL
 
 STDOUT, STDERR = 1, 2
-if sys.platform != "win32":
-    # A writable pipe takes this many bytes at once (pipe(7)): 4096 on Linux, and 512 on macOS.
-    ATOMIC_WRITE_BYTES = select.PIPE_BUF
 
 # Descriptors that were closed at the start. A socket may get their number, and must not get our
 # text.
@@ -53,7 +50,7 @@ def write(descriptor: int, text: str) -> None:
     start = 0
     try:
         while start < len(data):
-            end = start + ATOMIC_WRITE_BYTES
+            end = start + polling.ATOMIC_WRITE_BYTES
             if end < len(data):
                 end = data.rfind(b"\n", start, end) + 1 or end
             if not polling.is_writable(descriptor):
@@ -86,7 +83,7 @@ def reopened(terminal: int) -> int:
     A writable terminal may have room for a single character, and block for the rest. Making the
     shared descriptor non-blocking would affect all processes that use it.
     """
-    if not os.isatty(terminal):
+    if not (HAS_JOB_CONTROL and os.isatty(terminal)):
         return -1
     flags = os.O_WRONLY | os.O_NONBLOCK | os.O_NOCTTY | os.O_CLOEXEC
     try:

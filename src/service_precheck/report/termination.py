@@ -15,6 +15,7 @@ from service_precheck.command_line import TERMINATION_LOG
 from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import Outcome, State
 from service_precheck.system import clock, threads
+from service_precheck.system.files import NONBLOCKING
 
 from .words import reasons, sentence
 
@@ -85,6 +86,6 @@ class TerminationLog:
 
     def _replace(self, data: bytes) -> None:
         with suppress(OSError):
-            descriptor = os.open(self._path, os.O_WRONLY | os.O_TRUNC | os.O_NONBLOCK)
+            descriptor = os.open(self._path, os.O_WRONLY | os.O_TRUNC | NONBLOCKING)
             with open(descriptor, "wb", buffering=0) as file:
                 file.write(data)

@@ -2,12 +2,17 @@
 
 import sys
 import time
+from functools import partial
+
+# Before Python 3.13, `time.monotonic` has steps of 16 ms on Windows. freezegun would replace a
+# plain reference to this function.
+_counter = partial(time.perf_counter)
 
 
 def monotonic() -> float:
     """Return the seconds since an arbitrary moment. Changes of the date have no effect on it."""
     if sys.platform == "win32":
-        return time.monotonic()
+        return _counter()
     # In an application's tests, freezegun stops `time.monotonic`, and no deadline would ever pass.
     return time.clock_gettime(time.CLOCK_MONOTONIC)
 

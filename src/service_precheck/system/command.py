@@ -5,7 +5,8 @@ It inherits the working directory, but has an empty standard input. It runs in
 its own process group, and `Command.end` kills the whole group.
 
 Inside an application, the child process is a supervisor, which does all this for us. See
-`supervisor`.
+`supervisor`. Windows needs no supervisor. There, `end` kills only the descendants of a program that
+still runs.
 """
 
 import errno
@@ -18,6 +19,7 @@ import sys
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from pathlib import Path
+from typing import IO
 from urllib.parse import unquote
 
 from service_precheck.core.causes import Cause
@@ -25,7 +27,7 @@ from service_precheck.core.errors import SHORTAGES, NotReady, blocked
 from service_precheck.core.secrets import keep_secret
 from service_precheck.core.verdict import Verdict
 
-from . import cleanup, clock, polling, signals, supervisor
+from . import cleanup, clock, polling, signals, supervisor, threads
 from .files import file_version, open_nonblocking
 
 # Keep only this much of the end of the output.
@@ -64,11 +66,12 @@ class _Output:
     """The reading end of a pipe or a socket, and the last bytes that it has delivered."""
 
     def __init__(self, file: polling.Waitable) -> None:
-        os.set_blocking(file.fileno(), False)
         self.file = file
         self.tail = b""
         self.total_bytes = 0
         self.is_open = True
+        if sys.platform != "win32":
+            os.set_blocking(file.fileno(), False)
 
     def read(self) -> None:
         """Read everything that the pipe contains now."""
@@ -93,6 +96,8 @@ class Command:
     `separate_errors`, standard error is kept separate from standard output.
     """
 
+    _may_lose_status = True
+
     def __init__(
         self,
         path: str,
@@ -114,7 +119,8 @@ class Command:
         words = [path, *arguments]
         try:
             _preload(path)
-            if signals.owns_children or not (interpreter := find_interpreter()):
+            needs_supervisor = self._may_lose_status and not signals.owns_children
+            if not needs_supervisor or not (interpreter := find_interpreter()):
                 self._start(words, environment, subprocess.DEVNULL, separate_errors)
                 return
             self._channel, other_end = socket.socketpair()
@@ -185,7 +191,10 @@ class Command:
             )
             cleanup.registry.commands[self._process.pid] = self._kill
         pipes = (self._process.stdout, self._process.stderr)
-        self._outputs = [_Output(self._files.enter_context(pipe)) for pipe in pipes if pipe]
+        self._outputs = [self._watch(pipe) for pipe in pipes if pipe]
+
+    def _watch(self, pipe: IO[bytes]) -> _Output:
+        return _Output(self._files.enter_context(pipe))
 
     def _await_start(self, report: _Output, deadline: float) -> None:
         """Wait until the supervisor has started the program. Raises NotReady or OSError."""
@@ -231,6 +240,48 @@ class Command:
             self._has_ended = True
             self._process.returncode = self._status or 0
         return True
+
+
+class _WindowsCommand(Command):
+    """Windows can neither poll a pipe, nor kill a process group."""
+
+    _may_lose_status = False
+
+    def wait(self, deadline: float, is_abandoned: Callable[[], bool] = lambda: False) -> bool:
+        while not self._poll():
+            if clock.monotonic() >= deadline or is_abandoned():
+                return False
+            clock.sleep(THROTTLE_SECONDS)
+        # A child of the program may keep the pipes open.
+        limit = clock.monotonic() + GRACE_SECONDS
+        while any(output.is_open for output in self._outputs) and clock.monotonic() < limit:
+            clock.sleep(THROTTLE_SECONDS)
+        return True
+
+    def _watch(self, pipe: IO[bytes]) -> _Output:
+        output = _Output(pipe)
+
+        def read_all() -> None:
+            with pipe:
+                while output.is_open:
+                    output.read()
+
+        threads.spawn(read_all, "output")
+        return output
+
+    def _kill(self) -> None:
+        if not self._poll():
+            with suppress(OSError):
+                words = ["taskkill", "/F", "/T", "/PID", str(self._process.pid)]
+                subprocess.run(words, capture_output=True, check=False)
+            self._process.kill()
+
+    def _poll(self) -> bool:
+        self._status = self._process.poll()
+        return self._status is not None
+
+
+start_command: type[Command] = _WindowsCommand if sys.platform == "win32" else Command
 
 
 def find_interpreter(prefix: str = sys.base_exec_prefix) -> str | None:

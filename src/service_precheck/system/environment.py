@@ -2,11 +2,13 @@
 
 import os
 import re
+import sys
 from collections.abc import Mapping
 from contextlib import suppress
 
 from service_precheck.core.runtime import Runtime
 
+HAS_UNIX_SOCKETS = HAS_JOB_CONTROL = CAN_RUN_MONITOR = sys.platform != "win32"
 # Docker and Podman create these files in each container.
 CONTAINER_FILES: tuple[str, ...] = ("/.dockerenv", "/run/.containerenv")
 
@@ -18,6 +20,19 @@ def detect_runtime(variables: Mapping[str, str] = os.environ) -> Runtime:
     if any(os.path.exists(path) for path in CONTAINER_FILES):
         return Runtime.CONTAINER
     return Runtime.MACHINE
+
+
+def home_folder() -> str:
+    """Return the user's folder, or "" if no variable names it."""
+    return os.environ.get("USERPROFILE" if sys.platform == "win32" else "HOME", "")
+
+
+def use_utf_8() -> None:
+    """Set the encoding of the standard streams. On Windows, pipes would use a local code page."""
+    if sys.platform == "win32":
+        for stream in (sys.__stdin__, sys.__stdout__, sys.__stderr__):
+            if stream is not None:
+                stream.reconfigure(encoding="utf-8", errors="replace")
 
 
 def child_environment() -> dict[str, str]:

@@ -1,12 +1,15 @@
-"""Read secrets and certificates from files, and secrets from environment variables.
+"""Open and lock files, and read secrets from them or from environment variables.
 
-Nothing is cached, because secrets rotate. If a value is missing or unusable, all functions raise
+Nothing is cached, because secrets rotate. If a value is missing or unusable, the readers raise
 NotReady (`local`), because somebody may still provide the value.
 """
 
+import errno
 import io
 import os
+import re
 import stat
+import sys
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
@@ -16,13 +19,50 @@ from .environment import secret_problem
 
 # Even the token of a large directory has only a few KiB.
 MAX_SECRET_BYTES = 65_536
+if sys.platform == "win32":
+    NONBLOCKING = 0
+else:
+    NONBLOCKING = os.O_NONBLOCK | os.O_NOCTTY
+
+
+def native_path(path: str) -> str:
+    """Return the file for the path in a URL. On Windows, `/C:/a` means `C:/a` (RFC 8089)."""
+    return path[1:] if sys.platform == "win32" and re.match("/[A-Za-z]:", path) else path
+
+
+def lock(descriptor: int) -> None:
+    """Wait for the exclusive lock of a file. Closing the file releases it."""
+    if sys.platform == "win32":
+        from . import windows  # noqa: PLC0415 it loads only there
+
+        windows.lock(descriptor)
+    else:
+        import fcntl  # noqa: PLC0415 Windows lacks it
+
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+
+
+def current_user() -> str:
+    """Return the user of this process, for a message about permissions."""
+    if sys.platform == "win32":
+        return "this user"
+    return f"user {os.geteuid()}:{os.getegid()}"
+
+
+def require_writable(path: str) -> None:
+    """Raise OSError unless this process may write to a file."""
+    if sys.platform == "win32":
+        # There, `os.access` ignores the file's access control list.
+        os.close(os.open(path, os.O_WRONLY))
+    elif not os.access(path, os.W_OK, effective_ids=True):
+        # Opening the file would wake the programs that watch it.
+        number = errno.EROFS if os.statvfs(path).f_flag & os.ST_RDONLY else errno.EACCES
+        raise OSError(number, os.strerror(number))
 
 
 def open_nonblocking(path: str) -> io.FileIO:
     """Open a file for reading. Unlike `open`, this does not wait for the writer of a pipe."""
-    return io.FileIO(
-        path, opener=lambda name, flags: os.open(name, flags | os.O_NONBLOCK | os.O_NOCTTY)
-    )
+    return io.FileIO(path, opener=lambda name, flags: os.open(name, flags | NONBLOCKING))
 
 
 def read_secret(path: str) -> str:

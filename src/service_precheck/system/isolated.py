@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from . import clock
-from .command import Command, find_interpreter
+from .command import find_interpreter, start_command
 from .environment import child_environment
 
 # Arguments would show their secrets in the list of processes.
@@ -37,7 +37,7 @@ def call(
     variables = {**(defaults or {}), **child_environment(), _REQUEST_VARIABLE: request}
     python = find_interpreter(sys.exec_prefix) or "python3"
     words = ("-Ic", _PROGRAM, *map(str, sys.path))
-    command = Command(python, words, variables, deadline)
+    command = start_command(python, words, variables, deadline)
     try:
         if not command.wait(deadline, is_abandoned):
             raise TimeoutError
@@ -54,7 +54,8 @@ def main() -> None:
     """Make the call in the child, and print its result. Discard all other output."""
     function, arguments, timeout = json.loads(os.environ.pop(_REQUEST_VARIABLE))
     # The alarm ends a call that hangs, even after SIGKILL has ended the parent.
-    signal.alarm(int(timeout) + 2)
+    if sys.platform != "win32":
+        signal.alarm(int(timeout) + 2)
     with open(os.dup(1), "w") as reply:
         for output in (1, 2):
             os.dup2(os.open(os.devnull, os.O_WRONLY), output)

@@ -20,6 +20,7 @@ from types import ModuleType
 from typing import Any
 
 from . import threads
+from .environment import CAN_RUN_MONITOR
 
 # A probe that is still running ends at its own deadline, which is normally shorter than this.
 JOIN_SECONDS = 30.0
@@ -38,7 +39,7 @@ def call_in_workers(callback: Callable[[], None]) -> bool:
         return False
     if _is_uwsgi_parent():
         add_hook = _hook_uwsgi
-    elif _is_called_by("gunicorn.app") and not _is_called_by("gunicorn.workers"):
+    elif _is_called_by("gunicorn.app") and not _is_called_by("gunicorn.workers", "gunicorn.dirty"):
         add_hook = _hook_gunicorn
     elif _is_called_by("celery.bin") and not _is_called_by("celery.bootsteps", "celery.beat"):
         add_hook = _hook_celery
@@ -50,10 +51,21 @@ def call_in_workers(callback: Callable[[], None]) -> bool:
     return True
 
 
-def lacks_threads() -> bool:
-    """Return True if threads stand still between requests, as by default before uWSGI 2.0.27."""
-    uwsgi = _uwsgi()
-    return uwsgi is not None and not uwsgi.has_threads
+def repeats_parent() -> bool:
+    """Return True while a child of `multiprocessing` imports its parent's main script again."""
+    frames = (frame for frame, _ in traceback.walk_stack(None))
+    modules = (frame for frame in frames if frame.f_code.co_name == "<module>")
+    return any(frame.f_globals.get("__name__") == "__mp_main__" for frame in modules)
+
+
+def monitor_obstacle() -> str:
+    """Return why no process of this program can run the monitor, or ""."""
+    if not CAN_RUN_MONITOR:
+        return "it does not support Windows; all dependencies count as usable"
+    # Before version 2.0.27, threads stand still between requests by default.
+    if (uwsgi := _uwsgi()) and not uwsgi.has_threads:
+        return "uWSGI has disabled threads; add --enable-threads"
+    return ""
 
 
 def end_threads() -> None:

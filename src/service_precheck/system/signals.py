@@ -24,8 +24,10 @@ _inherited: dict[signal.Signals, signal.Handlers] = {}
 def install_handlers() -> None:
     """Exit on SIGTERM, SIGINT, SIGHUP and SIGQUIT, unless the parent process ignores them."""
     if sys.platform == "win32":
-        return
-    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT):
+        numbers = signal.SIGINT, signal.SIGBREAK
+    else:
+        numbers = signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGQUIT
+    for number in numbers:
         if signal.getsignal(number) != signal.SIG_IGN:
             _inherited[number] = signal.SIG_DFL
             signal.signal(number, _exit)
@@ -44,13 +46,23 @@ def keep_exit_statuses() -> None:
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
 
 
-def restore_handlers() -> None:
-    """Restore the actions that this process has inherited, for the program that replaces it."""
+def replace_process(command: tuple[str, ...], environment: dict[str, str]) -> None:
+    """Hand over to a command, with the signal actions that this process has inherited.
+
+    This never returns. It raises OSError or ValueError if the command does not start.
+    """
+    if sys.platform == "win32":
+        from . import windows  # noqa: PLC0415 it loads only there
+
+        cleanup.before_exit()
+        windows.run_and_exit(command)
+    cleanup.before_exec()
     for number, action in _inherited.items():
         signal.signal(number, action)
     # Python ignores these two from its start, and does not record whether the parent did.
     for number in (signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(number, signal.SIG_DFL)
+    os.execvpe(command[0], command, environment)
 
 
 def die_of_interrupt() -> None:

@@ -172,3 +172,16 @@ def test_other_pools_of_celery(tmp_path: Path, pool: str) -> None:
     """If the pool does not fork, the worker's only process runs the monitor."""
     with Server("Celery", tmp_path, "--pool", pool) as server:
         server.wait_for_monitor({server.pid})
+
+
+@pytest.mark.parametrize("name", ["gunicorn in a script", "uvicorn in a script"])
+def test_a_server_that_starts_after_the_monitor(tmp_path: Path, name: str) -> None:
+    """Its workers join the monitor without a hook."""
+    with Server(name, tmp_path) as server:
+        server.wait_for_monitor(server.wait_for_workers())
+
+
+def test_a_dirty_worker(tmp_path: Path) -> None:
+    """This process of gunicorn is not a parent, so the port opens."""
+    with Server("gunicorn's dirty worker", tmp_path) as server:
+        server.wait_for("/readyz", "warn")

@@ -2,21 +2,18 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Callable, Mapping
 from typing import Any
 
 from django import db
-from django.core.signals import got_request_exception, request_started
+from django.core.signals import got_request_exception
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.backends.signals import connection_created
 
 from service_precheck.catalogue.faults import is_callers_fault
 from service_precheck.monitor.calls import Result
-from service_precheck.monitor.changes import warn
 from service_precheck.monitor.tracking import Ignored, Recorder, classify
-from service_precheck.system import prefork
 
 
 class QueryTracker:
@@ -25,25 +22,13 @@ class QueryTracker:
     def __init__(self, recorders: Mapping[str, Recorder], ignore: Ignored) -> None:
         self._recorders = recorders
         self._ignore = ignore
-        # The process that has started the monitor, or has received a warning.
-        self._pid = 0
 
     def install(self) -> None:
         """Track this thread's connections, and all new ones. Further calls do no harm."""
-        self._pid = os.getpid()
-        request_started.connect(self._warn_if_forked)
         connection_created.connect(self._attach)
         got_request_exception.connect(self._record_failed_request)
         for connection in db.connections.all(initialized_only=True):
             self._attach(connection)
-
-    def _warn_if_forked(self, **_: object) -> None:
-        if self._pid != os.getpid() and not prefork.lacks_threads():
-            self._pid = os.getpid()
-            warn(
-                "the monitor started before the fork, so it does not see this worker's queries; "
-                "call health.serve again in each worker"
-            )
 
     def _attach(self, connection: BaseDatabaseWrapper, **_: object) -> None:
         if hasattr(connection, "precheck_owned"):

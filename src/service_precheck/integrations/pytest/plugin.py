@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 import tempfile
 from collections.abc import Sequence
 from contextlib import suppress
@@ -97,8 +96,6 @@ def _stop(item: pytest.Item, failure: str) -> BaseException:
 
 def _wait(item: pytest.Item, source: str, targets: Sequence[object], timeout: object) -> str:
     """Return why the test must fail, or "". With --precheck-skip, only errors fail it."""
-    if sys.platform == "win32":
-        return "service-precheck cannot wait on Windows; run the tests in WSL"
     from service_precheck.core.errors import UsageError  # noqa: PLC0415 see the docstring
 
     from .waiting import wait_once  # noqa: PLC0415 it loads the gate

@@ -7,7 +7,6 @@ of a variable, the target has another file.
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import json
 import os
@@ -22,6 +21,7 @@ from service_precheck.engine.plan import expanded
 from service_precheck.engine.state import Outcome, Settings, blocking
 from service_precheck.library import DependencyError, log_notes, wait_for
 from service_precheck.report import words
+from service_precheck.system.files import lock
 from service_precheck.targets.groups import Group, GroupKind, Node, leaves
 from service_precheck.targets.parsing.grammar import parse_all
 from service_precheck.targets.values import DURATION
@@ -77,7 +77,7 @@ def _key(node: Node, seconds: float) -> str:
 def _locked(path: Path) -> Iterator[TextIO]:
     """Open and lock the file of a wait."""
     with path.open("a+") as file:
-        fcntl.flock(file, fcntl.LOCK_EX)
+        lock(file.fileno())
         file.seek(0)
         yield file
 

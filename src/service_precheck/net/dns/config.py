@@ -65,13 +65,12 @@ class Files:
         """Return the resolver's current settings."""
         version = file_version(self.resolv_path)
         if self._resolv is None or self._resolv[0] != version:
-            text = _read(self.resolv_path)
+            text = self._resolv_conf()
             parsed = parse_resolv_conf(
                 text or "",
                 os.environ.get("LOCALDOMAIN"),
                 os.environ.get("RES_OPTIONS", ""),
-                # The name of a Mac ends with `.local`, which no DNS server knows (RFC 6762).
-                "" if sys.platform == "darwin" else os.uname().nodename,
+                _host_name(),
             )
             if not parsed.servers:
                 problem = "lists no server" if text is not None else "cannot be read"
@@ -80,11 +79,18 @@ class Files:
             self._resolv = (version, parsed)
         return self._resolv[1]
 
+    def _resolv_conf(self) -> str | None:
+        if sys.platform == "win32":
+            from service_precheck.system import windows  # noqa: PLC0415 it loads only there
+
+            return "".join(f"nameserver {address}\n" for address in windows.dns_servers())
+        return _read(self.resolv_path)
+
     def hosts(self) -> Hosts:
         """Return the current content of `/etc/hosts`."""
         version = file_version(self.hosts_path)
         if self._hosts is None or self._hosts[0] != version:
-            self._hosts = (version, parse_hosts(_read(self.hosts_path) or "", os.uname().nodename))
+            self._hosts = (version, parse_hosts(_read(self.hosts_path) or "", _host_name()))
         return self._hosts[1]
 
     def addresses(self, name: str, *, own_pod: bool = True) -> tuple[str, ...]:
@@ -94,6 +100,11 @@ class Files:
         """
         hosts = self.hosts()
         return (hosts.all if own_pod else hosts.others).get(name.rstrip(".").lower(), ())
+
+
+def _host_name() -> str:
+    # The name of a Mac ends with `.local`, which no DNS server knows (RFC 6762).
+    return os.uname().nodename if sys.platform == "linux" else ""
 
 
 def _read(path: str) -> str | None:

@@ -25,12 +25,11 @@ from typing import NamedTuple
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict
-from service_precheck.net import sockets
 from service_precheck.net.addresses import is_address, is_name
 from service_precheck.system import clock, threads
 
 from . import message, public_names
-from .config import DNS_PORT, Config, Files
+from .config import Config, Files
 from .exchange import HEDGE_SECONDS, Server, Servers, shown
 from .negative_answers import NEAR_EXPIRY_SECONDS, NegativeAnswers
 from .plan import Candidate, Frequency, plan
@@ -135,6 +134,8 @@ class Resolver:
         warnings of `search_domains`. Raises NotReady: `name-not-found`, `no-addresses`, `wildcard`,
         `ambiguous-name`, `resolver-failure`, `resolver-timeout` or `local`.
         """
+        if sys.platform != "linux" and server is None and rtypes[0] in (message.A, message.AAAA):
+            return _ask_system(name, rtypes, deadline, absolute=absolute)
         known = _of_types(rtypes, self.files.addresses(name, own_pod=own_pod))
         if server is None and known:
             return Found(name, known, name, self.files.hosts_path)
@@ -146,18 +147,8 @@ class Resolver:
             oldest, *_ = self._listed
             self._listed.pop(oldest, None)
         candidates = plan(name, config, absolute)
-        limit = deadline
-        if sys.platform == "darwin":
-            # Leave time for the system's own look-up.
-            limit -= max(0.0, deadline - clock.monotonic()) / 2
-        poll = _Poll(candidates, memory, self._servers, config, rtypes, limit, wildcard)
-        try:
-            found = poll.run(since)
-        except NotReady:
-            is_mac = sys.platform == "darwin" and server is None
-            if is_mac and (known := _of_types(rtypes, _ask_macos(name, deadline))):
-                return Found(name, known, name, "the settings of macOS")
-            raise
+        poll = _Poll(candidates, memory, self._servers, config, rtypes, deadline, wildcard)
+        found = poll.run(since)
         if warn and not (absolute or listed) and rtypes[0] in (message.A, message.AAAA):
             for warning in self._search_domains.warnings(
                 name, found.name, found.values, config, self._servers, deadline
@@ -521,20 +512,27 @@ def _of_types(rtypes: tuple[int, ...], addresses: tuple[str, ...]) -> tuple[str,
     return tuple(address for address, rtype in types if rtype in rtypes)
 
 
-def _ask_macos(name: str, deadline: float) -> tuple[str, ...]:
-    """Return the addresses that other programs on this Mac get, or nothing at the deadline.
+def _ask_system(name: str, rtypes: tuple[int, ...], deadline: float, *, absolute: bool) -> Found:
+    """Return the addresses that other programs get on macOS and Windows. Raises NotReady.
 
-    Unlike `/etc/resolv.conf`, macOS knows VPNs, `/etc/resolver` and `.local` names (RFC 6762).
+    Only the system knows which DNS server a VPN has chosen for a name.
     """
-    # A final dot keeps macOS from adding its own search domains.
-    name += "." if name.lower().endswith(".svc") else ""
-    look_up = partial(socket.getaddrinfo, name, None, 0, socket.SOCK_STREAM)
+    # A final dot keeps the system from adding its own search domains.
+    asked = f"{name.rstrip('.')}." if absolute or name.lower().endswith(".svc") else name
+    look_up = partial(socket.getaddrinfo, asked.encode(), None, 0, socket.SOCK_STREAM)
+    source = "the system's resolver"
     try:
         # Nothing can cancel this look-up, so it has a thread of its own.
         found = threads.call(look_up, "names", deadline - clock.monotonic())
-    except (OSError, UnicodeError):
-        return ()
-    return tuple(dict.fromkeys(str(place[0]) for *_, place in found))
+    except TimeoutError:
+        raise blocked(Cause.RESOLVER_TIMEOUT, f"{source} did not answer for {name}") from None
+    except OSError as error:
+        if error.errno == socket.EAI_NONAME:
+            raise blocked(Cause.NAME_NOT_FOUND, f"no such name: {name} ({source})") from None
+        raise blocked(Cause.RESOLVER_FAILURE, f"{source} failed for {name}: {error}") from None
+    if known := _of_types(rtypes, tuple(dict.fromkeys(str(place[0]) for *_, place in found))):
+        return Found(name, known, name, source)
+    raise blocked(Cause.NO_ADDRESSES, f"{name} exists, but has no addresses of this type")
 
 
 def _has_ipv6() -> bool:
@@ -544,13 +542,6 @@ def _has_ipv6() -> bool:
     has no addresses that this one can reach. The scope is 10 for `::1`, and 20 for link-local
     addresses.
     """
-    if sys.platform == "darwin":
-        try:
-            # This sends no packet, but fails without a route to the Internet.
-            sockets.udp("2000::1", DNS_PORT).close()
-        except OSError:
-            return False
-        return True
     try:
         with open("/proc/thread-self/net/if_inet6", "rb") as file:
             return any(line.split()[3] not in (b"10", b"20") for line in file)

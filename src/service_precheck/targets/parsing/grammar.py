@@ -10,6 +10,7 @@ from contextlib import suppress
 from functools import partial
 
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid, suggestion
+from service_precheck.system.environment import HAS_UNIX_SOCKETS
 from service_precheck.targets.drivers import driver_urls, userinfo
 from service_precheck.targets.groups import (
     AUTO,
@@ -134,8 +135,10 @@ def _reject_exec(node: Node) -> None:
 
 
 def _check_files(node: Node) -> None:
-    """Raise UsageError for an error in the files that the options of a target name."""
+    """Raise UsageError for an error in the files and sockets that a target names."""
     for target in leaves(node):
+        if not HAS_UNIX_SOCKETS and (target.scheme.name == "unix" or target.is_set("unix-socket")):
+            raise invalid("the gate cannot use Unix sockets on Windows", "connect to a TCP port")
         for option in target.given_options:
             if option.read_files is None:
                 continue
