@@ -52,7 +52,7 @@ def assert_cold_start(namespace: Namespace, install: Callable[[str, str], None])
     until(lambda: restarts("control") > 0, namespace.problems, START_SECONDS)
     until(lambda: "[refused]" in log("precheck"), namespace.problems)
     answer = why(namespace)
-    assert "mysql://database:3306" in answer, answer
+    assert "for database:3306" in answer, answer
     assert "5432" not in answer, answer
     database = namespace.pod("database")["metadata"]["name"]
     namespace.kubectl("patch", "pod", database, '--patch={"spec": {"schedulingGates": null}}')

@@ -90,6 +90,7 @@ def test_words_that_are_not_hosts(line: str, service: str) -> None:
         "dial tcp: lookup db on 10.96.0.10:53: no such host",
         'could not translate host name "db" to address',
         "Unknown MySQL server host 'db' (-2)",
+        "db:5432 - no response",
         "Error: getaddrinfo ENOTFOUND db db:5432",
         "java.net.UnknownHostException: db",
         "java.net.UnknownHostException: db: Name or service not known",

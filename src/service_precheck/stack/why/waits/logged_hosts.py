@@ -42,11 +42,11 @@ _NO_HOST = re.compile(
 _URL_HOST = re.compile(r"://(?:\S*@)?([\w.-]*\w)")
 # The end of a host, as opposed to that of a scheme, a user, or the first group of an IPv6 address.
 _END = r"(?![\w-]|\.\w|:[:/]|:\w*:\w|\S*@)"
-# How BusyBox, libpq, MySQL, Node, Go and Java report a name that does not exist.
+# How BusyBox, libpq, MySQL, Node, Go, pg_isready and Java report a name that does not exist.
 _UNKNOWN_HOST = re.compile(
     r"""(?:(?:bad address|can't resolve|translate host name|server host) ["']|server can't find """
     r"|(?:getaddrinfo|query\w+) ENOTFOUND |lookup (?=\S+(?: on \S+)?: no such host)"
-    r"|UnknownHostException: (?![\w.-]+ [a-z]))"
+    r"|^(?=\S+:\d+ - no response)|UnknownHostException: (?![\w.-]+ [a-z]))"
     rf"(?!(?:\d+|error|failed|null|undefined)(?![\w.-]))({_LABEL}(?:\.{_LABEL})*){_END}"
 )
 # What a script prints about its host, before and after the variable gets its value.
