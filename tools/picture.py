@@ -49,15 +49,11 @@ SVG = "http://www.w3.org/2000/svg"
 PICTURE = Path(__file__).resolve().parent.parent / "docs/pictures/live.svg"
 COLUMNS, ROWS = 100, 12
 DNS, DATABASE, CACHE, WEB = (f"10.96.0.{last}" for last in (10, 21, 22, 23))
-TARGETS = (
-    "mysql-0.mysql",
-    "mysql://db/orders#user=app#role=primary",
-    "redis://cache",
-    "http://auth/healthz",
-)
+VARIABLES = {"DATABASE_URL": "mysql://app:secret@db/orders", "REDIS_HOST": "cache"}
+TARGETS = ("auto", "env(DATABASE_URL)#role=primary", "http://auth/healthz")
 COMMAND = (
-    f"$ service-precheck {' '.join(map(shlex.quote, TARGETS[:2]))} \\\r\n"
-    f"    {' '.join(map(shlex.quote, TARGETS[2:]))}\r\n"
+    f"$ export {' '.join(f'{name}={value}' for name, value in VARIABLES.items())}\r\n"
+    f"$ precheck {shlex.join(TARGETS)}\r\n"
 )
 
 # Output within this many seconds belongs to the same frame.
@@ -112,7 +108,8 @@ def stack() -> Iterator[tuple[tuple[NetworkNamespace, Etc], Steps]]:
         for name, address in (("db", DATABASE), ("cache", CACHE), ("auth", WEB)):
             names.add(f"{name}", "A", address)
         web.on("/healthz", respond(503))
-        database.sql("CREATE USER app", "CREATE DATABASE orders", "GRANT SELECT ON orders.* TO app")
+        database.sql("CREATE USER app IDENTIFIED BY 'secret'")
+        database.sql("CREATE DATABASE orders", "GRANT SELECT ON orders.* TO app")
         database.stop()
         cache.stop()
         yield (
@@ -120,7 +117,6 @@ def stack() -> Iterator[tuple[tuple[NetworkNamespace, Etc], Steps]]:
             (
                 (1.5, cache.start),
                 (3.0, database.launch),
-                (4.5, lambda: names.add("mysql-0.mysql", "A", DATABASE)),
                 (6.5, lambda: database.sql("SET GLOBAL read_only = OFF")),
                 (8.0, lambda: web.on("/healthz", respond(200))),
             ),
@@ -143,7 +139,7 @@ def record(inside: tuple[NetworkNamespace, Etc], steps: Steps) -> Recording:
                     data = before + data
                 written.append((at, data))
 
-    terminal = {"TERM": "xterm-256color"}
+    terminal = {"TERM": "xterm-256color", **VARIABLES}
     with Gate(*TARGETS, inside=inside, stdout=theirs, stderr=theirs, env=terminal) as gate:
         os.close(theirs)
         reader = threading.Thread(target=read)

@@ -7,4 +7,4 @@ integration:
     MARIADB_RANDOM_ROOT_PASSWORD: "1"
   script:
     - pip install git+https://github.com/OWNER/service-precheck
-    - service-precheck --timeout 2m mysql://db -- make integration-test
+    - precheck --timeout 2m mysql://db -- make integration-test

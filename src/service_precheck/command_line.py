@@ -145,6 +145,7 @@ _SHORT_NAMES = {
     "output": "-o",
     "namespace": "-n",
     "selector": "-l",
+    "filename": "-f",
     "all-namespaces": "-A",
 }
 # What to write instead of the options of similar tools, such as wait-for-it, wait4x, wait-on and
@@ -163,6 +164,8 @@ _FOREIGN_OPTIONS = {
     "--expect-header": "write 'URL#expect-header=NAME: VALUE'",
     "--expect-body-json": "write 'URL#json=status:UP'",
     "-u -U --user --username --password": "write 'URL#user=NAME#password-env=VARIABLE'",
+    "-e --env": "write 'env(DATABASE_URL)' to use the URL in a variable, or auto to search all",
+    "--env-file --dotenv": "write 'auto#file=.env'",
     "--any": "write 'any(TARGET, TARGET)'",
     "--once": "write precheck check TARGET..., which probes each target once",
     "--query": "write 'postgresql://USER@HOST/DATABASE#query=SELECT 1', or use mysql://",
@@ -333,7 +336,7 @@ def misplaced_commands(parsed: Arguments) -> list[InvalidInput]:
         following = " ".join(words[index + 1 : index + 3])
         if rest and re.match(f"(?:{rest})(?: |$)", following):
             advice = (
-                "to run it after the wait, write service-precheck TARGET... -- COMMAND. "
+                "to run it after the wait, write precheck TARGET... -- COMMAND. "
                 "For a host with this name, put dns:// before it"
             )
             return [

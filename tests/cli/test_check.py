@@ -224,3 +224,12 @@ def test_a_signal_ends_the_commands_of_targets(tmp_path: Path, number: int, stat
             return
         assert time.monotonic() < until
         time.sleep(0.01)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("target", ["localhost:1", "postgresql://app@localhost:1/orders"])
+def test_a_narrow_terminal(target: str) -> None:
+    """The lines fit, and have the same words as in a pipe."""
+    shown = run("check", target, command=CLI, tty=(60, 24)).stdout
+    assert max(map(len, shown.splitlines())) <= 60
+    assert shown.split() == run("check", target, command=CLI).stdout.split()

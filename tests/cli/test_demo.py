@@ -40,9 +40,11 @@ def test_demo_shows_causes_and_opens(gate: Callable[..., Gate], tmp_path: Path) 
     They become ready one after the other, and the gate opens.
     """
     env = {"TMPDIR": str(tmp_path), "PRECHECK_TIMEOUT": "1ms", "PRECHECK_OUTPUT": "json"}
+    env["DATABASE_URL"] = "postgres://127.0.0.1:1/the-users-own"
     done = gate("demo", "--duration", "4s", command=CLI, env=env).wait()
+    cache = re.findall(r"CACHE_HOST=(\S+)", done.stdout)[0]
     shown(done, tmp_path)
-    lines = [line.split(" ", 1)[1] for line in done.stderr.splitlines()]
+    lines = [line.split(" ", 1)[1].replace(cache, "cache") for line in done.stderr.splitlines()]
     blocked = sorted(line for line in lines if line.startswith("waiting: "))
     assert [re.findall(r"waiting: ([^:]+): .*\[(.+)\]", line)[0] for line in blocked] == [
         ("cache", "refused"),

@@ -31,7 +31,7 @@ def test_every_scheme_has_a_page(name: str, capsys: Capture) -> None:
     scheme = schemes.load(name)
     assert scheme is not None
     listed = [line.split()[0].partition("=")[0] for line in lines if line.startswith("  #")]
-    assert listed == [f"#{option.name}" for option in scheme.options]
+    assert sorted(listed) == sorted(f"#{option.name}" for option in scheme.options)
     assert max(map(len, lines)) <= 80
 
 
@@ -61,8 +61,44 @@ def test_an_unknown_topic(topic: str, advice: str, capsys: Capture) -> None:
     assert "hunter2" not in error
 
 
-def test_a_waiting_command_comes_first() -> None:
-    """The overview and the README begin with a valid command that waits."""
-    for text in (OVERVIEW, (SOURCE.parent / "README.md").read_text()):
-        (line,) = [line for line in text.splitlines()[:6] if " -- " in line]
-        assert understand(shlex.split(line)[1:], {}).command == ("my-app",)
+def test_own_options_come_first(capsys: Capture) -> None:
+    """The shared ones follow under their headings."""
+    own, migrations, login, _, tls = page("postgres", capsys).split("\n\n")[2:-1]
+    assert own.startswith("options of postgresql://\n  #role=")
+    assert "#migration=" in migrations
+    assert "#password-env=" in login
+    assert "#key=" in tls
+
+
+@pytest.mark.parametrize("file", ["", "README.md", "docs/README.md"])
+def test_the_three_steps(file: str) -> None:
+    """The overview and the front pages teach the same valid commands."""
+    text = (SOURCE.parent / file).read_text() if file else OVERVIEW
+    *_, first, second, third = (line for line in text.splitlines() if line.endswith("-- my-app"))
+    assert first.strip() == "precheck auto -- my-app"
+    assert "'env(DATABASE_URL)'" in second
+    assert "#migration=" in third
+    for line in (second, third):
+        understand(shlex.split(line)[1:], {"DATABASE_URL": "postgres://app:secret@db/shop"})
+
+
+@pytest.mark.parametrize(
+    ("guess", "form"),
+    [
+        ("postgres://app@db/shop#role=primary&table=users", "#role=primary#table=users"),
+        ("postgres://app@db/shop#table=users,orders", "#table=users#table=orders"),
+        ("--env DATABASE_URL", "env(DATABASE_URL)"),
+        ("--env-file .env", "auto#file=.env"),
+    ],
+)
+def test_first_guesses(guess: str, form: str, capsys: Capture) -> None:
+    """The error shows the right form."""
+    assert dispatch.run(["check", *guess.split()], {}) == 2
+    assert form in capsys.readouterr().err
+
+
+def test_the_file_option_of_kubectl(capsys: Capture) -> None:
+    """`lint` takes `-f` in place of an operand."""
+    file = SOURCE.parent / "examples/kubernetes/annotated.yaml"
+    assert dispatch.run(["lint", "-f", str(file), "-o", "json"], {}) == 0
+    assert capsys.readouterr().out.startswith("{")

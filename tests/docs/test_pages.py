@@ -64,7 +64,7 @@ def test_make_targets_on_pages_exist() -> None:
 
 def test_readme_manifest_is_valid() -> None:
     """The manifest in the README is valid, and so are its gate's targets."""
-    (block,) = re.findall(r"```yaml\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
+    _, block = re.findall(r"```yaml\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
     (container,) = yaml.safe_load(block)["initContainers"]
     assert len(understand(container["args"], {}).root.members) == len(container["args"])
 

@@ -41,7 +41,7 @@ def in_blocks(text: str) -> list[str]:
     found = []
     for language, block in re.findall(r"^```(\w*)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
         for line in block.splitlines():
-            if line.startswith("service-precheck "):
+            if line.startswith("precheck '"):
                 found += shlex.split(line)[1:]
             elif line.startswith("$ precheck "):
                 found += filter(TARGET.match, shlex.split(line))

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import os
+import shutil
 from collections.abc import Mapping
 
 from service_precheck.command_line import FROM
@@ -31,5 +33,6 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
     if request.options["output"] == "json":
         print(json.dumps(results.document(outcome), indent=2))
     else:
-        print(*results.table(outcome), sep="\n")
+        columns = shutil.get_terminal_size().columns if os.isatty(output.STDOUT) else None
+        print(*results.table(outcome, columns), sep="\n")
     return 0 if outcome.ready else 1

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 import signal
 import subprocess
@@ -12,7 +13,6 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from service_precheck.command_line import VARIABLE_PREFIX
 from service_precheck.core.errors import invalid
 from service_precheck.core.text import seconds
 from service_precheck.report import output
@@ -29,6 +29,9 @@ Start four services on 127.0.0.1, one after another, and a gate that waits for
 them. The demo needs no special rights, and leaves no files behind.
 """
 SYNTAX = Syntax("precheck demo", "[OPTIONS]", DESCRIPTION, OPTIONS)
+# The gate gets only the variables for Python and the terminal. `auto` must not find the user's
+# own servers.
+INHERITED = re.compile(r"PYTHON|LC_|(DY)?LD_|(PATH|HOME|APPDATA|SYSTEMROOT|TERM|LANG|NO_COLOR)$")
 POLL_SECONDS = 0.05
 EXIT_TIMEOUT_SECONDS = 5.0
 
@@ -58,18 +61,18 @@ def _show(
 ) -> int:
     """Start the services and the gate, and wait until it exits or `signals` has an item."""
     # If the demo is killed, this timeout ends the gate.
-    arguments = [f"--timeout={duration + 60:.0f}s", *services.targets()]
+    arguments = [*services.targets(), f"--timeout={duration + 60:.0f}s"]
     shown = " \\\n    ".join(map(shlex.quote, arguments))
+    settings = " ".join(f"{name}={value}" for name, value in services.settings().items())
     output.write(
         output.STDOUT,
         f"Four services on 127.0.0.1 become ready within {seconds(duration)}.\n"
-        f"This gate waits for them:\n\n  service-precheck {shown}\n\n",
+        f"This gate waits for them:\n\n  export {settings}\n  precheck {shown}\n\n",
     )
-    # Leave the termination log of a pod alone, and ignore the settings for the user's own gates.
+    # Leave the termination log of a pod alone.
     arguments.append(f"--termination-log={services.folder / 'no-termination-log'}")
-    variables = {
-        name: value for name, value in environment.items() if not name.startswith(VARIABLE_PREFIX)
-    }
+    variables = {name: environment[name] for name in environment if INHERITED.match(name)}
+    variables |= services.settings()
     command = [sys.executable, "-P", "-m", "service_precheck", *arguments]
     gate = subprocess.Popen(command, env=variables)
     threads.spawn(lambda: services.start(duration), "demo")

@@ -45,24 +45,28 @@ class Services:
         self.ready_at = 0.0
         self._dns = UDPServer(_ANY_PORT, _Query)
         # A port that is bound, but does not listen, refuses connections.
-        self._tcp = socket.socket()
-        self._tcp.bind(_ANY_PORT)
+        self._tcp = _Server(_ANY_PORT, _Greeting, bind_and_activate=False)
+        self._tcp.server_bind()
         self._tls, self._web = _Server(_ANY_PORT, _Handshake), _Server(_ANY_PORT, _Page)
         _Handshake.context = _server_context("old.demo.test", folder / "ca.pem")
         self._renewed = _server_context("vault.demo.test", folder / "ca.pem")
         for server in (self._dns, self._tls, self._web):
             threading.Thread(target=server.serve_forever, daemon=True).start()
 
+    def settings(self) -> dict[str, str]:
+        """Return the variable in which `auto` finds the TCP server."""
+        return {"CACHE_HOST": f"127.0.0.1:{self._tcp.server_address[1]}"}
+
     def targets(self) -> list[str]:
         """Return one target for each server."""
-        names, port, vault, web = (
+        names, vault, web = (
             f"127.0.0.1:{server.getsockname()[1]}"
-            for server in (self._dns.socket, self._tcp, self._tls.socket, self._web.socket)
+            for server in (self._dns.socket, self._tls.socket, self._web.socket)
         )
         authority = quoted((self.folder / "ca.pem").as_posix())
         return [
+            "auto",
             f"dns://db.demo.test#server={names}#name=db.demo.test",
-            f"tcp://{port}#name=cache",
             f"tls://{vault}#server-name=vault.demo.test#ca={authority}#name=vault",
             f"http://{web}/healthz#name=shop",
         ]
@@ -74,7 +78,8 @@ class Services:
         time.sleep(duration / 4)
         _Query.has_name = True
         time.sleep(duration / 4)
-        self._tcp.listen()
+        self._tcp.server_activate()
+        threading.Thread(target=self._tcp.serve_forever, daemon=True).start()
         time.sleep(duration / 4)
         _Handshake.context = self._renewed
         time.sleep(duration / 4)
@@ -84,6 +89,13 @@ class Services:
 
 class _Server(ThreadingTCPServer):
     daemon_threads = True
+
+
+class _Greeting(BaseRequestHandler):
+    def handle(self) -> None:
+        with suppress(OSError):
+            self.request.sendall(b"hello\r\n")
+            self.request.recv(1)
 
 
 class _Query(BaseRequestHandler):

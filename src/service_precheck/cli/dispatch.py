@@ -42,7 +42,7 @@ def run(arguments: list[str], environment: Mapping[str, str]) -> int:
         case [subcommand, *rest] if subcommand in SUBCOMMANDS:
             return _run_subcommand(subcommand, rest, environment)
         case [word, *_] if subcommand := _similar_subcommand(word):
-            host = f"To wait for a host with this name, write service-precheck {word}"
+            host = f"To wait for a host with this name, write dns://{word}"
             advice = f"did you mean {subcommand}? {host}"
             return _refuse(f"there is no subcommand {word!r}; {advice}")
         case _:

@@ -16,9 +16,12 @@ from . import gate, subcommands
 from .syntax import Syntax
 
 OVERVIEW = """\
-Wait for a port and an HTTP endpoint, then start your application:
-
-  precheck db:5432 http://api/healthz -- my-app
+Wait for the servers in the environment variables, then start your application:
+  precheck auto -- my-app
+Also log in, with the URL and the password in a variable:
+  precheck auto 'env(DATABASE_URL)' -- my-app
+Also require something more, such as a migration:
+  precheck auto 'env(DATABASE_URL)#migration=42' -- my-app
 
 usage: precheck [OPTIONS] TARGET... [-- COMMAND [ARG...]]
        precheck SUBCOMMAND [...]

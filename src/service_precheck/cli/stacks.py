@@ -28,6 +28,7 @@ _CLUSTER_OPTIONS = (
     Option("kubeconfig", PATH, "read the cluster of this kubeconfig file"),
 )
 INPUT_OPTIONS = (
+    Option("filename", PATH, "a further PATH, as in kubectl", many=True),
     Option("namespace", TEXT, "the namespace to read, or that of objects that do not name one"),
     *_CLUSTER_OPTIONS,
 )
@@ -54,6 +55,7 @@ def read_inputs(program: str, parsed: Arguments, more_kinds: Sequence[str] = ())
     """
     # Nearly all objects live until the end, so frequent collections would only cost time.
     gc.set_threshold(100_000)
+    parsed.operands += [(path, "--filename") for path in parsed.options["filename"]]
     if any(parsed.options[option.name] for option in _CLUSTER_OPTIONS):
         inputs = _from_cluster(program, parsed, more_kinds)
     else:

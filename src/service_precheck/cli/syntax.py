@@ -85,6 +85,6 @@ class Syntax(NamedTuple):
             raise HelpRequested
         if "--" in arguments:
             problem = "this subcommand cannot run a command"
-            advice = "use service-precheck TARGET... -- COMMAND"
+            advice = "use precheck TARGET... -- COMMAND"
             parsed.errors.append(InvalidInput(problem, advice, given=Masked("--")))
         return parsed

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from textwrap import wrap
 
 from service_precheck.core.text import escaped
 from service_precheck.engine.state import Outcome, State
@@ -12,24 +13,43 @@ from . import words
 VERSION = 1
 # If a name is longer than this, its result is on the next line.
 MAX_NAME_COLUMNS = 44
+STATE_COLUMNS = len("not ready  ")
 
 
-def table(outcome: Outcome) -> Iterator[str]:
-    """Yield the lines about each target: its state, name and result, and below that a hint."""
+def table(outcome: Outcome, columns: int | None = None) -> Iterator[str]:
+    """Yield the lines about each target: its state, name and result, and below that a hint.
+
+    With the `columns` of a terminal, results and hints wrap between words.
+    """
     rows = list(_rows(outcome.states, ""))
     width = min(MAX_NAME_COLUMNS, max((len(name) for name, _ in rows), default=0))
+    if columns and width > columns // 3:
+        # All results go below their names.
+        width = 0
+    margin = STATE_COLUMNS + width + 2
     for name, state in rows:
-        mark = f"{'ready' if state.ready else 'optional' if state.optional else 'not ready':10}"
-        if len(name) <= width:
-            yield f"{mark} {name:{width}}  {words.brief_reason(state)}"
-        else:
-            yield f"{mark} {name}"
-            yield f"{'':{len(mark) + width + 1}}  {words.brief_reason(state)}"
-        if state.cause is not None and state.verdict is not None and state.verdict.hint:
-            yield f"{'':{len(mark) + width + 1}}  hint: {state.verdict.hint}"
+        mark = "ready" if state.ready else "optional" if state.optional else "not ready"
+        head = f"{mark:{STATE_COLUMNS}}{name}"
+        if len(name) > width:
+            yield head
+            head = ""
+        for line in _details(state, columns and max(1, columns - margin)):
+            yield f"{head:{margin}}{line}"
+            head = ""
     ready = sum(1 for state in outcome.states if state.ready)
     rest = "; the rest is optional" if outcome.ready and ready < len(outcome.states) else ""
     yield f"{ready} of {len(outcome.states)} ready{rest}"
+
+
+def _details(state: State, width: int | None) -> Iterator[str]:
+    texts = [words.brief_reason(state)]
+    if state.cause is not None and state.verdict is not None and state.verdict.hint:
+        texts.append(f"hint: {state.verdict.hint}")
+    for text in texts:
+        if width and len(text) > width:
+            yield from wrap(text, width, break_long_words=False, break_on_hyphens=False)
+        else:
+            yield text
 
 
 def _rows(states: tuple[State, ...], indent: str) -> Iterator[tuple[str, State]]:

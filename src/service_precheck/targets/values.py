@@ -141,7 +141,15 @@ def choice(*values: str) -> ValueKind:
     return ValueKind("|".join(values), read)
 
 
+def _table(text: str) -> str:
+    if re.fullmatch(r"[\w.]+(?:, ?[\w.]+)+", text):
+        options = "".join(f"#table={name.strip()}" for name in text.split(","))
+        raise invalid("each table needs its own option", f"write {options}")
+    return _text(text)
+
+
 TEXT = ValueKind("TEXT", _text)
+TABLE = ValueKind("NAME", _table)
 # A text without line breaks or other control characters, which a probe can send as part of a line.
 LINE = ValueKind("TEXT", _line)
 LINK = ValueKind("URL", _link)

@@ -24,7 +24,7 @@ from service_precheck.targets.drivers.demands import Demands, Tls, reject_contra
 from service_precheck.targets.options import credentials, security
 from service_precheck.targets.options.proxies import PROXY
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target
-from service_precheck.targets.values import TEXT
+from service_precheck.targets.values import TABLE, TEXT
 
 _PORT_HINT = "use the HTTP port (8123, or 8443 with #tls), not the native port (9000 or 9440)"
 _CA_FILES = ("ca_cert", "ca_certs", "sslrootcert")
@@ -153,7 +153,7 @@ SCHEMES = (
         causes=(*dict.fromkeys(_CAUSES.values()), Cause.AUTH_REQUIRED, Cause.NOT_READY),
         gone=(*NOBODY, Cause.MISSING_OBJECT),
         options=(
-            Option("table", TEXT, "a table that the user can read: [DATABASE.]NAME", many=True),
+            Option("table", TABLE, "a table that the user can read: [DATABASE.]NAME", many=True),
             Option("query", TEXT, "a query that must return a row, but not only NULL, false or 0"),
             *security.CREDENTIAL_OPTIONS,
             security.ON_AUTH_REFUSED,

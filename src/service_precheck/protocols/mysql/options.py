@@ -9,7 +9,7 @@ from service_precheck.probing.migrations.needs import MIGRATION_OPTIONS, waits_f
 from service_precheck.targets.options import security
 from service_precheck.targets.options.schema import COLUMN, PRIVILEGE, split_column
 from service_precheck.targets.target import Option, Target
-from service_precheck.targets.values import DURATION, FLAG, PATH, TEXT, ValueKind, choice
+from service_precheck.targets.values import DURATION, FLAG, PATH, TABLE, ValueKind, choice
 
 _READING = ("select", "show", "with", "table", "values", "(")
 
@@ -40,7 +40,7 @@ OPTIONS = (
     ),
     Option(
         "table",
-        TEXT,
+        TABLE,
         "a table that must exist and that the user may read: NAME or DATABASE.NAME",
         many=True,
     ),

@@ -15,6 +15,7 @@ from service_precheck.targets.values import (
     FLAG,
     LINE,
     PATH,
+    TABLE,
     TEXT,
     ValueKind,
     choice,
@@ -42,7 +43,7 @@ OPTIONS = (
     ),
     Option(
         "table",
-        TEXT,
+        TABLE,
         "a table or view that must exist and that the user may read: NAME or SCHEMA.NAME",
         many=True,
     ),

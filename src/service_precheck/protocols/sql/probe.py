@@ -26,7 +26,7 @@ from service_precheck.targets.options.security import (
     check_credentials,
 )
 from service_precheck.targets.target import NOBODY, Form, Option, Scheme, Target, password_start
-from service_precheck.targets.values import LINE, TEXT, ValueKind
+from service_precheck.targets.values import LINE, TABLE, ValueKind
 
 # Other packages' dialects often use one of these without installing it.
 _SHARED_DRIVERS = ("asyncpg", "fdb", "psycopg", "psycopg2", "pymysql", "pyodbc", "turbodbc")
@@ -211,7 +211,7 @@ SCHEME = Scheme(
     options=(
         *CREDENTIAL_OPTIONS,
         ON_AUTH_REFUSED,
-        Option("table", TEXT, "a table or view that the user can read: [SCHEMA.]NAME", many=True),
+        Option("table", TABLE, "a table or view that the user can read: [SCHEMA.]NAME", many=True),
         Option(
             "query",
             ValueKind("SQL", _read_query),
