@@ -29,6 +29,7 @@ from typing import TYPE_CHECKING
 
 import yaml
 
+from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, spellings, variable
 from service_precheck.cli import (
     check,
     demo,
@@ -40,7 +41,6 @@ from service_precheck.cli import (
     rbac,
     why,
 )
-from service_precheck.command_line import GATE_OPTIONS, SUBCOMMANDS, spellings, variable
 from service_precheck.stack.lint.findings import DESCRIPTIONS
 from service_precheck.stack.why.answer.cause_kinds import CAUSE_KINDS
 from service_precheck.targets.parsing import auto

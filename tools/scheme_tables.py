@@ -19,9 +19,9 @@ from typing import TYPE_CHECKING
 
 from service_precheck.core import remedies
 from service_precheck.core.runtime import Runtime
-from service_precheck.probing.aws import AWS_IAM, AWS_REGION
-from service_precheck.probing.migrations.needs import MIGRATION_OPTIONS
-from service_precheck.probing.migrations.tools import TOOLS
+from service_precheck.probe_steps.aws import AWS_IAM, AWS_REGION
+from service_precheck.probe_steps.migrations.needs import MIGRATION_OPTIONS
+from service_precheck.probe_steps.migrations.tools import TOOLS
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import GROUP_OPTIONS
 from service_precheck.targets.options import security

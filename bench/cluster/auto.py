@@ -19,7 +19,7 @@ import tools.cluster.airflow
 from bench.launch import Failed
 from bench.results import Row
 from bench.session import Session, parser
-from service_precheck.command_line import WAIT_FOR
+from service_precheck.arguments import WAIT_FOR
 from tests.cluster.helpers import Cluster, Namespace, Object, new
 from tests.cluster.policy import installed
 from tools.cluster import cloudnative_pg

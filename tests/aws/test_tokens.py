@@ -11,7 +11,7 @@ from botocore.session import Session
 
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.aws import sigv4
-from service_precheck.probing import aws
+from service_precheck.probe_steps import aws
 from service_precheck.system import clock
 from service_precheck.targets.groups import Group
 from service_precheck.targets.parsing import grammar

@@ -14,7 +14,7 @@ import pytest
 from service_precheck.targets.target import quoted
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
-from tests.helpers.process import CLI, Finished, Gate, call
+from tests.helpers.process import CLI, Finished, Gate, call, run
 from tests.helpers.sockets import Server, close, hang, say
 
 # A server that speaks first is ready at once, so that no real time has to pass.

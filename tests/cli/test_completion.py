@@ -15,8 +15,8 @@ from pathlib import Path
 
 import pytest
 
+from service_precheck.arguments import SUBCOMMANDS
 from service_precheck.cli import gate as cli
-from service_precheck.command_line import SUBCOMMANDS
 from service_precheck.core import remedies
 from service_precheck.targets import schemes
 from service_precheck.targets.target import COMMON

@@ -6,10 +6,10 @@ import shlex
 
 import pytest
 
+from service_precheck.arguments import SUBCOMMANDS
 from service_precheck.cli import dispatch
 from service_precheck.cli.gate import understand
 from service_precheck.cli.help import OVERVIEW
-from service_precheck.command_line import SUBCOMMANDS
 from service_precheck.targets import schemes
 from tests.helpers.process import SOURCE
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from service_precheck.command_line import WAIT_FOR
+from service_precheck.arguments import WAIT_FOR
 from service_precheck.core.project import DEFAULT_IMAGE
 from service_precheck.stack.model.api.injection import INJECT
 from tests.cluster.helpers import IMAGES, ROOT, Namespace, Object, new, until

@@ -12,7 +12,7 @@ import msgspec
 import pytest
 import yaml
 
-from service_precheck.command_line import WAIT_FOR
+from service_precheck.arguments import WAIT_FOR
 from service_precheck.stack.model.api import injection
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import (

@@ -10,7 +10,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from service_precheck.command_line import OPEN
+from service_precheck.arguments import OPEN
 from service_precheck.stack.model.api.injection import COMPONENT_GATE
 from tests.cluster.helpers import Namespace, Object, gate_result, until
 from tests.cluster.policy import (

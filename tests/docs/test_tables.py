@@ -10,8 +10,8 @@ import pytest
 
 import service_precheck
 from bench import docs_tables as all_tables
+from service_precheck.arguments import GATE_OPTIONS, SUBCOMMANDS, variable
 from service_precheck.cli import gate as cli
-from service_precheck.command_line import GATE_OPTIONS, SUBCOMMANDS, variable
 from service_precheck.core import remedies
 from service_precheck.core.causes import Cause
 from service_precheck.targets import schemes
@@ -178,7 +178,7 @@ SHARED = {
     *("core/", "net/dns", "net/mesh.py", "net/tls.py"),
     *("net/attempt.py", "net/connect.py", "net/sockets.py", "net/stream.py"),
     *("targets/target.py", "targets/options/security.py", "targets/values.py"),
-    "probing/connections.py",
+    "probe_steps/connections.py",
 }
 
 

@@ -11,23 +11,23 @@ import tempfile
 from pathlib import Path
 from unittest import mock
 
-from service_precheck.catalogue.lookup import BACKING_SERVICES
-from service_precheck.cli import graph, lint
-from service_precheck.cli.annotations import TARGETS_FILE, unparsed_targets
-from service_precheck.cli.sources import read_request
-from service_precheck.command_line import (
+from service_precheck.arguments import (
     ANNOTATIONS_OPTION,
     GATE,
     WAIT_FOR,
     read_gate_arguments,
 )
+from service_precheck.catalogue.lookup import BACKING_SERVICES
+from service_precheck.cli import graph, lint
+from service_precheck.cli.annotations import TARGETS_FILE, unparsed_targets
+from service_precheck.cli.sources import read_request
 from service_precheck.core.errors import NotReady, UsageError
 from service_precheck.discovery.formats import settings_in
 from service_precheck.discovery.guesses import discover
 from service_precheck.discovery.values import Skip
 from service_precheck.net.attempt import Attempt, Shared
-from service_precheck.probing.migrations.check import check_migrations
-from service_precheck.probing.migrations.tools import BY_NAME
+from service_precheck.probe_steps.migrations.check import check_migrations
+from service_precheck.probe_steps.migrations.tools import BY_NAME
 from service_precheck.report.words import opened_unchecked
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.needs.waits import waits

@@ -9,7 +9,7 @@ from service_precheck.core.secrets import Secrets
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine import login_fallback
 from service_precheck.net.attempt import Attempt, Shared
-from service_precheck.probing.auto import expand
+from service_precheck.probe_steps.auto import expand
 from service_precheck.system import clock
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.command_line import SUBCOMMANDS
+from service_precheck.arguments import SUBCOMMANDS
 from service_precheck.core.project import REPOSITORY
 from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.names import ScriptedDNS

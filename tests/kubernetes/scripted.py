@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.verdict import Verdict
-from service_precheck.kubernetes import discovery, plugin
+from service_precheck.kubernetes import discovery, exec_credentials
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.protocols.kube import probe
 from service_precheck.system import clock
@@ -184,7 +184,7 @@ def _fresh(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(probe, "MIN_WATCH_INTERVAL_SECONDS", 0.0)
     monkeypatch.setattr(discovery, "_found", {})
     monkeypatch.setattr(discovery, "_missing", {})
-    monkeypatch.setattr(plugin, "_plugins", {})
+    monkeypatch.setattr(exec_credentials, "_plugins", {})
 
 
 @contextlib.contextmanager

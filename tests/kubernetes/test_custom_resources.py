@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from service_precheck import Monitor
 from service_precheck.core.verdict import Verdict
 from service_precheck.kubernetes.kinds import Kind
-from service_precheck.kubernetes.operators import KINDS
+from service_precheck.kubernetes.readiness_overrides import KINDS
 from service_precheck.kubernetes.rules import judge
 from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate

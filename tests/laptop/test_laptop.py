@@ -22,7 +22,7 @@ from urllib.parse import quote, urlsplit
 import pytest
 
 import service_precheck
-from service_precheck.command_line import SUBCOMMANDS
+from service_precheck.arguments import SUBCOMMANDS
 
 ROOT = Path(__file__).parents[2]
 SERVERS = os.environ["TEST_SERVERS"].split()

@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 
-from service_precheck.command_line import WAIT_FOR
+from service_precheck.arguments import WAIT_FOR
 from tests.cluster.helpers import Object, new, ready_since, until
 from tests.operator.postgres import NAME, TIMEOUT_SECONDS, Postgres
 from tools.cluster.cloudnative_pg import MINIFLUX

@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
+from service_precheck.arguments import _FOREIGN_OPTIONS, GATE_OPTIONS, variable
 from service_precheck.cli.gate import understand
-from service_precheck.command_line import _FOREIGN_OPTIONS, GATE_OPTIONS, variable
 from service_precheck.core.errors import UsageError
 from service_precheck.core.project import VERSION
 from service_precheck.targets.target import Option

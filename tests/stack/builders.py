@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from service_precheck.command_line import WAIT_FOR
+from service_precheck.arguments import WAIT_FOR
 from service_precheck.stack.lint.rules import findings
 from service_precheck.stack.model.api.documents import Document
 from service_precheck.stack.model.api.injection import CONTAINER

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from service_precheck.command_line import OPEN, WAIT_FOR
+from service_precheck.arguments import OPEN, WAIT_FOR
 from tests.helpers.process import call
 from tests.stack.builders import (
     Json,

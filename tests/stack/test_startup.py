@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from service_precheck.arguments import WAIT_FOR
 from service_precheck.cli import dispatch
-from service_precheck.command_line import WAIT_FOR
 from service_precheck.stack.lint.cycles import check_cycles
 from tests.stack.builders import (
     Json,

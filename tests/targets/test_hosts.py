@@ -9,7 +9,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt, Shared
-from service_precheck.probing import hosts
+from service_precheck.probe_steps import hosts
 from service_precheck.system import clock
 from service_precheck.targets import schemes
 from service_precheck.targets.parsing import grammar

@@ -6,7 +6,7 @@ annotation. See https://kubernetes.io/docs/concepts/workloads/pods/downward-api/
 
 import os
 
-from service_precheck.command_line import opening_reason
+from service_precheck.arguments import opening_reason
 from service_precheck.targets.masking import mask
 from service_precheck.targets.parsing.grammar import lines
 

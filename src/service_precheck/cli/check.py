@@ -7,7 +7,7 @@ import os
 import shutil
 from collections.abc import Mapping
 
-from service_precheck.command_line import FROM
+from service_precheck.arguments import FROM
 from service_precheck.library import look
 from service_precheck.report import output, results
 from service_precheck.targets.target import Option

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import argcomplete
 
-from service_precheck.command_line import FROM, GATE, SUBCOMMANDS
+from service_precheck.arguments import FROM, GATE, SUBCOMMANDS
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import invalid
 from service_precheck.targets import schemes

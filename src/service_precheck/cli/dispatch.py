@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from contextlib import redirect_stdout
 
-from service_precheck.command_line import SUBCOMMANDS
+from service_precheck.arguments import SUBCOMMANDS
 from service_precheck.core.errors import UsageError
 from service_precheck.engine.state import ExitStatus
 from service_precheck.system import signals

@@ -5,10 +5,10 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping
 
-from service_precheck.command_line import FROM
+from service_precheck.arguments import FROM
 from service_precheck.core.errors import invalid
 from service_precheck.net.dns.config import Files
-from service_precheck.probing.auto import discover_here
+from service_precheck.probe_steps.auto import discover_here
 from service_precheck.report.explanation import explained, explained_auto
 from service_precheck.targets.groups import is_auto
 from service_precheck.targets.masking import mask

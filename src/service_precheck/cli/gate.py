@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Mapping
 from typing import Any, NoReturn
 
-from service_precheck.command_line import (
+from service_precheck.arguments import (
     ANNOTATIONS_OPTION,
     GATE,
     GATE_OPTIONS,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from service_precheck.command_line import SUBCOMMANDS
+from service_precheck.arguments import SUBCOMMANDS
 from service_precheck.core.errors import closest, invalid
 from service_precheck.report.scheme_help import scheme_help
 from service_precheck.targets import schemes

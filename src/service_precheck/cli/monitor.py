@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import NoReturn
 
-from service_precheck.command_line import FROM
+from service_precheck.arguments import FROM
 from service_precheck.core.errors import invalid
 from service_precheck.core.text import counted
 from service_precheck.engine.state import ExitStatus

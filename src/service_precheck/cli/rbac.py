@@ -11,7 +11,7 @@ import re
 import sys
 from collections.abc import Mapping
 
-from service_precheck.command_line import FROM
+from service_precheck.arguments import FROM
 from service_precheck.core.errors import NotReady, invalid
 from service_precheck.kubernetes import kinds
 from service_precheck.kubernetes.client import Client

@@ -15,7 +15,7 @@ import sys
 import time
 from collections.abc import Iterator
 
-from service_precheck.command_line import GATE
+from service_precheck.arguments import GATE
 from service_precheck.core.errors import UsageError, invalid
 from service_precheck.engine.state import ExitStatus, State
 from service_precheck.report import output

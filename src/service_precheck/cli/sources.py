@@ -5,7 +5,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from service_precheck.command_line import (
+from service_precheck.arguments import (
     ANNOTATIONS_OPTION,
     GATE,
     WAIT_FOR,

@@ -7,7 +7,7 @@ import os
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from service_precheck.command_line import Arguments
+from service_precheck.arguments import Arguments
 from service_precheck.core.errors import Masked, invalid
 from service_precheck.core.project import documentation
 from service_precheck.core.text import escaped

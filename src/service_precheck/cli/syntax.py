@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from service_precheck.command_line import FROM, GATE, Arguments, Parser, read_arguments, variable
+from service_precheck.arguments import FROM, GATE, Arguments, Parser, read_arguments, variable
 from service_precheck.core.errors import InvalidInput, Masked, UsageError
 from service_precheck.core.text import escaped
 from service_precheck.engine.plan import expanded

@@ -14,7 +14,7 @@ def expanded(root: Group, environment: Mapping[str, str], *, optional: bool = Fa
     """Return the targets with the discovered ones in place of `auto`."""
     if not root.has_auto:
         return root
-    from service_precheck.probing import auto  # noqa: PLC0415 only auto needs it
+    from service_precheck.probe_steps import auto  # noqa: PLC0415 only auto needs it
 
     return auto.expand(root, environment, optional=optional)
 

@@ -1,7 +1,8 @@
 """Decide whether a custom resource is ready.
 
 It is ready only if its status says so, and nothing in the status contradicts that. Each rule reads
-one part of the status, and yields signals for or against. For the kinds in `operators`, only that
+one part of the status, and yields signals for or against. For the kinds in `readiness_overrides`,
+only that
 table can provide the evidence, but the general rules can still object.
 """
 
@@ -16,7 +17,7 @@ from service_precheck.core.verdict import Verdict, ready
 
 from .kinds import Kind
 from .objects import Json, number, part, parts, text, values_at
-from .operators import OMITTED_IF_ZERO, Readiness, readiness_of
+from .readiness_overrides import OMITTED_IF_ZERO, Readiness, readiness_of
 from .status import (
     MAX_REASON_LENGTH,
     STATE_NAMES,

@@ -21,10 +21,10 @@ from service_precheck.system.files import read_secret, read_whole
 
 from .access import Access
 from .certificate import certificate_error, key_error, memory_file
+from .exec_credentials import INFO_VARIABLE, Credentials, Plugin, plugin
 from .kinds import is_namespace
 from .kubeconfig_fields import MAX_FILE_BYTES, Entry, Files
 from .objects import Json
-from .plugin import INFO_VARIABLE, Credentials, Plugin, plugin
 
 _UNSUPPORTED = ("as", "username", "auth-provider")
 _AUTHORITY = "certificate-authority"

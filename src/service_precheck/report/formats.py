@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 
-from service_precheck.command_line import TERMINATION_LOG
+from service_precheck.arguments import TERMINATION_LOG
 from service_precheck.engine.reports import Progress, Report
 from service_precheck.engine.state import Outcome, State
 from service_precheck.system.environment import HAS_JOB_CONTROL

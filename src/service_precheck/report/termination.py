@@ -11,7 +11,7 @@ import math
 import os
 from contextlib import suppress
 
-from service_precheck.command_line import TERMINATION_LOG
+from service_precheck.arguments import TERMINATION_LOG
 from service_precheck.engine.reports import Progress
 from service_precheck.engine.state import Outcome, State
 from service_precheck.system import clock, threads

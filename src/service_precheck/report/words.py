@@ -9,7 +9,7 @@ from __future__ import annotations
 import signal
 from collections.abc import Iterable
 
-from service_precheck.command_line import OPEN
+from service_precheck.arguments import OPEN
 from service_precheck.core.causes import Cause
 from service_precheck.core.runtime import Runtime
 from service_precheck.core.text import escaped, seconds

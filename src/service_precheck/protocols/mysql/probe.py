@@ -31,10 +31,10 @@ from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
-from service_precheck.probing import aws
-from service_precheck.probing.connections import connect, try_tls_files
-from service_precheck.probing.migrations.check import check_migrations
-from service_precheck.probing.migrations.needs import waits_for_migrations
+from service_precheck.probe_steps import aws
+from service_precheck.probe_steps.connections import connect, try_tls_files
+from service_precheck.probe_steps.migrations.check import check_migrations
+from service_precheck.probe_steps.migrations.needs import waits_for_migrations
 from service_precheck.system import clock
 from service_precheck.targets.options import credentials
 from service_precheck.targets.options.security import (

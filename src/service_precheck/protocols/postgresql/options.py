@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from service_precheck.core.errors import InvalidInput, invalid
 from service_precheck.core.text import percent_decoded
-from service_precheck.probing.aws import AWS_IAM, AWS_REGION
-from service_precheck.probing.migrations.needs import MIGRATION_OPTIONS
+from service_precheck.probe_steps.aws import AWS_IAM, AWS_REGION
+from service_precheck.probe_steps.migrations.needs import MIGRATION_OPTIONS
 from service_precheck.targets.drivers import libpq
 from service_precheck.targets.options import security
 from service_precheck.targets.options.schema import COLUMN, PRIVILEGE

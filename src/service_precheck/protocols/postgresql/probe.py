@@ -27,9 +27,9 @@ from service_precheck.net.attempt import Attempt
 from service_precheck.net.sql import check_row
 from service_precheck.net.stream import Stream
 from service_precheck.net.tls_settings import Settings
-from service_precheck.probing import aws, connections
-from service_precheck.probing.migrations.check import check_migrations
-from service_precheck.probing.migrations.needs import waits_for_migrations
+from service_precheck.probe_steps import aws, connections
+from service_precheck.probe_steps.migrations.check import check_migrations
+from service_precheck.probe_steps.migrations.needs import waits_for_migrations
 from service_precheck.system import clock
 from service_precheck.system.extras import CRYPTO, Requirement
 from service_precheck.targets.options import security

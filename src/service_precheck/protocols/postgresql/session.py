@@ -10,7 +10,7 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, blocked
 from service_precheck.core.secrets import printable
 from service_precheck.net.sql import Row
-from service_precheck.probing.migrations.tables import MAX_ROWS
+from service_precheck.probe_steps.migrations.tables import MAX_ROWS
 from service_precheck.system import clock
 
 from .client import Client, ServerError

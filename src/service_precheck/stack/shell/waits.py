@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
-from service_precheck.command_line import NON_BLOCKING_SUBCOMMANDS
+from service_precheck.arguments import NON_BLOCKING_SUBCOMMANDS
 
 from .script import Command, Context
 from .tools import DEPENDENCY_KINDS, FILE_TESTS, UNKNOWN_TOOL, WAIT_FOR_KIND, Role, Tool, tool_named

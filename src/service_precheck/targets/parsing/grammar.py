@@ -59,7 +59,7 @@ def parse_all(
 
     With `allows_skipping`, a missing or unusable value is not an error under `#on-timeout=start`.
     See `Target.unusable`. Without `allows_exec`, no target may run a program. The target `auto`
-    stays as it is, until the caller passes the result to `probing.auto.expand`.
+    stays as it is, until the caller passes the result to `probe_steps.auto.expand`.
     """
     read = _read_with_skips if allows_skipping else _read_argument
     members: list[Node] = []

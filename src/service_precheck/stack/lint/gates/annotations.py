@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from service_precheck.command_line import OPEN, WAIT_FOR, opening_reason
+from service_precheck.arguments import OPEN, WAIT_FOR, opening_reason
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api import injection
 from service_precheck.stack.model.api.containers import Container

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from functools import lru_cache
 
-from service_precheck.command_line import before_command
+from service_precheck.arguments import before_command
 from service_precheck.stack.lint.findings import Finding, Level, Rule
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import GATES

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from service_precheck.command_line import (
+from service_precheck.arguments import (
     NON_BLOCKING_SUBCOMMANDS,
     before_command,
     foreign_exec,

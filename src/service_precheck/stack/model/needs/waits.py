@@ -14,7 +14,7 @@ from operator import attrgetter
 
 import msgspec
 
-from service_precheck.command_line import WAIT_FOR
+from service_precheck.arguments import WAIT_FOR
 from service_precheck.protocols.kube.options import Spec
 from service_precheck.stack.model.api.containers import Probe
 from service_precheck.stack.model.api.injection import is_injected

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from itertools import takewhile
 from urllib.parse import unquote
 
-from service_precheck.command_line import GATE
+from service_precheck.arguments import GATE
 from service_precheck.core.causes import Cause
 from service_precheck.core.text import escaped
 from service_precheck.report import suffix

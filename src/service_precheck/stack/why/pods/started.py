@@ -3,7 +3,7 @@
 import re
 from collections.abc import Sequence
 
-from service_precheck.command_line import WAIT_FOR
+from service_precheck.arguments import WAIT_FOR
 from service_precheck.core.text import duration
 from service_precheck.stack.model.api.injection import is_injected
 from service_precheck.stack.why.answer.cause_kinds import CauseKind

@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterator
 
-from service_precheck.command_line import OPEN, WAIT_FOR, opening_reason
+from service_precheck.arguments import OPEN, WAIT_FOR, opening_reason
 from service_precheck.stack.inputs.schema_errors import wrong_fields
 from service_precheck.stack.model.api.injection import (
     COMPONENT_GATE,

@@ -11,8 +11,8 @@ from typing import Any
 from django.core.management.base import BaseCommand, CommandError
 from django.db import DEFAULT_DB_ALIAS, connections
 
+from service_precheck.arguments import GATE, GATE_OPTIONS, read_gate_arguments
 from service_precheck.cli import gate
-from service_precheck.command_line import GATE, GATE_OPTIONS, read_gate_arguments
 from service_precheck.core.errors import UsageError
 from service_precheck.engine.plan import expanded
 from service_precheck.engine.state import ExitStatus

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from service_precheck.kubernetes.objects import Json, part
-from service_precheck.kubernetes.operators import KINDS
+from service_precheck.kubernetes.readiness_overrides import KINDS
 from service_precheck.kubernetes.status import STATE_NAMES
 from service_precheck.stack.model.api.meta import ObjectMeta
 from service_precheck.stack.model.objects.base import Object

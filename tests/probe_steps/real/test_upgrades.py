@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.process import Gate
-from tests.probing.real.databases import ShopDatabase
-from tests.probing.real.projects import (
+from tests.probe_steps.real.databases import ShopDatabase
+from tests.probe_steps.real.projects import (
     AlembicProject,
     DjangoProject,
     FlywayProject,
@@ -20,7 +20,7 @@ from tests.probing.real.projects import (
     RailsProject,
     create,
 )
-from tests.probing.real.releases import Waiting
+from tests.probe_steps.real.releases import Waiting
 
 pytestmark = pytest.mark.timeout(400)
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.probing.real.databases import (
+from tests.probe_steps.real.databases import (
     MySQLShop,
     PostgreSQLShop,
     ShopDatabase,
@@ -17,7 +17,7 @@ from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import MySQL
 from tests.protocols.postgresql.server import PostgreSQL
 
-pytest.register_assert_rewrite("tests.probing.real.releases")
+pytest.register_assert_rewrite("tests.probe_steps.real.releases")
 
 
 @pytest.fixture(scope="module")

@@ -8,8 +8,8 @@ import pytest
 
 from service_precheck.core.errors import UsageError
 from service_precheck.targets.parsing import grammar
-from tests.probing.real.databases import ShopDatabase
-from tests.probing.real.projects import (
+from tests.probe_steps.real.databases import ShopDatabase
+from tests.probe_steps.real.projects import (
     AlembicProject,
     DjangoProject,
     FlywayProject,
@@ -19,7 +19,7 @@ from tests.probing.real.projects import (
     RailsProject,
     create,
 )
-from tests.probing.real.releases import Release, Waiting
+from tests.probe_steps.real.releases import Release, Waiting
 
 pytestmark = pytest.mark.timeout(400)
 

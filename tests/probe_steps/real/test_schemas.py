@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.probing.real.databases import ShopDatabase
-from tests.probing.real.projects import (
+from tests.probe_steps.real.databases import ShopDatabase
+from tests.probe_steps.real.projects import (
     AlembicProject,
     DjangoProject,
     FlywayProject,

@@ -18,8 +18,8 @@ from service_precheck.core.errors import NotReady
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.sql import Row
-from service_precheck.probing.migrations.check import check_migrations
-from service_precheck.probing.migrations.tools import TOOLS
+from service_precheck.probe_steps.migrations.check import check_migrations
+from service_precheck.probe_steps.migrations.tools import TOOLS
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 

@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck import library
-from service_precheck.kubernetes import plugin
+from service_precheck.kubernetes import exec_credentials
 from service_precheck.system import cleanup
 from tests.helpers.attempts import Ask
 from tests.helpers.process import CLI, Gate
@@ -140,7 +140,7 @@ def test_failed_plugin_runs_again_after_a_pause(
         assert (verdict.cause, expected_text in verdict.seen) == ("local", True), verdict
         assert str(program.path) in verdict.seen
         seen.append(verdict.retry_after or 0.0)
-    assert 0 < seen[2] < seen[1] <= seen[0] == plugin.RETRY_SECONDS
+    assert 0 < seen[2] < seen[1] <= seen[0] == exec_credentials.RETRY_SECONDS
     assert len(program.pids()) == 1
 
 
@@ -218,7 +218,7 @@ def test_slow_plugin_continues_between_attempts(api: ApiServer, tmp_path: Path) 
 
 def test_plugin_has_a_timeout(tmp_path: Path, ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
     """If the plugin takes too long, the client kills it, even if the attempt has time left."""
-    monkeypatch.setattr(plugin, "RUN_TIMEOUT_SECONDS", 0.2)
+    monkeypatch.setattr(exec_credentials, "RUN_TIMEOUT_SECONDS", 0.2)
     program = FakePlugin(tmp_path, "exec sleep 1000")
     config = kubeconfig(tmp_path, "http://127.0.0.1:1", exec={"command": "./plugin"})
     verdict = ask(f"kube://cm/a#kubeconfig={config}")
@@ -307,8 +307,8 @@ def test_plugin_runs_again_before_the_token_expires(
     now = time.time()
     for later, runs in (
         (0, 1),
-        (3600 - plugin.REFRESH_MARGIN_SECONDS - 60, 1),
-        (3600 - plugin.REFRESH_MARGIN_SECONDS + 1, 2),
+        (3600 - exec_credentials.REFRESH_MARGIN_SECONDS - 60, 1),
+        (3600 - exec_credentials.REFRESH_MARGIN_SECONDS + 1, 2),
     ):
         monkeypatch.setattr(time, "time", lambda later=later: now + later)
         assert ask(target).ready

@@ -9,7 +9,7 @@ from enum import Enum
 from service_precheck.core.verdict import Verdict
 from service_precheck.net.attempt import Shared
 from tests.helpers.attempts import probe
-from tests.probing.real.databases import ShopDatabase
+from tests.probe_steps.real.databases import ShopDatabase
 
 
 class Waiting(Enum):

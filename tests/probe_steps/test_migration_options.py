@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.errors import UsageError
-from service_precheck.probing.migrations.needs import NeededMigrations, read_needs
-from service_precheck.probing.migrations.tools import TOOLS, MigrationTool
+from service_precheck.probe_steps.migrations.needs import NeededMigrations, read_needs
+from service_precheck.probe_steps.migrations.tools import TOOLS, MigrationTool
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
 

@@ -19,8 +19,8 @@ from textwrap import dedent
 import pytest
 
 from tests.helpers.process import Gate, need, need_cached
-from tests.probing.real.databases import BRAKE, BRAKE_TABLE, PASSWORD, ShopDatabase
-from tests.probing.real.releases import Release
+from tests.probe_steps.real.databases import BRAKE, BRAKE_TABLE, PASSWORD, ShopDatabase
+from tests.probe_steps.real.releases import Release
 from tools.servers import maven, npm
 
 PROGRAMS = Path(__file__).with_name("programs")

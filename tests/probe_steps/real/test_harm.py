@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.attempts import Ask
-from tests.probing.real.databases import BRAKE_TABLE, ShopDatabase
-from tests.probing.real.projects import GolangMigrateProject
+from tests.probe_steps.real.databases import BRAKE_TABLE, ShopDatabase
+from tests.probe_steps.real.projects import GolangMigrateProject
 
 pytestmark = [
     pytest.mark.timeout(200),
