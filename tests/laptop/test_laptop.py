@@ -174,7 +174,7 @@ import pytest
 def test_ready(number): ...
 
 @pytest.mark.parametrize("number", range(4))
-@pytest.mark.precheck("localhost:{port}", timeout="4s")
+@pytest.mark.precheck("localhost:{port}", timeout="10s")
 def test_blocked(number): ...
 """
 

@@ -99,6 +99,21 @@ until(lambda: os.getpid() in callers)
     run_in_child(code, every=0.1)
 
 
+def test_a_child_for_each_job() -> None:
+    """Its call counts, although it ends at once."""
+    code = """
+for _ in range(5):
+    if not os.fork():
+        try:
+            health.track("db")(int)("x")
+        finally:
+            os._exit(0)
+    os.wait()
+until(lambda: b"5 of 5 calls failed" in urlopen(f"http://127.0.0.1:{port}/healthz").read())
+"""
+    run_in_child(code, every=0.1)
+
+
 POOL = """
 import multiprocessing, threading
 from service_precheck import Monitor

@@ -76,7 +76,7 @@ class Monitor:
         self._settings = Settings(self._read_targets(targets), every, limits=limits)
         self._runner = Runner(self._settings, log_change)
         self._requests = RequestRecorder(self._settings.limits_of(REQUESTS))
-        self._requests.on_first_call = partial(self._join, with_checks=True)
+        self._requests.on_first_call = partial(self._join, self._requests)
         self._runner.recorders[REQUESTS] = self._requests
         self._checks = Checks()
         self._has_wrapped = False
@@ -136,7 +136,8 @@ class Monitor:
 
     def _read(self) -> Health:
         health = self.health()
-        if not (health.dependencies or self._asked_in or self._has_warned):
+        has_started = self._runner.worker is not None or bool(self._postponed)
+        if not (health.dependencies or has_started or self._has_warned):
             self._has_warned = True
             warn("the monitor has no results; call start(), serve() or wait() in this process")
         return health
@@ -173,8 +174,7 @@ class Monitor:
         if name not in recorders:
             _require_name(name, self._tracked_names())
             recorder = Recorder(name, self._settings.limits_of(name), self._requests.watchdog)
-            # A child that takes no requests may lack what the checks examine.
-            recorder.on_first_call = partial(self._join, with_checks=False)
+            recorder.on_first_call = partial(self._join, recorder)
             recorders.setdefault(name, recorder)
         return recorders[name]
 
@@ -334,7 +334,7 @@ class Monitor:
             require_positive(timeout=timeout)
         self._prepare()
         takes_requests = self._has_wrapped or self._settings.app is not None
-        if self._postpone(self._start_worker):
+        if self._postpone(self._start_after_wait):
             if takes_requests and self._runner.was_ready():
                 return look(self._settings.targets)
             return wait_for(self._settings.targets, WaitSettings(timeout))
@@ -353,6 +353,10 @@ class Monitor:
         self._postponed.clear()
         self._asked_in = None
         self._runner.close()
+
+    def _start_after_wait(self) -> None:
+        if not self._postpone(self._start_after_wait):
+            self._start_worker()
 
     def _start_worker(self, *, with_checks: bool = True) -> Worker:
         self._prepare()
@@ -378,12 +382,19 @@ class Monitor:
             return False
         return True
 
-    def _join(self, *, with_checks: bool) -> None:
+    def _join(self, recorder: Recorder) -> None:
         """Start in a child process, if its parent has asked for a start."""
-        if self._asked_in not in (None, os.getpid()):
-            if not self._postponed:
-                self._postponed.append(partial(self._start_worker, with_checks=with_checks))
-            self._make_postponed_calls()
+        if self._asked_in in (None, os.getpid()):
+            return
+        if not self._postponed:
+            # A child that takes no requests may lack what the checks examine.
+            takes_requests = recorder is self._requests
+            if not takes_requests and self._runner.worker is None:
+                self._settings.site = None
+            # RQ and others fork for each job, and the child ends without its exit handlers.
+            recorder.after_early_call = self._runner.share_calls
+            self._postponed.append(partial(self._start_worker, with_checks=takes_requests))
+        self._make_postponed_calls()
 
     def _make_postponed_calls(self) -> None:
         calls, self._postponed = self._postponed, []

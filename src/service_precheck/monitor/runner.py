@@ -1,4 +1,4 @@
-"""The rule for processes: each is passive until it starts the monitor, even a forked child.
+"""The rule for processes: each is passive until it starts or joins the monitor.
 
 A passive process has no thread, lock or port. It only reads the results of running workers.
 """
@@ -120,6 +120,12 @@ class Runner:
             return any(report.site == str(site) for report in worker.snapshot().reports)
 
         return wait_until(is_served, PORT_CLAIM_SECONDS)
+
+    def share_calls(self) -> None:
+        """Share the calls of this process at once, if it is not passive."""
+        with LOCK, suppress(OSError):
+            if (worker := self.worker) is not None:
+                worker.share_calls()
 
     def close(self) -> None:
         """Make this process passive again."""

@@ -1,7 +1,8 @@
 """Records the calls of this process in memory.
 
-This code runs inside the application's calls, so it takes no lock and does no I/O. It relies on
-the atomic operations of `deque` and `dict`. Without the GIL, the totals may miss a few calls.
+This code runs inside the application's calls, so only its two hooks may take a lock or do I/O. It
+relies on the atomic operations of `deque` and `dict`. Without the GIL, the totals may miss a few
+calls.
 """
 
 from __future__ import annotations
@@ -37,6 +38,7 @@ OpenCalls = dict[int, tuple[float, float]]
 # Further calls count only when they end.
 MAX_OPEN_CALLS = 10_000
 MAX_ERROR_LENGTH = 80
+EARLY_CALLS = 100
 # A cancelled call has hung if it has used this share of its slow limit. By default, this includes
 # a caller's timeout of one second.
 HUNG_SHARE = 0.15
@@ -50,6 +52,7 @@ class Recorder:
     sources: functions that return the id and the beginning of each open call that `begin` has not
         seen. The monitor calls them four times a second. They must not block or raise.
     on_first_call: runs once in each process, so that a forked child can join the monitor.
+    after_early_call: runs after each of the first calls, if the process may end without notice.
     """
 
     def __init__(self, name: str, limits: CallLimits, watchdog: LoopWatchdog | None = None) -> None:
@@ -58,6 +61,7 @@ class Recorder:
         self.watchdog = watchdog or LoopWatchdog()
         self.sources: list[Callable[[], Iterable[tuple[int, float]]]] = []
         self.on_first_call: Callable[[], None] = lambda: None
+        self.after_early_call: Callable[[], None] | None = None
         self._pid = 0
         self.reset()
 
@@ -106,6 +110,8 @@ class Recorder:
         self._calls += 1
         self._seconds += seconds
         self._recent.append((call_id, began, ended, result, error, seconds > slow))
+        if self.after_early_call and self._calls <= EARLY_CALLS:
+            self.after_early_call()
 
     def tally(self) -> Tally | None:
         """Return the calls so far, or None if no call has ended or hangs."""

@@ -141,6 +141,10 @@ class Worker:
             self._health_expires = clock.monotonic() + CACHE_SECONDS
             return replace(snapshot, was_ready=self._was_ready)
 
+    def share_calls(self) -> None:
+        """Share the calls of this worker before the next round."""
+        self._aggregator.share()
+
     def close(self) -> None:
         """Stop all threads, and free the port and the lock."""
         self._closed = True

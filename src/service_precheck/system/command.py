@@ -258,6 +258,13 @@ class _WindowsCommand(Command):
             clock.sleep(THROTTLE_SECONDS)
         return True
 
+    def _start(
+        self, words: list[str], environment: Mapping[str, str], stdin: int, separate_errors: bool
+    ) -> None:
+        # CreateProcess itself finds only .exe files, but `az` is az.cmd.
+        program = shutil.which(words[0]) or words[0]
+        super()._start([program, *words[1:]], environment, stdin, separate_errors)
+
     def _watch(self, pipe: IO[bytes]) -> _Output:
         output = _Output(pipe)
 
@@ -271,9 +278,10 @@ class _WindowsCommand(Command):
 
     def _kill(self) -> None:
         if not self._poll():
-            with suppress(OSError):
-                words = ["taskkill", "/F", "/T", "/PID", str(self._process.pid)]
-                subprocess.run(words, capture_output=True, check=False)
+            with suppress(KeyError, OSError, subprocess.TimeoutExpired):
+                taskkill = Path(os.environ["SYSTEMROOT"], "System32/taskkill.exe")
+                words = [str(taskkill), "/F", "/T", "/PID", str(self._process.pid)]
+                subprocess.run(words, capture_output=True, check=False, timeout=5)
             self._process.kill()
 
     def _poll(self) -> bool:

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from service_precheck.kubernetes.masking import masked
-from service_precheck.stack.why.logs.quotes import log_excerpt
+from service_precheck.stack.why.logs.quotes import last_message, log_excerpt
 
 
 @pytest.mark.parametrize(
@@ -161,7 +161,7 @@ def test_no_line_takes_long(piece: str) -> None:
                 'Traceback (most recent call last):\n  File "app.py", line 1\n    main()\n'
                 "KeyError: 'URL'\n"
             ),
-            ['File "app.py", line 1', "main()", "KeyError: 'URL'"],
+            ['File "app.py", line 1', "***", "KeyError: 'URL'"],
         ),
         (
             "java.lang.IllegalStateException: no pool\n"
@@ -188,6 +188,21 @@ def test_no_line_takes_long(piece: str) -> None:
 def test_log_excerpt(log: str, words: list[str]) -> None:
     """The excerpt has the last errors and the real last lines."""
     assert log_excerpt(log) == words
+
+
+@pytest.mark.parametrize(
+    "log",
+    [
+        "Error: bad config\n  password: |\n    hunter2",
+        "  - name: DB_PASSWORD\n    value: hunter2",
+        "args: [\n  '--password',\n  'hunter2'\n]",
+        '  File "app.py", line 1\n    connect("root", "hunter2")\nOSError: no',
+        '{"msg":"your password:"}\n{"msg":"hunter2"}',
+    ],
+)
+def test_a_secret_below_its_label(log: str) -> None:
+    """The line itself does not show that it contains one."""
+    assert "hunter2" not in str(list(map(masked, (*log_excerpt(log), last_message(log)))))
 
 
 def test_an_old_error_of_a_loop_is_not_quoted() -> None:

@@ -113,6 +113,13 @@ def test_a_failure_that_the_cluster_does_not_explain() -> None:
     assert "pay.example.org" in found.notes
 
 
+def test_a_failure_at_a_start_long_ago() -> None:
+    """The application has gone on without this host."""
+    snapshot = logging("dial tcp: lookup metadata: no such host\nlistening on :80")
+    snapshot.logs |= {f"{key} --since-time": "" for key in snapshot.logs}
+    assert causes(snapshot) == []
+
+
 def test_an_old_refusal() -> None:
     """A ready client may have connected since, so only a recent line blames the server."""
     snapshot = logging("connect to orders:80: Connection refused")

@@ -19,6 +19,7 @@ _FRAME = re.compile(
     r"|[\w./*()-]+\(.*\)$|created by "
 )
 _STACK_TRACE = re.compile(r"\n[ \t]+at |^Traceback |^goroutine \d", re.MULTILINE)
+_BEFORE_SECRET = re.compile(rf'(?i){LABEL}|^\s+File "')
 _PEM = re.compile(r"-----BEGIN .*", re.DOTALL)
 _ERROR = re.compile(
     r"error|fatal|panic|exception|fail|cannot|can't|could not|unable|denied|refused|invalid"
@@ -97,10 +98,10 @@ _LOGFMT = re.compile(rf"(?>(?:{_PAIR.pattern})+)")
 
 def log_excerpt(log: str) -> list[str]:
     """Return the last lines of a log. Its last errors come first, and `...` marks each gap."""
-    log = "\n".join(map(readable, log.splitlines()))
-    lines = [line for line, _ in groupby(map(str.strip, _lines(log)))]
+    log = _readable_log(log)
+    lines = [line for line, _ in groupby(map(str.strip, _without_hidden_secrets(_lines(log))))]
     positions = {line: position for position, line in enumerate(lines)}
-    errors = [positions[line] for line in _messages(log) if _is_error(line)]
+    errors = [positions[line] for line in _messages(log) if _is_error(line) and line in positions]
     chosen = {*errors[-2:], *range(len(lines))[-_QUOTED_LINES:]}
     shown = (
         lines[at] if at in chosen else "..." for at in range(min(chosen, default=0), len(lines))
@@ -110,7 +111,22 @@ def log_excerpt(log: str) -> list[str]:
 
 def last_message(log: str) -> str:
     """Return the last line of a log that is not a part of a stack trace, or ""."""
-    return readable("".join(_messages(log)[-1:]))
+    lines = _without_hidden_secrets(_lines(_readable_log(log)))
+    return "".join(_messages("\n".join(lines))[-1:])
+
+
+def _readable_log(log: str) -> str:
+    return "\n".join(map(readable, log.splitlines()))
+
+
+def _without_hidden_secrets(lines: list[str]) -> Iterator[str]:
+    """Mask indented lines below a word such as "password", and the source code in a traceback."""
+    may_be_secret = False
+    for line in lines:
+        is_detail = line[0].isspace() and bool(_FRAME.match(line[:MAX_LINE_LENGTH]))
+        is_masked = may_be_secret and is_detail
+        yield " ***" if is_masked else line
+        may_be_secret = is_masked or bool(_BEFORE_SECRET.search(line))
 
 
 def readable(line: str) -> str:

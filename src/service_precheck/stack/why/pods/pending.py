@@ -63,7 +63,10 @@ class PendingPod(Explainer):
         if is_injected(container.spec) and container.name != COMPONENT_GATE:
             sentence += ", and the admission policy service-precheck adds it as the gate"
             command = self._cluster.command("", "get mutatingadmissionpolicies")
-            advice = "then correct the policy's image or switch it off, and recreate the pods"
+            advice = (
+                "if the nodes can reach the registry, correct the policy's image or switch the "
+                "policy off; then recreate the pods"
+            )
             cause = Diagnosis(CauseKind.IMAGE, sentence, (_POLICY,), command, advice)
         if _DENIED.search(message):
             cause = replace(cause, products=self._pod.pull_secrets)

@@ -92,7 +92,7 @@ def _cause(cluster: Cluster, steps: list[Step]) -> Diagnosis:
         if isinstance(step.subject.resource, Application) and isinstance(step.to, Subject):
             sentence = f"{step.to.name} needs a later part of its sync: Argo CD {step.text}"
             advice = f"then give it a higher {WAVE} than what it needs"
-            if "PreSync" in step.text:
+            if any(result.hook_type == "PreSync" for result in step.subject.resource.awaited):
                 advice += f", and {ARGO_HOOK}: Sync"
             advice += f"; end the running sync with argocd app terminate-op {step.subject.name}"
             return _cycle(cluster, (step.to.reference,), sentence, advice)

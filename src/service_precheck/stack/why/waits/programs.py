@@ -30,7 +30,7 @@ from .dependencies import Dependencies
 from .logged_hosts import LoggedFailure, failures_in
 from .loops import command_targets, command_waits, stuck_loop
 
-# A ready client may have connected since an older refusal, without a line in its log.
+# A ready client may have connected since an older failure, without a line in its log.
 _RECENT_SECONDS = 60
 
 
@@ -136,6 +136,8 @@ def in_log(
             found = dependencies.failed(target, failure.cause)
             if found and not _is_current(cluster, container, failure):
                 continue
+        if found and state and _is_history(cluster, container, failure, log):
+            continue
         steps += _with_quotes(found, _quotes(cluster, container, failure, log))
     return steps
 
@@ -177,13 +179,28 @@ def _is_current(cluster: Cluster, container: LiveContainer, failure: LoggedFailu
             return False
         log = cluster.requests.log(container, previous=bool(container.running_since), since=since)
     else:
-        if container.is_ready and failure.cause is Cause.REFUSED:
-            since = max(since, cluster.now - _RECENT_SECONDS)
         if since < container.running_since:
             return True
         log = cluster.requests.log(container, since=since)
-    recent = failures_in(cluster, container, log)
-    return any(other.target.host == failure.target.host for other in recent)
+    return _repeats(cluster, container, failure, log)
+
+
+def _is_history(
+    cluster: Cluster, container: LiveContainer, failure: LoggedFailure, log: str
+) -> bool:
+    """Return True if a ready container has got past a failure."""
+    if not container.is_ready or container.is_crashing(cluster.now):
+        return False
+    # Except for a refusal, the cluster shows whether the cause of a last line is still there.
+    if readable(failure.line) == last_message(log) and failure.cause is not Cause.REFUSED:
+        return False
+    recent = cluster.requests.log(container, since=cluster.now - _RECENT_SECONDS)
+    return not _repeats(cluster, container, failure, recent)
+
+
+def _repeats(cluster: Cluster, container: LiveContainer, failure: LoggedFailure, log: str) -> bool:
+    others = failures_in(cluster, container, log)
+    return any(other.target.host == failure.target.host for other in others)
 
 
 def _reachable_since(cluster: Cluster, container: LiveContainer, target: Target) -> float:
