@@ -261,6 +261,11 @@ class Namespace:
         until(lambda: not self.unready(), self.problems, timeout)
         return time.monotonic() - began
 
+    def wait_for_status(self, path: str, text: str) -> None:
+        """Wait until a field in the status of some pod contains a text. `path` is a JSONPath."""
+        get = "get", "pods", f"--output=jsonpath={{.items[*].status.{path}}}"
+        until(lambda: text in self.kubectl(*get), self.problems)
+
     def problems(self) -> str:
         """Return the unready workloads and a table of the pods, for the message of a failure."""
         return f"{', '.join(self.unready())}\n{self.kubectl('get', 'pods', check=False)}"

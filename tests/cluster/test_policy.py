@@ -445,5 +445,5 @@ def test_why_names_the_policy_for_its_image(namespace: Namespace) -> None:
     """The workload's own manifest does not contain this image."""
     with installed(namespace, "--image=registry.invalid/precheck:1"):
         namespace.apply(annotated("localhost"))
-        until(lambda: "cannot be pulled" in why(namespace), namespace.problems)
+        namespace.wait_for_status("initContainerStatuses[0].state", "ImagePull")
         assert "correct the policy's image" in why(namespace)

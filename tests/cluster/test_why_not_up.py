@@ -164,7 +164,9 @@ def test_a_wait_for_an_operator(namespace: Namespace, custom: Callable[[str, str
     namespace.kubectl("create", "rolebinding", "gate", "--clusterrole=cluster-admin", account)
     namespace.apply(members, shop)
 
-    until(lambda: "image" in cause_kinds(why(namespace, "shop")), namespace.problems)
+    namespace.wait_for_status("containerStatuses[0].state", "ErrImageNeverPull")
+    log = "logs", "deployment/shop", "--container=precheck"
+    until(lambda: "waiting" in namespace.kubectl(*log, check=False), namespace.problems)
     for answer in (why_as_viewer(namespace, "shop"), why(namespace, "broker/one")):
         (cause,) = (cause for cause in answer["causes"] if cause["kind"] == "image")
         assert "absent" in cause["text"]

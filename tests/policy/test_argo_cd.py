@@ -170,6 +170,14 @@ def test_why_a_sync_is_stuck(namespace: Namespace, case: str) -> None:
     shop = application("shop")
     shop["spec"]["source"] = {"repoURL": Path.cwd().as_uri(), "path": "app"}
     shop["spec"]["destination"]["namespace"] = namespace.name
+    # The first failure stays in the status for the rest of the test.
+    shop["spec"]["syncPolicy"]["retry"] = {"limit": 1, "backoff": {"duration": "3m"}}
     namespace.cluster.kubectl("apply", "--filename=-", stdin=json.dumps(shop))
-    until(lambda: bool(re.search(words, why(namespace))), lambda: why(namespace), timeout=60)
-    print(why(namespace))
+    get = "-n=argocd", "get", "application/shop", "-o=jsonpath={.status.operationState.message}"
+    message = "Retrying" if case in ("failed hook", "unknown kind") else "waiting for"
+    until(lambda: message in namespace.cluster.kubectl(*get), lambda: why(namespace))
+    if message == "waiting for":
+        namespace.wait_for_status("initContainerStatuses[0].state.running", "startedAt")
+    answer = why(namespace)
+    assert re.search(words, answer), answer
+    assert "reasons" not in answer, answer

@@ -2,8 +2,7 @@
 
 It is ready only if its status says so, and nothing in the status contradicts that. Each rule reads
 one part of the status, and yields signals for or against. For the kinds in `readiness_overrides`,
-only that
-table can provide the evidence, but the general rules can still object.
+only that table can provide the evidence, but the general rules can still object.
 """
 
 import re

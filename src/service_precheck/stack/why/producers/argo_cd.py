@@ -5,7 +5,11 @@ a manual sync, which is not a fault.
 """
 
 from service_precheck.stack.model.api.meta import Reference
-from service_precheck.stack.model.objects.operators.applications import Application, ResourceResult
+from service_precheck.stack.model.objects.operators.applications import (
+    FAILED_PHASES,
+    Application,
+    ResourceResult,
+)
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Step, Subject
@@ -16,8 +20,6 @@ from service_precheck.stack.why.reading.requests import only
 
 from .absence import is_gone
 from .reports import PATIENCE, report
-
-_FAILED_PHASES = ("Failed", "Error")
 
 
 def applications_for(cluster: Cluster, namespace: str) -> list[Application]:
@@ -40,7 +42,7 @@ def blocked_steps(cluster: Cluster, application: Application) -> list[Step]:
         return [report(cluster, application, CauseKind.ARGO_CD, state, *messages, advice=advice)]
     if not _has_failed_to_sync(application):
         return []
-    failed = operation.results_in(*_FAILED_PHASES)
+    failed = operation.failures
     hooks = [result for result in failed if result.hook_type]
     if to_hooks := _to_workloads(cluster, application, hooks, "has failed to sync, because of"):
         return to_hooks
@@ -51,7 +53,7 @@ def blocked_steps(cluster: Cluster, application: Application) -> list[Step]:
         state += ", and is retrying"
     else:
         advice += f", or retry with argocd app sync {application.name}"
-        if operation.phase not in _FAILED_PHASES:
+        if operation.phase not in FAILED_PHASES:
             messages = [application.condition("SyncError").message]
     return [report(cluster, application, CauseKind.ARGO_CD, state, *messages, advice=advice)]
 
@@ -71,11 +73,11 @@ def _to_workloads(
 def _has_failed_to_sync(application: Application) -> bool:
     phase = application.status.operation_state.phase
     if phase == "Running":
-        return application.status.operation_state.retry_count > 0
+        return application.status.operation_state.retry_count > 0 and not application.awaited
     # After a revert in Git, nothing needs a sync, and the old failure stays in the status.
     if application.status.sync.status == "Synced":
         return False
-    return phase in _FAILED_PHASES or application.condition("SyncError").is_present
+    return phase in FAILED_PHASES or application.condition("SyncError").is_present
 
 
 def health_steps(cluster: Cluster) -> list[Step]:

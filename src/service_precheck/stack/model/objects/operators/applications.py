@@ -12,6 +12,7 @@ from service_precheck.stack.model.objects.base import Object
 from .custom import CustomResource
 
 ARGO_CD_NAMESPACE = "argocd"
+FAILED_PHASES = ("Failed", "Error")
 
 
 class SyncDestination(Fields, frozen=True):
@@ -55,6 +56,7 @@ class ManagedResource(ListedResource, frozen=True):
 class ResourceResult(ListedResource, frozen=True):
     """What a sync has done with an object. Even a plain object has a `hook_phase`."""
 
+    status: str = ""
     hook_phase: str = ""
     hook_type: str = ""
     message: str = ""
@@ -79,9 +81,14 @@ class SyncOperation(Fields, frozen=True):
     started_at: Timestamp = Timestamp()
     sync_result: SyncResult = SyncResult()
 
-    def results_in(self, *phases: str) -> list[ResourceResult]:
-        """Return the results of the objects that are in one of these phases."""
-        return [result for result in self.sync_result.resources if result.hook_phase in phases]
+    @property
+    def failures(self) -> list[ResourceResult]:
+        """The objects that the sync could not apply, or that have failed afterwards."""
+        return [
+            result
+            for result in self.sync_result.resources
+            if result.status == "SyncFailed" or result.hook_phase in FAILED_PHASES
+        ]
 
 
 class ApplicationStatus(Fields, frozen=True):
@@ -133,7 +140,9 @@ class Application(CustomResource):
     def awaited(self) -> list[ResourceResult]:
         """The hooks that must finish, and the objects that must be healthy, for a sync to go on."""
         operation = self.status.operation_state
-        return operation.results_in("Running") if operation.phase == "Running" else []
+        if operation.phase != "Running" or operation.failures:
+            return []
+        return [item for item in operation.sync_result.resources if item.hook_phase == "Running"]
 
     @property
     def held_back(self) -> list[Reference]:
