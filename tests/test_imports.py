@@ -1,15 +1,14 @@
 """A run loads only the libraries that it uses, because each one costs memory in every pod."""
 
-import re
 import sys
 
 import pytest
 
 from tests.helpers.http_servers import ScriptedHTTP, respond
-from tests.helpers.process import GATE, run
 from tests.helpers.recording import Recording, play
 from tests.helpers.sockets import Server, hang
 from tests.helpers.tls import TLS, Authority
+from tests.process.observing import loaded
 
 pytestmark = pytest.mark.slow
 
@@ -27,13 +26,6 @@ HEAVY_MODULES = {
     "tree_sitter",
     "yaml",
 }
-
-
-def loaded(*arguments: str, command: list[str] = GATE) -> set[str]:
-    """Run a command that must succeed, and return the names of the modules that it loads."""
-    done = run(*arguments, command=command, env={"PYTHONVERBOSE": "1"})
-    assert done.status == 0, done.stderr[-2000:]
-    return set(re.findall(r"^import '([\w.]+)'", done.stderr, re.MULTILINE))
 
 
 @pytest.mark.parametrize("output", ["plain", "json"])

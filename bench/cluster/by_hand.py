@@ -9,7 +9,7 @@ from bench.competitors import GATE, InstalledPrograms
 from bench.results import Goal, Row
 from service_precheck.stack.model.api.injection import COMPONENT_GATE
 from tests.cluster.helpers import Cluster, Namespace, until
-from tests.cluster.test_runbook import Incident
+from tests.cluster.incident import Incident
 
 from .environment import running_cluster
 

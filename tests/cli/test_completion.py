@@ -20,6 +20,7 @@ from service_precheck.cli import gate as cli
 from service_precheck.core import remedies
 from service_precheck.targets import schemes
 from service_precheck.targets.target import COMMON
+from tests.cli.completing import choices
 from tests.helpers.process import CLI, need, run
 
 pytestmark = pytest.mark.slow
@@ -137,19 +138,6 @@ def test_tab_completes_what_was_typed(shell: str, tmp_path: Path) -> None:
         # zsh escapes each # and ?.
         completed = {line: tab(line).rstrip("' ").replace("\\", "") for line in expected}
     assert completed == expected
-
-
-def choices(line: str, folder: Path, **variables: str) -> set[str]:
-    """Return the completions for a line, by the protocol of argcomplete."""
-    answer = folder / "answer"
-    env = {
-        "_ARGCOMPLETE": "1",
-        "_ARGCOMPLETE_STDOUT_FILENAME": str(answer),
-        "COMP_LINE": line,
-        "COMP_POINT": str(len(line)),
-    }
-    assert run(command=CLI, env=env | variables).status == 0
-    return set(answer.read_text().split())
 
 
 def test_choices_come_from_the_tables(tmp_path: Path) -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from service_precheck.targets import schemes
-from tests.cli.test_completion import choices
+from tests.cli.completing import choices
 from tests.helpers.fixtures import Enter
 from tests.helpers.process import PIP, SOURCE, run
 from tests.helpers.sockets import Server, say

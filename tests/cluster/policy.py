@@ -12,8 +12,8 @@ from pathlib import Path
 from service_precheck.arguments import WAIT_FOR
 from service_precheck.core.project import DEFAULT_IMAGE
 from service_precheck.stack.model.api.injection import INJECT
+from tests.cluster.asking import User
 from tests.cluster.helpers import IMAGES, ROOT, Namespace, Object, new, until
-from tests.cluster.test_why import User
 from tests.helpers.deploy import image_fields, with_component
 from tests.helpers.guides import blocks, guide
 from tools.cluster.settings import HAS_BETA_POLICY, kubeconfig

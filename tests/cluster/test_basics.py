@@ -10,14 +10,11 @@ from typing import Any
 
 import pytest
 
-from tests.cluster.helpers import Cluster, Namespace, normalized, until
-from tests.helpers.guides import ROOT, blocks, commands, guide, section
-from tools.cluster.images import REGISTRY
+from tests.cluster.helpers import Cluster, Namespace, until
+from tests.cluster.workloads import BUSYBOX, OURS, follow_guide
+from tests.helpers.guides import ROOT
 
 pytestmark = [pytest.mark.timeout(300)]
-
-BUSYBOX = f"{REGISTRY}/busybox:1"
-OURS = f"{REGISTRY}/service-precheck:1"
 
 
 def waiting_pod(*targets: str) -> dict[str, object]:
@@ -129,23 +126,6 @@ def test_dns_denies_only_missing_namespaces(namespace: Namespace) -> None:
 def test_the_first_example(namespace: Namespace) -> None:
     """The commands of the Kubernetes guide start a pod, show its wait, and open its gate."""
     follow_guide(namespace, "Add the gate as an init container")
-
-
-def follow_guide(namespace: Namespace, heading: str) -> None:
-    """Run the kubectl commands in one section of the Kubernetes guide, and compare the log."""
-    page = guide("kubernetes")
-    lines = commands(section(page, heading))
-    apply, logs, create, wait = (line[1:] for line in lines if line[0] == "kubectl")
-    namespace.apply(ROOT / apply[-1])
-    (shown,) = normalized(blocks(page, "text")[0].replace(".default.", ".namespace."))
-
-    def log() -> list[str]:
-        text = namespace.kubectl(*logs, check=False)
-        return normalized(text.replace(namespace.name, "namespace"))
-
-    until(lambda: shown in log(), namespace.problems)
-    namespace.kubectl(*create)
-    namespace.kubectl(*wait)
 
 
 @pytest.mark.smoke

@@ -17,6 +17,7 @@ import pytest
 import yaml
 
 from service_precheck.stack.model.api.injection import COMPONENT_GATE
+from tests.cluster.asking import why, why_as_viewer
 from tests.cluster.charts import story
 from tests.cluster.helpers import (
     EXAMPLES,
@@ -30,12 +31,10 @@ from tests.cluster.helpers import (
     until,
 )
 from tests.cluster.migrations.deployers import FluxDeployer
-from tests.cluster.migrations.test_recipe import assert_safe_releases
+from tests.cluster.migrations.outcomes import assert_safe_releases
+from tests.cluster.outputs import wait_for_output
 from tests.cluster.policy import HARDENED, annotated, labelled, order, repository_of
-from tests.cluster.test_describe import wait_for_output
-from tests.cluster.test_kube import workload
-from tests.cluster.test_manifests import RESTRICTED
-from tests.cluster.test_why_not_up import server, why, why_as_viewer
+from tests.cluster.workloads import RESTRICTED, server, workload
 from tests.helpers.guides import commands, guide
 from tools.cluster.flux import Flux, missing
 from tools.deploy import DEPLOY

@@ -10,8 +10,7 @@ import pytest
 
 from service_precheck.core.project import DEFAULT_IMAGE
 from tests.cluster.helpers import EXAMPLES, Namespace, until
-from tests.cluster.test_basics import OURS
-from tests.cluster.test_manifests import named, program
+from tests.cluster.workloads import OURS, named, program
 
 pytestmark = [pytest.mark.timeout(300)]
 

@@ -6,8 +6,8 @@ import json
 
 import pytest
 
+from tests.cluster.asking import User
 from tests.cluster.helpers import Namespace, new, until
-from tests.cluster.test_why import User
 from tests.stack.builders import service, with_pod, workload
 
 pytestmark = [pytest.mark.timeout(300)]

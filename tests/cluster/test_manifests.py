@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import re
 import shutil
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -19,18 +18,15 @@ from service_precheck.core.project import DEFAULT_IMAGE
 from tests.cluster.helpers import (
     EXAMPLES,
     ROOT,
-    Cluster,
     Namespace,
     Object,
     gate_result,
     until,
 )
-from tests.cluster.test_basics import BUSYBOX, OURS
-from tools.cluster.settings import BIN, kubeconfig
+from tests.cluster.workloads import BUSYBOX, OURS, RESTRICTED, named, program
 
 pytestmark = [pytest.mark.timeout(600)]
 
-RESTRICTED = "pod-security.kubernetes.io/enforce=restricted"
 # A service account that may read one ConfigMap.
 ACCOUNT = """
 apiVersion: v1
@@ -61,11 +57,6 @@ def blocks(marker: str) -> list[str]:
     """Return the YAML blocks in `docs/guides/pods.md` that follow this marker."""
     page = (ROOT / "docs/guides/pods.md").read_text()
     return re.findall(rf"<!-- {marker} -->\n```yaml\n(.*?)```", page, re.DOTALL)
-
-
-def named(kind: str, name: str, **fields: object) -> Object:
-    """Return an object of the core API group, such as a Pod or a Service."""
-    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, **fields}
 
 
 def pod_of(block: str, namespace: Namespace) -> Object:
@@ -174,20 +165,6 @@ def charts(tmp_path: Path) -> Path:
     app = tmp_path / "helm" / "shop"
     program("helm", "dependency", "update", str(app))
     return app
-
-
-def program(name: str, *words: str, inside: Cluster | None = None, fails: bool = False) -> str:
-    """Run helm or kustomize, and return its output.
-
-    With `fails=True`, the program must fail, and the function returns the error message. With
-    `inside`, the program can reach the API server of that cluster.
-    """
-    command = [str(BIN / name), *words]
-    if inside is not None:
-        command = inside.inside(*command, f"--kubeconfig={kubeconfig('admin')}")
-    done = subprocess.run(command, capture_output=True, text=True)
-    assert (done.returncode != 0) is fails, done.stderr
-    return done.stderr if fails else done.stdout
 
 
 def test_chart_renders(charts: Path) -> None:

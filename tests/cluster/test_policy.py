@@ -37,9 +37,8 @@ from tests.cluster.policy import (
     through_component,
     why,
 )
-from tests.cluster.test_basics import BUSYBOX, follow_guide
-from tests.cluster.test_manifests import RESTRICTED
-from tests.cluster.test_webhook import registered
+from tests.cluster.registration import registered
+from tests.cluster.workloads import BUSYBOX, RESTRICTED, follow_guide
 from tests.helpers.daemon import Daemon
 from tests.helpers.deploy import with_component
 from tests.helpers.ports import free_port
@@ -200,8 +199,10 @@ def test_why_follows_the_annotation(own: Namespace, prepare: Prepare) -> None:
     """The variable comes from the application, and the Service that it names is missing."""
     own.apply(prepare(annotated("env(WHO):5432", containers=[container("db")])))
     until(lambda: "[name-not-found]" in log(own), own.problems)
-    until(lambda: "for db:5432" in why(own), lambda: why(own))
-    assert "but no gate" not in why(own)
+    own.wait_for_status("initContainerStatuses[*].state", "running")
+    answer = why(own)
+    assert "for db:5432" in answer
+    assert "but no gate" not in answer
 
 
 @pytest.mark.parametrize(
@@ -327,7 +328,8 @@ def test_a_migration_in_an_init_container(own: Namespace, uses_component: bool) 
     pod = annotated("http://cache/ready", initContainers=[migrate], terminationGracePeriodSeconds=0)
     own.apply(through_component(pod) if uses_component else pod)
     advice = f"{INJECT}: first" if uses_component else f"{CONTAINER}: migrate"
-    until(lambda: advice in why(own), lambda: why(own))
+    own.wait_for_status("initContainerStatuses[0].lastState", "terminated")
+    assert advice in why(own)
 
     own.kubectl("delete", "pod", "shop")
     if uses_component:

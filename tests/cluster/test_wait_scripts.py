@@ -16,18 +16,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.cluster.accounts import Account, make_ready, rights, running, serving
 from tests.cluster.helpers import Cluster, Namespace, Object, new, until
-from tests.cluster.test_kube import (
-    UNREADY,
-    Account,
-    job,
-    make_ready,
-    rights,
-    running,
-    serving,
-    template,
-    workload,
-)
+from tests.cluster.workloads import UNREADY, job, template, workload
 from tests.helpers.process import GATE
 from tests.helpers.sockets import Server, hang
 from tests.helpers.wait_scripts import (

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import base64
 import re
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -14,7 +11,8 @@ import yaml
 
 from tests.cluster import webhook
 from tests.cluster.helpers import Namespace, new, until
-from tests.cluster.test_basics import OURS
+from tests.cluster.registration import registered
+from tests.cluster.workloads import OURS
 from tests.helpers.daemon import Daemon
 from tests.helpers.guides import DOCS, blocks
 from tests.helpers.ports import free_port
@@ -38,32 +36,6 @@ def start_gate(namespace: Namespace, kind: str) -> None:
     namespace.kubectl("create", "role", "trial", "--verb=create", "--resource=configmaps")
     namespace.kubectl("create", "rolebinding", "trial", "--role=trial", account)
     namespace.apply(new("Pod", "gate", spec={"restartPolicy": "Never", "containers": [gate]}))
-
-
-@contextmanager
-def registered(
-    namespace: Namespace, kind: str, port: int, ca: Path, resource: str = "configmaps"
-) -> Iterator[None]:
-    """Let the API server call the webhook for one resource in one namespace."""
-    rule = {"apiGroups": [""], "apiVersions": ["v1"], "resources": [resource]}
-    hook = {
-        "name": "teams.example.org",
-        "admissionReviewVersions": ["v1"],
-        "sideEffects": "None",
-        "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace.name}},
-        "rules": [rule | {"operations": ["CREATE"]}],
-        "clientConfig": {
-            "url": f"https://127.0.0.1:{port}/{kind}",
-            "caBundle": base64.b64encode(ca.read_bytes()).decode(),
-        },
-    }
-    full_kind = f"{kind.title()}WebhookConfiguration"
-    version = "admissionregistration.k8s.io/v1"
-    namespace.apply(new(full_kind, namespace.name, version, webhooks=[hook]))
-    try:
-        yield
-    finally:
-        namespace.cluster.kubectl("delete", full_kind, namespace.name)
 
 
 @pytest.mark.parametrize(

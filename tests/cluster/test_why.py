@@ -13,66 +13,21 @@ import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
-from pathlib import Path
 
 import pytest
 import yaml
 
 from service_precheck.stack.why.reading.requests import KINDS
-from tests.cluster.helpers import IMAGES, Cluster, Namespace, Object
+from tests.cluster.asking import SWAPS, User
+from tests.cluster.helpers import Cluster, Namespace, Object
 from tests.cluster.recorder import IS_RECORDING, record
-from tests.helpers.process import CLI, Finished, run
 from tests.stack.broken import IN_CLUSTER, Broken
 from tests.stack.twins.operators import GROUPS
-from tools.cluster.settings import BIN, STATE, kubeconfig
 
 pytestmark = [pytest.mark.timeout(1200)]
 
 # Even on a busy machine, all stacks show their problems within this many seconds.
 TIMEOUT_SECONDS = 800
-SWAPS = {
-    "busybox:1.37": IMAGES["busybox"],
-    "registry.example/service-precheck:0.1.0": IMAGES["service-precheck"],
-    # Debian's BusyBox lacks this option.
-    "nc -z": "nc </dev/null",
-    # See `Running.release`.
-    "sleep 108": "until [ -e /go ]; do sleep 1; done",
-}
-
-
-@dataclass
-class User:
-    """Somebody who runs `precheck why`. `config` is their kubeconfig file."""
-
-    cluster: Cluster
-    config: Path
-
-    @classmethod
-    def viewer(cls, namespace: Namespace, *, everywhere: bool) -> User:
-        """Return a user who has only the role `view`, in all namespaces or in this one."""
-        name = f"viewer-{namespace.name}"
-        namespace.kubectl("create", "serviceaccount", "viewer")
-        binding = "clusterrolebinding" if everywhere else "rolebinding"
-        account = f"--serviceaccount={namespace.name}:viewer"
-        namespace.kubectl("create", binding, name, "--clusterrole=view", account)
-        config = json.loads(kubeconfig("admin").read_text())
-        config["users"][0]["user"] = {
-            "token": namespace.kubectl("create", "token", "viewer").strip()
-        }
-        config["contexts"][0]["context"]["namespace"] = namespace.name
-        (STATE / name).write_text(json.dumps(config))
-        return cls(namespace.cluster, STATE / name)
-
-    def why(self, *words: str) -> Finished:
-        return self.precheck("why", *words)
-
-    def precheck(self, *words: str) -> Finished:
-        env = {
-            "PATH": f"{BIN}:/usr/bin:/bin",
-            "KUBECONFIG": str(self.config),
-            "KUBECACHEDIR": f"{STATE}/kubectl",
-        }
-        return run(*words, command=self.cluster.inside(*CLI), env=env)
 
 
 @dataclass

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.cluster.asking import SWAPS, User
 from tests.cluster.helpers import Namespace, until
-from tests.cluster.test_manifests import program
-from tests.cluster.test_why import SWAPS, User
+from tests.cluster.workloads import program
 from tests.stack.snapshot import STACKS
 
 pytestmark = [pytest.mark.timeout(300)]
@@ -27,7 +27,8 @@ def test_a_hook_that_has_not_run(namespace: Namespace, tmp_path: Path) -> None:
     install = ("install", "store", str(tmp_path), f"--namespace={namespace.name}")
     program("helm", *install, "--wait", "--timeout=1s", inside=namespace.cluster, fails=True)
     viewer = User.viewer(namespace, everywhere=False)
-    until(lambda: "Helm hook" in viewer.why("shop").stdout, namespace.problems)
+    log = "logs", "deployment/shop", "--container=precheck"
+    until(lambda: "[missing-object]" in namespace.kubectl(*log, check=False), namespace.problems)
     (cause,) = json.loads(viewer.why("shop", "--output=json").stdout)["causes"]
     assert cause["kind"] == "hook"
     assert "post-install" in program(*shlex.split(cause["command"]), inside=namespace.cluster)

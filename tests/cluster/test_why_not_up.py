@@ -9,39 +9,13 @@ from collections.abc import Callable
 
 import pytest
 
+from tests.cluster.asking import why, why_as_viewer
 from tests.cluster.helpers import Namespace, Object, new, until
 from tests.cluster.policy import annotated, through_component
-from tests.cluster.test_basics import BUSYBOX, OURS
-from tests.cluster.test_kube import job, workload
-from tests.cluster.test_why import User
+from tests.cluster.workloads import OURS, PROBE, job, server, workload
 from tools.cluster.daemons import nodes
-from tools.cluster.settings import kubeconfig
 
 pytestmark = [pytest.mark.timeout(400)]
-
-PROBE = {"tcpSocket": {"port": 8000}, "periodSeconds": 1}
-
-
-def server(script: str = "true", **fields: object) -> Object:
-    """Return a container that runs a script, and then listens on port 8000."""
-    command = ["sh", "-c", f"{script}; exec httpd -f -p 8000"]
-    return {"name": "main", "image": BUSYBOX, "command": command, "readinessProbe": PROBE, **fields}
-
-
-def why(namespace: Namespace, *words: str, status: int = 1) -> Object:
-    """Return the answer that an administrator gets, after checking the exit status."""
-    admin = User(namespace.cluster, kubeconfig("admin"))
-    done = admin.why(*words, "-n", namespace.name, "-o", "json")
-    assert done.status == status, done
-    document: Object = json.loads(done.stdout)
-    return document
-
-
-def why_as_viewer(namespace: Namespace, *words: str) -> Object:
-    """Return the answer for a new user who may view only this namespace."""
-    done = User.viewer(namespace, everywhere=False).why(*words, "-o", "json")
-    document: Object = json.loads(done.stdout)
-    return document
 
 
 def cause_kinds(answer: Object) -> list[str]:

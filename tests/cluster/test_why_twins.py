@@ -20,9 +20,9 @@ from dataclasses import dataclass
 
 import pytest
 
+from tests.cluster.asking import User
 from tests.cluster.helpers import TIMEOUT_SECONDS, Cluster, Namespace, Object, new, until
 from tests.cluster.recorder import IS_RECORDING, record
-from tests.cluster.test_why import User
 from tests.stack.snapshot import HOME
 from tests.stack.twins.cases import CASES, HEALTHY, Case
 from tests.stack.twins.operators import ELSEWHERE, GROUPS, definition

@@ -14,7 +14,7 @@ from service_precheck.core.errors import UsageError, suggestion
 from service_precheck.targets import schemes
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import COMMON
-from tests.docs.test_tables import DOCS
+from tests.helpers.guides import DOCS
 from tools import scheme_tables
 
 TARGETS = DOCS / "reference/targets.md"

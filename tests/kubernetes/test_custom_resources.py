@@ -17,9 +17,9 @@ from service_precheck.kubernetes.readiness_overrides import KINDS
 from service_precheck.kubernetes.rules import judge
 from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate
+from tests.kubernetes.api_groups import in_versions, served
 from tests.kubernetes.objects import READY, Object, condition
 from tests.kubernetes.scripted import ApiServer, event, listed, named
-from tests.kubernetes.test_discovery import in_versions, served
 from tests.monitor.running import until
 
 EXAMPLES = yaml.safe_load(Path(__file__).with_name("custom_resources.yaml").read_text())

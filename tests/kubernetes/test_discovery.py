@@ -11,22 +11,9 @@ from service_precheck.kubernetes import client, discovery
 from service_precheck.kubernetes.access import Access
 from service_precheck.net.attempt import Attempt, Shared
 from tests.helpers.attempts import Ask
+from tests.kubernetes.api_groups import in_versions, served
 from tests.kubernetes.objects import Object
-from tests.kubernetes.scripted import ApiServer, Reply, listed, named, ok, status, watching
-
-
-def served(*kinds: str) -> Reply:
-    """Return the server's list of the kinds in one version of a group."""
-    resources = ({"name": f"{kind}s", "singularName": kind, "namespaced": True} for kind in kinds)
-    return ok({"resources": list(resources)})
-
-
-def in_versions(*versions: str) -> Reply:
-    """Return the server's description of a group with these versions. It prefers the first one."""
-    entries = [
-        {"groupVersion": f"example.org/{version}", "version": version} for version in versions
-    ]
-    return ok({"preferredVersion": entries[0], "versions": entries[::-1]})
+from tests.kubernetes.scripted import ApiServer, listed, named, ok, status, watching
 
 
 def test_each_name_of_a_kind_is_looked_up_once(api: ApiServer, config: Path) -> None:

@@ -38,6 +38,7 @@ from service_precheck.targets.parsing.grammar import parse
 from service_precheck.targets.target import Form, Scheme
 from tests.helpers.process import SOURCE, own_threads
 from tests.helpers.sockets import Full, Server, hang
+from tests.library.scripts import run_python
 
 if TYPE_CHECKING:
     from service_precheck.engine.state import State
@@ -57,14 +58,6 @@ def until_gone(limit: float = LIMIT) -> list[str]:
     while (left := own_threads()) and time.monotonic() < end:
         time.sleep(0.01)
     return left
-
-
-def run_python(code: str) -> subprocess.CompletedProcess[str]:
-    """Run code that uses the package in a new process."""
-    environment = os.environ | {"PYTHONPATH": str(SOURCE)}
-    return subprocess.run(
-        [sys.executable, "-c", code], env=environment, capture_output=True, text=True, timeout=50
-    )
 
 
 @pytest.mark.slow

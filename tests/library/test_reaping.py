@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from service_precheck import wait, wait_async
-from tests.library.test_library import run_python
-from tests.protocols.test_exec import alive, python, shell, wait_until
+from tests.library.scripts import run_python
+from tests.protocols.commands import alive, python, shell, wait_until
 
 pytestmark = pytest.mark.slow
 

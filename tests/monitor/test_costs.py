@@ -14,7 +14,7 @@ from tests.helpers.ports import free_port
 from tests.helpers.process import CLI, Gate
 from tests.helpers.sockets import Server, hang
 from tests.monitor.running import until
-from tests.process.test_wakeups import sleeps
+from tests.process.observing import sleeps
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,6 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import replace
-from pathlib import Path
 from typing import Any
 
 import jsonschema
@@ -25,26 +24,31 @@ from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.state import State
 from service_precheck.monitor.api import Monitor
-from service_precheck.monitor.calls import Totals
-from service_precheck.monitor.health import CallCounts, Condition, Dependency, Health, Urgency
+from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.metrics import HealthCollector
 from tests.helpers.netns import Etc, NetworkNamespace, Pod, resolv_conf
 from tests.helpers.ports import free_port
 from tests.helpers.process import CLI, SOURCE, Gate, Wrapper
 from tests.helpers.sockets import Server, hang, say
-from tests.monitor.test_server import (
+from tests.monitor.connections import (
     MAX_REPLY_SECONDS,
     connect,
-    exchange,
     parsed,
     received,
     serving,
 )
+from tests.monitor.replies import (
+    DEPENDENCIES,
+    HEALTH,
+    HINT,
+    ROOT,
+    SCHEMA,
+    UNUSUAL,
+    VALIDATOR,
+    fetch,
+)
 from tests.report import states
 
-ROOT = Path(__file__).parents[2]
-SCHEMA = json.loads((ROOT / "docs/schemas/healthz-v1.json").read_text())
-VALIDATOR = jsonschema.Draft202012Validator(SCHEMA)
 PATHS = ("/", "/livez", "/readyz", "/healthz", "/metrics")
 
 # The headers of real clients.
@@ -59,37 +63,6 @@ PROMETHEUS_3 = (
     "X-Prometheus-Scrape-Timeout-Seconds: 10"
 )
 PROMETHEUS_TEXT = PROMETHEUS_3.replace("application/openmetrics-text", "application/x")
-
-UNUSUAL = 'a "b" \\n \n é 😀 {x="y"}'
-HINT = "look at its log"
-DEPENDENCIES = (
-    Dependency(
-        states.leaf("db"), Condition.UP, False, 1e9, 1e9 - 60, 1e9, 12, ((Cause.REFUSED, 2),), 0.5
-    ),
-    Dependency(
-        states.leaf("cache", Cause.REFUSED, "cache:6379 refused", hint=HINT, optional=True),
-        *(
-            Condition.DOWN,
-            False,
-            1e9,
-            1e9 - 5,
-            None,
-            3,
-            ((Cause.NO_REPLY, 1), (Cause.REFUSED, 2)),
-            1.25,
-        ),
-        urgency=Urgency.WEAK,
-        description="Sessions",
-        runbook="https://wiki/cache",
-        calls=CallCounts(9, 6, 2, Totals(100, 7, 2.5)),
-    ),
-    Dependency(
-        states.group("any(a, b)", states.leaf("a", Cause.REFUSED, "no"), states.leaf("b")),
-        *(Condition.DOUBTFUL, True, 1e9, None, 1e9, 1),
-    ),
-    Dependency(states.unchecked(UNUSUAL), Condition.UNKNOWN),
-)
-HEALTH = Health(DEPENDENCIES, was_ready=True)
 
 
 def answer(request: bytes, health: Health) -> bytes:
@@ -334,13 +307,6 @@ def test_documentation() -> None:
         family.name + "_total" * (family.type == "counter")
         for family in HealthCollector(HEALTH).collect()
     ]
-
-
-def fetch(port: int, path: str, host: str = "127.0.0.1") -> tuple[int, bytes]:
-    """Return the status and the body of a response."""
-    return exchange(
-        port, f"GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n".encode()
-    )
 
 
 @contextmanager

@@ -27,9 +27,8 @@ from service_precheck.monitor.requests import is_probe
 from tests.helpers.fixtures import Enter
 from tests.helpers.ports import free_port
 from tests.monitor.replicas import Replica
+from tests.monitor.replies import VALIDATOR, call
 from tests.monitor.running import until
-from tests.monitor.test_endpoints import VALIDATOR
-from tests.monitor.test_wrap import call
 
 pytestmark = pytest.mark.slow
 

@@ -18,8 +18,8 @@ from service_precheck.monitor import folder, records
 from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.settings import Settings
 from service_precheck.monitor.store import Store, WorkerReport
+from tests.monitor.replies import HEALTH
 from tests.monitor.running import until
-from tests.monitor.test_endpoints import HEALTH
 from tests.report import states
 
 Join = Callable[..., Store]

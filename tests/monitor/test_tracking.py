@@ -27,8 +27,8 @@ from service_precheck.monitor.worker import LOCK
 from tests.helpers.fixtures import Enter
 from tests.helpers.ports import free_port
 from tests.helpers.process import SOURCE, Gate
+from tests.monitor.replies import VALIDATOR, fetch
 from tests.monitor.running import until
-from tests.monitor.test_endpoints import VALIDATOR, fetch
 
 TARGET = "file:///etc#name=db"
 

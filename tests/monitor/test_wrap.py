@@ -3,21 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from typing import Any
 from urllib.request import urlopen
-from wsgiref.util import setup_testing_defaults
-from wsgiref.validate import validator
 
 import pytest
 
 from service_precheck import Monitor
 from tests.helpers.webservers import Asgi, Message
+from tests.monitor.replies import call
 
 Receive = Callable[[], Awaitable[Message]]
 Send = Callable[[Message], Awaitable[None]]
-Write = Callable[[bytes], object]
 
 
 class AsgiApplication:
@@ -49,25 +46,6 @@ def health() -> Iterator[Monitor]:
     health = Monitor("file:///missing")
     yield health
     health.close()
-
-
-def call(app: Callable[..., Any], path: str, method: str = "GET", prefix: str = "") -> object:
-    """Return the status and the body of a WSGI application's reply.
-
-    Check that both follow PEP 3333.
-    """
-    environ: dict[str, Any] = {"PATH_INFO": path, "SCRIPT_NAME": prefix, "QUERY_STRING": ""}
-    environ["REQUEST_METHOD"] = method
-    setup_testing_defaults(environ)
-    started: list[str] = []
-
-    def start_response(status: str, headers: object, exc_info: object = None) -> Write:
-        started.append(status)
-        return lambda data: None
-
-    reply: Any = validator(app)(environ, start_response)
-    with contextlib.closing(reply):
-        return started[0], b"".join(reply)
 
 
 @pytest.mark.slow

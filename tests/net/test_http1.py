@@ -3,7 +3,6 @@ redirects lead."""
 
 from __future__ import annotations
 
-import socket
 import traceback
 from collections.abc import Sequence
 from email.utils import formatdate
@@ -16,12 +15,9 @@ from hypothesis import strategies as st
 from service_precheck.core.errors import NotReady
 from service_precheck.core.secrets import Secrets
 from service_precheck.net import http1, location
-from service_precheck.net.attempt import Attempt, Shared
-from service_precheck.net.http1 import Location, Response
-from service_precheck.net.stream import Stream
-from service_precheck.system import clock
+from service_precheck.net.http1 import Location
+from tests.net.scripted_stream import HOST, Scripted, read
 
-HOST = ("Host", "x")
 TOKENS = st.text(alphabet="abcXYZ019-_!", min_size=1, max_size=12)
 VALUES = st.text(
     alphabet=st.characters(min_codepoint=0x21, max_codepoint=0x7E), min_size=1, max_size=20
@@ -34,23 +30,6 @@ HEADERS = st.lists(
 )
 
 
-class Scripted(Stream):
-    """A stream whose other end sends the given pieces and then closes the connection."""
-
-    def __init__(self, pieces: Sequence[bytes]) -> None:
-        sock = socket.socket()
-        super().__init__(sock, "peer", Attempt(clock.monotonic() + 60, Shared()))
-        sock.close()
-        self.sent = b""
-        self._pieces = [piece for piece in pieces if piece]
-
-    def write(self, data: bytes) -> None:
-        self.sent += data
-
-    def _recv(self, wanted: str) -> bytes:
-        return self._pieces.pop(0) if self._pieces else b""
-
-
 def cut(raw: bytes, sizes: Sequence[int]) -> list[bytes]:
     """Cut `raw` into pieces of these sizes. The last piece contains the rest."""
     pieces = []
@@ -58,11 +37,6 @@ def cut(raw: bytes, sizes: Sequence[int]) -> list[bytes]:
         pieces.append(raw[:size])
         raw = raw[size:]
     return [*pieces, raw]
-
-
-def read(pieces: Sequence[bytes], method: str = "GET") -> tuple[Response, bytes]:
-    head = http1.request(Scripted(pieces), method, "/", [HOST])
-    return head, b"".join(head.body())
 
 
 def cause(raw: bytes, method: str = "GET") -> str | None:

@@ -25,7 +25,7 @@ from service_precheck.net.connect import connect
 from service_precheck.net.http2 import Connection, Response
 from service_precheck.system import clock
 from tests.helpers.sockets import Behaviour, Server, close, hang, reset, say
-from tests.net.test_http1 import Scripted as ScriptedStream
+from tests.net.scripted_stream import Scripted as ScriptedStream
 from tests.protocols.grpc.scripted import Scripted, Session, frame, only, raw, reply, silence
 
 HEADERS = ((":method", "POST"), (":scheme", "http"), (":path", "/"), (":authority", "a"))

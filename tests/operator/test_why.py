@@ -9,9 +9,9 @@ import json
 
 import pytest
 
+from tests.cluster.asking import User
 from tests.cluster.helpers import until
 from tests.cluster.recorder import IS_RECORDING, record
-from tests.cluster.test_why import User
 from tests.operator.postgres import TIMEOUT_SECONDS, Postgres
 from tests.stack.snapshot import Json
 from tests.stack.twins.cases import FAILED_DATABASE, FENCED, Case

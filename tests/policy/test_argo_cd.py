@@ -25,8 +25,7 @@ from tests.cluster.policy import (
     wait_for_policy,
     why,
 )
-from tests.cluster.test_kube import job, workload
-from tests.cluster.test_why_not_up import server
+from tests.cluster.workloads import job, server, workload
 from tests.helpers.deploy import image_fields
 from tests.helpers.guides import commands, guide
 from tools.cluster import argo_cd

@@ -9,7 +9,7 @@ import pytest
 
 import service_precheck
 from tests.helpers.process import CLI, run
-from tests.report.test_jsonlines import events
+from tests.report.reading import events
 
 pytestmark = pytest.mark.slow
 

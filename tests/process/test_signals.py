@@ -30,12 +30,11 @@ from tests.helpers.recording import all_recordings, play
 from tests.helpers.sockets import Connection, Full, Server, hang
 from tests.helpers.suspending import count_hanging_gates, suspend_a_monitor
 from tests.helpers.tls import Authority
+from tests.process.observing import SOON
 
 pytestmark = pytest.mark.slow
 
 MOMENTS = 3
-# On a busy machine, the gate may take this many seconds to end.
-SOON = 5.0
 SIGNALS = [
     pytest.param(signal.SIGTERM, 143, id="SIGTERM"),
     pytest.param(signal.SIGINT, 130, id="SIGINT"),

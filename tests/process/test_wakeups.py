@@ -17,19 +17,10 @@ from service_precheck.report.plain import Plain
 from service_precheck.system import signals
 from tests.helpers.process import Gate
 from tests.helpers.sockets import Server, hang
-from tests.process.test_signals import SOON
+from tests.process.observing import SOON, sleeps
 from tests.report import states
 
 pytestmark = pytest.mark.slow
-
-
-def sleeps(gate: Gate) -> dict[int, int]:
-    """Return how often each thread of the gate has slept so far."""
-    counts = {}
-    for task in gate.proc("task").iterdir():
-        (line,) = [s for s in (task / "status").read_text().splitlines() if s.startswith("volun")]
-        counts[int(task.name)] = int(line.split()[1])
-    return counts
 
 
 def test_few_wake_ups_during_an_attempt() -> None:

@@ -7,7 +7,7 @@ from contextlib import suppress
 
 from tests.helpers.sockets import Connection, Server
 from tests.helpers.tls import TLS
-from tests.protocols.mysql.test_probe import error, greeting, packet
+from tests.protocols.mysql.scripted import error, greeting, packet
 
 PASSWORD = "kettle-of-fish"
 SSL_REQUEST = b"\0\0\0\x08\x04\xd2\x16\x2f"

@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 
 from service_precheck.engine.state import ExitStatus
-from service_precheck.library import check
 from service_precheck.targets import schemes
 from service_precheck.targets.target import Target
 from tests.helpers.fixtures import Enter
@@ -22,11 +21,7 @@ from tests.helpers.ports import free_port
 from tests.helpers.process import run
 from tests.helpers.sockets import Server, hang
 from tests.helpers.tls import TLS, Authority
-
-
-def is_gone(target: str) -> bool:
-    """Return True if one attempt on the target makes `not(...)` ready."""
-    return check(f"not({target})").status == ExitStatus.OPEN
+from tests.protocols.absence import is_gone
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,6 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -16,44 +15,15 @@ import pytest
 from service_precheck.core.errors import UsageError
 from service_precheck.system import cleanup, signals, supervisor, threads
 from service_precheck.targets.parsing import grammar
-from service_precheck.targets.target import quoted
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports
+from tests.protocols.commands import alive, command, python, shell, wait_until
 
 
 @pytest.fixture(autouse=True, params=["gate", "application"])
 def _host(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Run each test with a direct child process, and with a supervisor."""
     monkeypatch.setattr(signals, "owns_children", request.param == "gate")
-
-
-def command(*words: str) -> str:
-    """Return an `exec:` target for a command line."""
-    return f"exec://{quoted(words[0])}" + "".join(f"#arg={quoted(word)}" for word in words[1:])
-
-
-def shell(script: str) -> str:
-    return command("/bin/sh", "-c", script)
-
-
-def python(script: str) -> str:
-    return command(sys.executable, "-c", script)
-
-
-def alive(pid: int) -> bool:
-    """Return True if a process is running. A zombie does not count."""
-    try:
-        stat = Path(f"/proc/{pid}/stat").read_text()
-    except OSError:
-        return False
-    return stat.rpartition(")")[2].split()[0] not in "ZX"
-
-
-def wait_until(done: Callable[[], bool]) -> None:
-    until = time.monotonic() + 20
-    while not done():
-        assert time.monotonic() < until
-        time.sleep(0.01)
 
 
 def descriptors() -> int:

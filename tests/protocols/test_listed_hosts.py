@@ -20,7 +20,7 @@ from tests.helpers.names import Reply, ScriptedDNS
 from tests.helpers.process import Gate, run
 from tests.helpers.sockets import Behaviour, Server, answer, hang
 from tests.net.dns.simulated import Clock, Set, Zone, make_resolver, negative_answer
-from tests.protocols.redis.test_probe import scripted
+from tests.protocols.redis.scripted import scripted
 
 SEARCH = ("shop.svc.cluster.local", "svc.cluster.local", "cluster.local")
 

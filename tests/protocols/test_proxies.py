@@ -17,7 +17,7 @@ from tests.helpers.process import run
 from tests.helpers.recording import Recording, all_recordings, play, steady_random
 from tests.helpers.tinyproxy import Tinyproxy
 from tests.helpers.tls import TLS, Authority
-from tests.protocols.test_absence import is_gone
+from tests.protocols.absence import is_gone
 
 OVER_HTTP = [name for name in schemes.BUILT_IN if protocol_of(name) in ("http", "grpc")]
 

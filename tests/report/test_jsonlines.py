@@ -6,8 +6,6 @@ import json
 import os
 import signal
 from collections.abc import Callable
-from pathlib import Path
-from typing import Any
 
 import jsonschema
 import pytest
@@ -18,28 +16,7 @@ from service_precheck.report.jsonlines import JsonLines
 from tests.helpers.process import Gate, run
 from tests.helpers.sockets import Server, hang
 from tests.report import states
-
-SCHEMA = json.loads((Path(__file__).parents[2] / "docs/schemas/events-v1.json").read_text())
-VALIDATOR = jsonschema.Draft202012Validator(SCHEMA)
-
-
-def known(schema: dict[str, Any]) -> set[str]:
-    """Return the names of all fields that a part of the schema defines."""
-    names = set(schema.get("properties", {}))
-    for part in (*schema.get("allOf", ()), *schema.get("oneOf", ())):
-        names |= known(SCHEMA["$defs"][part["$ref"].rpartition("/")[2]] if "$ref" in part else part)
-    return names
-
-
-def events(text: str) -> list[dict[str, Any]]:
-    """Return the events in a gate's output. Fail if an event does not match the schema, or if its
-    number is not the next one."""
-    found = [json.loads(line) for line in text.splitlines()]
-    for event in found:
-        VALIDATOR.validate(event)
-        assert set(event) <= known(SCHEMA)
-    assert [event["n"] for event in found] == list(range(1, len(found) + 1))
-    return found
+from tests.report.reading import SCHEMA, VALIDATOR, events
 
 
 def test_schema_is_valid_and_lists_all_causes() -> None:

@@ -6,7 +6,7 @@ import json
 import re
 from pathlib import Path
 
-from tests.report.test_jsonlines import SCHEMA, VALIDATOR
+from tests.report.reading import SCHEMA, VALIDATOR
 
 PAGE = (Path(__file__).parents[2] / "docs/reference/output.md").read_text()
 

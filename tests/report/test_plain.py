@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import os
 import re
 import signal
 from collections.abc import Callable
-from typing import Any, cast
 
 import pytest
 
@@ -19,30 +17,12 @@ from tests.helpers.lateness import as_if_punctual
 from tests.helpers.process import PATIENT_GATE, Gate, run
 from tests.helpers.sockets import Server, hang
 from tests.report import states
+from tests.report.reading import texts, written
 from tests.report.states import group, leaf, unchecked
 
-CLOCK = re.compile(r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ ")
 # A closed port of 127.0.0.1 gets a hint if the tests run in a container.
 REMOTE = "127.0.0.2"
 ADVICE = "  service-precheck exits with status 124. What to do: precheck causes"
-
-
-def texts(log: str) -> list[str]:
-    """Return the lines of a log without their timestamps. Fail if a line has no timestamp."""
-    lines = log.splitlines()
-    assert all(CLOCK.match(text) for text in lines)
-    return [CLOCK.sub("", text) for text in lines]
-
-
-def written(use: Callable[[Plain], None], gate: states.Gate, *, quiet: bool = False) -> list[str]:
-    """Return the lines that a report writes about a gate."""
-    reading, writing = os.pipe()
-    report = Plain(writing, verbose=False, quiet=quiet)
-    report.begin(cast("Any", gate))
-    use(report)
-    os.close(writing)
-    with os.fdopen(reading) as pipe:
-        return texts(pipe.read())
 
 
 @pytest.mark.slow

@@ -14,7 +14,7 @@ from tests.helpers.aws import ACCESS, SECRET, SESSION, STATIC, use
 from tests.helpers.process import need_root
 from tests.helpers.tls import Authority
 from tests.protocols.mysql.mariadb import MariaDB
-from tests.protocols.mysql.real.test_logins import PermissivePam
+from tests.protocols.mysql.pam import PermissivePam
 from tests.protocols.postgresql.server import PostgreSQL
 
 pytestmark = pytest.mark.xdist_group("aws")

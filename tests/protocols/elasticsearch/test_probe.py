@@ -21,7 +21,7 @@ from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports
 from tests.helpers.http_servers import ScriptedHTTP, later, respond
 from tests.helpers.tls import TLS, Authority
-from tests.net.test_http1 import read
+from tests.net.scripted_stream import read
 
 HEALTH = {
     "cluster_name": "logs",

@@ -25,8 +25,8 @@ from tests.helpers.http_servers import Proxy, ScriptedHTTP, later, redirect, res
 from tests.helpers.ports import free_port
 from tests.helpers.process import run
 from tests.helpers.sockets import Server, hang
-from tests.protocols.kafka.test_probe import Broker, array, metadata, string
-from tests.test_imports import loaded
+from tests.process.observing import loaded
+from tests.protocols.kafka.scripted import Broker, array, metadata, string
 
 PRECHECK = [str(Path(sys.executable).with_name("precheck"))]
 SECRET = "kettle-of-fish"

@@ -30,34 +30,14 @@ from service_precheck.targets.parsing.grammar import parse
 from tests.helpers.attempts import Ask
 from tests.helpers.process import Gate
 from tests.helpers.sockets import Connection, Server, close, say
+from tests.protocols.mysql.scripted import NONCE, error, greeting, packet
 
 KEY = rsa.generate_private_key(65537, 2048)
 PEM = KEY.public_key().public_bytes(
     serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo
 )
 OAEP = padding.OAEP(padding.MGF1(hashes.SHA1()), hashes.SHA1(), None)
-NONCE = b"0123456789abcdefghij"
 PASSWORD = "not-for-you"
-
-
-def packet(number: int, payload: bytes) -> bytes:
-    return len(payload).to_bytes(3, "little") + bytes((number,)) + payload
-
-
-def greeting(
-    plugin: bytes = b"mysql_native_password",
-    version: bytes = b"8.0.44",
-    capabilities: int = 0x8_8200,
-    protocol: int = 10,
-) -> bytes:
-    payload = bytes((protocol,)) + version + b"\0" + bytes(4) + NONCE[:8] + b"\0"
-    payload += capabilities.to_bytes(4, "little")[:2] + b"\x2d\2\0"
-    payload += capabilities.to_bytes(4, "little")[2:] + b"\x15" + bytes(10) + NONCE[8:] + b"\0"
-    return packet(0, payload + plugin + b"\0")
-
-
-def error(number: int, code: int, message: bytes, state: bytes = b"") -> bytes:
-    return packet(number, b"\xff" + code.to_bytes(2, "little") + state + message)
 
 
 OK = b"\0\0\0\2\0\0\0"

@@ -10,7 +10,7 @@ from tests.helpers.attempts import Ask
 from tests.helpers.daemon import Daemon
 from tests.helpers.ports import free_port
 from tests.helpers.process import need_cached, run
-from tests.protocols.real.test_others import example
+from tests.protocols.recipes import example
 
 GGUF_STRING = 8
 

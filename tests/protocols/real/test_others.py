@@ -23,24 +23,9 @@ from tests.helpers.exim import exim
 from tests.helpers.ports import free_port
 from tests.helpers.process import PIP, need, need_cached, run
 from tests.protocols.postgresql.server import PostgreSQL
-
-ROOT = Path(__file__).parents[3]
-PAGE = ROOT / "docs" / "schemes" / "others.md"
+from tests.protocols.recipes import ROOT, example
 
 pytestmark = pytest.mark.xdist_group("others")
-
-
-def example(*swaps: tuple[str, str]) -> str:
-    """Find the example in the documentation that contains the text `swaps[0][0]`.
-
-    Each pair in `swaps` consists of a documented text and its replacement. Return the example with
-    all replacements.
-    """
-    (text,) = re.findall(rf"['`]([^'`\n]*{swaps[0][0]}[^'`\n]*)['`]", PAGE.read_text())
-    assert isinstance(text, str)
-    for documented, replacement in swaps:
-        text = text.replace(documented, replacement)
-    return text
 
 
 def here(address: str, port: int) -> tuple[str, str]:

@@ -22,7 +22,8 @@ from service_precheck.system import clock
 from service_precheck.targets.parsing import grammar
 from tests.helpers.attempts import Ask
 from tests.helpers.errors import reports
-from tests.helpers.sockets import Behaviour, Connection, Server
+from tests.helpers.sockets import Connection, Server
+from tests.protocols.redis.scripted import scripted
 
 
 class Replies(Stream):
@@ -52,19 +53,6 @@ def cause(call: Callable[[], object]) -> str:
         verdict = errors.explain(error, Client(Replies(b"")), "").verdict
     assert verdict.seen.isprintable()
     return verdict.cause or ""
-
-
-def scripted(**replies: bytes) -> Behaviour:
-    """Return the behaviour of a server that chooses its reply by the name of the command."""
-
-    def behave(connection: Connection) -> None:
-        while request := connection.read():
-            word = request.split(b"\r\n")[2].decode()
-            unknown = b"-ERR unknown command '%b'\r\n" % request[8:12]
-            if not connection.write(replies.get(word, unknown)):
-                return
-
-    return behave
 
 
 def bulk(text: str) -> bytes:

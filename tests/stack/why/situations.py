@@ -105,3 +105,11 @@ def broken_alternatives() -> Snapshot:
     (gate,) = snapshot.manifest("Pod", "shop")["spec"]["initContainers"]
     gate["args"] = [f"any({', '.join(gate['args'])})"]
     return snapshot
+
+
+def calling(name: str, value: str) -> Snapshot:
+    """Return a stack that is up, with a variable in shop."""
+    snapshot = Snapshot.of("48")
+    (container,) = snapshot.manifest("Deployment", "shop")["spec"]["template"]["spec"]["containers"]
+    container["env"] = [{"name": name, "value": value}]
+    return snapshot

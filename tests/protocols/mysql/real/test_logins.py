@@ -6,10 +6,8 @@ PyMySQL must get the same results.
 from __future__ import annotations
 
 import os
-import shlex
 import subprocess
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import pymysql
@@ -23,6 +21,7 @@ from tests.helpers.attempts import Ask
 from tests.helpers.tls import Authority, Certificate
 from tests.protocols.mysql.mariadb import MariaDB
 from tests.protocols.mysql.mysql import MySQL
+from tests.protocols.mysql.pam import PermissivePam
 
 pytestmark = pytest.mark.xdist_group("mysql")
 
@@ -33,26 +32,6 @@ ACCOUNTS = (
     f"CREATE USER secure@'%' IDENTIFIED BY '{PASSWORD}' REQUIRE SSL",
     f"CREATE USER shown@'%' IDENTIFIED BY '{PASSWORD}' REQUIRE X509",
 )
-
-
-class PermissivePam:
-    """Lets PAM accept any password."""
-
-    rank = 16
-    new_pids = False
-
-    def __init__(self, folder: Path) -> None:
-        self._file = folder / "pam"
-        self._file.write_text("auth required pam_permit.so\naccount required pam_permit.so\n")
-
-    @property
-    def prefix(self) -> list[str]:
-        """The first part of a command line that runs a server in this environment.
-
-        The server's own command line follows.
-        """
-        mount = f'mount --bind {shlex.quote(str(self._file))} /etc/pam.d/other && exec "$@"'
-        return ["unshare", "--mount", "--propagation", "private", "/bin/sh", "-c", mount, "sh"]
 
 
 @pytest.fixture(scope="module")

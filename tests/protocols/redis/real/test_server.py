@@ -23,25 +23,10 @@ from tests.helpers.opening import opened
 from tests.helpers.ports import free_port
 from tests.helpers.process import Gate
 from tests.helpers.tls import Authority
-from tests.protocols.redis.server import Redis, Valkey
+from tests.protocols.redis.checks import BOTH, rights, works, writes
+from tests.protocols.redis.server import Redis
 
 pytestmark = pytest.mark.xdist_group("redis")
-
-PAGE = Path(__file__).parents[4] / "docs" / "schemes" / "redis.md"
-BOTH = pytest.mark.parametrize("make", [Redis, Valkey])
-
-
-def works(call: Callable[[], object]) -> bool:
-    """Return True if this call of the driver succeeds."""
-    try:
-        return bool(call())
-    except redis.RedisError:
-        return False
-
-
-def writes(client: redis.Redis) -> bool:
-    """Return True if the driver can write."""
-    return works(lambda: client.set("oracle", "was here"))
 
 
 @pytest.fixture(scope="module")
@@ -289,12 +274,6 @@ def test_refused_login_ends_or_waits(
 
 
 # -- rights
-
-
-def rights(*options: str) -> list[str]:
-    """Return the ACL rules that the documentation lists for these options."""
-    rows = dict(re.findall(r"^- (.+): `(\+.+)`$", PAGE.read_text(), re.MULTILINE))
-    return [rule for option in options for rule in rows[option].split()]
 
 
 @pytest.mark.parametrize(

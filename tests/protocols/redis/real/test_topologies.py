@@ -21,7 +21,7 @@ from tests.helpers.opening import opened
 from tests.helpers.ports import free_port
 from tests.helpers.process import Gate
 from tests.helpers.tls import Authority
-from tests.protocols.redis.real.test_server import BOTH, rights, works, writes
+from tests.protocols.redis.checks import BOTH, rights, works, writes
 from tests.protocols.redis.server import NAME, Redis, Sentinel, Valkey, cluster
 
 pytestmark = pytest.mark.xdist_group("redis")

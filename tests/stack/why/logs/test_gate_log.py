@@ -18,7 +18,7 @@ from tests.helpers.ports import free_port
 from tests.helpers.process import run
 from tests.helpers.sockets import Server, hang
 from tests.report import states
-from tests.report.test_plain import written
+from tests.report.reading import written
 from tests.stack.why.asking import Fault, ask, expect
 from tests.stack.why.situations import API_REFUSES, waiting_for_api, with_log
 

@@ -8,7 +8,7 @@ from service_precheck.stack.why.reading.requests import FLUX_KINDS, MAX_NAMESPAC
 from tests.stack.snapshot import Snapshot
 from tests.stack.why.asking import causes
 from tests.stack.why.releases import add, apply, kustomization
-from tests.stack.why.waits.test_calls import calling
+from tests.stack.why.situations import calling
 
 KUSTOMIZATIONS = "kustomizations.kustomize.toolkit.fluxcd.io"
 HELM_RELEASES = "helmreleases.helm.toolkit.fluxcd.io"

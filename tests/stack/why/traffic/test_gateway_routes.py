@@ -7,6 +7,7 @@ from tests.stack.snapshot import Json, Snapshot
 from tests.stack.twins import operators, stacks
 from tests.stack.twins.cases import Case
 from tests.stack.twins.operators import condition
+from tests.stack.why.traffic.answers import causes, is_up_with_note
 
 ROUTE = "httproute/south"
 REJECTION = condition("Accepted", "False", "NoMatchingParent", "password=hunter2")
@@ -38,17 +39,6 @@ def route_in(snapshot: Snapshot) -> Json:
 def backends_in(snapshot: Snapshot) -> list[Json]:
     backends: list[Json] = route_in(snapshot)["spec"]["rules"][0]["backendRefs"]
     return backends
-
-
-def causes(snapshot: Snapshot, question: str = "") -> list[tuple[str, ...]]:
-    """Return the kind and the objects of each cause."""
-    found = [explanation.cause for explanation in snapshot.answer(question).explanations]
-    return [(cause.kind, *map(str, cause.objects)) for cause in found]
-
-
-def is_up_with_note(snapshot: Snapshot, *words: str) -> bool:
-    answer = snapshot.answer()
-    return answer.verdict == "up" and all(word in " ".join(answer.notes) for word in words)
 
 
 @every_question

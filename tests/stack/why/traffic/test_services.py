@@ -7,7 +7,7 @@ import pytest
 from tests.stack.snapshot import Snapshot
 from tests.stack.twins import operators, stacks
 from tests.stack.twins.cases import Case
-from tests.stack.why.traffic.test_gateway_routes import causes, is_up_with_note
+from tests.stack.why.traffic.answers import causes, is_up_with_note
 
 
 def recorded(build: stacks.Builder) -> Snapshot:

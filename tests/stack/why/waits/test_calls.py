@@ -8,14 +8,7 @@ from tests.stack.builders import service
 from tests.stack.snapshot import Json, Snapshot
 from tests.stack.why.asking import ask, causes
 from tests.stack.why.releases import apply, kustomization
-
-
-def calling(name: str, value: str) -> Snapshot:
-    """Return a stack that is up, with a variable in shop."""
-    snapshot = Snapshot.of("48")
-    (container,) = snapshot.manifest("Deployment", "shop")["spec"]["template"]["spec"]["containers"]
-    container["env"] = [{"name": name, "value": value}]
-    return snapshot
+from tests.stack.why.situations import calling
 
 
 @pytest.mark.parametrize("question", ["", "shop", "orders", "ks/apps"])

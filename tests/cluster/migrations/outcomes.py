@@ -1,0 +1,37 @@
+"""What must be true after the releases of the story about migrations."""
+
+from __future__ import annotations
+
+from tests.cluster.helpers import Namespace, until
+from tests.cluster.migrations.deployers import Deployer
+from tests.cluster.migrations.story import Releases, Step
+from tests.cluster.migrations.versions import FAILING, SLOW, load_images
+
+
+def assert_safe_releases(namespace: Namespace, deployer: Deployer) -> None:
+    """Run the story. Fail at the first early start or blocked pod."""
+    load_images(namespace.cluster)
+    releases = Releases(namespace, deployer)
+
+    def wait_for_closed_gate(version: int) -> None:
+        until(lambda: "is running or has failed" in releases.gate_log(version), namespace.problems)
+
+    for step in releases.run():
+        assert releases.early_starts == set()
+        assert releases.blocked_pods == set()
+        assert set(namespace.restarts().values()) == {0}
+        if step is Step.SLOW_MIGRATION:
+            wait_for_closed_gate(SLOW)
+        if step is Step.FAILED_MIGRATION:
+            wait_for_closed_gate(FAILING)
+
+    # The old version's Job succeeds, and leaves the failed migration for a person to repair.
+    namespace.wait_ready()
+    until(lambda: "nothing to do" in releases.job_log(), releases.job_log)
+    assert releases.sql("SELECT version, dirty FROM schema_migrations") == [str(FAILING), "1"]
+    assert releases.pods(FAILING) == []
+
+    # The Job's script also succeeds if the newer migration has not failed.
+    releases.sql("UPDATE schema_migrations SET dirty = FALSE")
+    (pod,) = releases.pods(SLOW)
+    assert "nothing to do" in namespace.kubectl("exec", pod.name, "--", "sh", "/app/migrate.sh")
