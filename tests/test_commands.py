@@ -124,14 +124,14 @@ def test_the_django_command(tmp_path: Path) -> None:
 
 def test_lint() -> None:
     """`precheck lint` finds a deadlock, and exits with 1."""
-    done = precheck("lint", str(STACKS / "33-two-wait-for-each-other"))
+    done = precheck("lint", str(STACKS / "two-wait-for-each-other"))
     assert (done.status, done.stderr) == (1, "")
     assert "wait for each other" in done.stdout
 
 
 def test_why(tmp_path: Path) -> None:
     """The kubectl plugin finds the missing storage class, with a kubectl that replays a cluster."""
-    install_kubectl(tmp_path, "01")
+    install_kubectl(tmp_path, "storage-class-missing")
     path = f"{tmp_path}:{os.environ['PATH']}"
     done = precheck("why", "shop", name="kubectl-precheck", env={"PATH": path})
     assert done.status == 1

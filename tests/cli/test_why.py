@@ -17,7 +17,9 @@ def why(folder: Path, *words: str) -> Finished:
     return run("why", *words, command=CLI, env={"PATH": str(folder)})
 
 
-@pytest.mark.parametrize(("stack", "status"), [("48", 0), ("47", 1), ("04", 1)])
+@pytest.mark.parametrize(
+    ("stack", "status"), [("all-is-up", 0), ("slow-but-well", 1), ("secret-missing", 1)]
+)
 def test_exit_status(tmp_path: Path, stack: str, status: int) -> None:
     """The exit status is 0 only if everything is up."""
     install_kubectl(tmp_path, stack)
@@ -39,7 +41,7 @@ def test_exit_status(tmp_path: Path, stack: str, status: int) -> None:
 )
 def test_spellings(tmp_path: Path, words: str) -> None:
     """`why` accepts the spellings of kubectl."""
-    install_kubectl(tmp_path, "04")
+    install_kubectl(tmp_path, "secret-missing")
     headline = why(tmp_path, *words.split()).stdout.splitlines()[0]
     assert headline.startswith("web ")
     assert "api-database" in headline
@@ -47,7 +49,7 @@ def test_spellings(tmp_path: Path, words: str) -> None:
 
 def test_a_selector(tmp_path: Path) -> None:
     """`-l` selects workloads in place of a name."""
-    install_kubectl(tmp_path, "04")
+    install_kubectl(tmp_path, "secret-missing")
     assert "api-database" in why(tmp_path, "-l", "app=web").stdout.splitlines()[0]
     for words in ("-l app=other", "-l app=web web", "-l =web"):
         assert why(tmp_path, *words.split()).status == 2
@@ -55,7 +57,7 @@ def test_a_selector(tmp_path: Path) -> None:
 
 def test_options_reach_kubectl(tmp_path: Path) -> None:
     """Each request goes to the chosen cluster, and so does the next step."""
-    requests = install_kubectl(tmp_path, "09")
+    requests = install_kubectl(tmp_path, "crash-with-last-words")
     done = why(
         tmp_path, "web", "--context", "my staging", "--kubeconfig=/k", "-n", "shop", "-o", "json"
     )
@@ -90,7 +92,7 @@ def test_options_reach_kubectl(tmp_path: Path) -> None:
 )
 def test_errors(tmp_path: Path, words: str, message: str) -> None:
     """For an error, `why` prints what to write instead, and exits with status 2."""
-    install_kubectl(tmp_path, "04")
+    install_kubectl(tmp_path, "secret-missing")
     done = why(tmp_path, *words.split())
     assert (done.status, done.stdout) == (2, "")
     assert done.stderr.startswith("precheck why: ")

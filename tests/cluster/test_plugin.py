@@ -15,7 +15,7 @@ from tests.helpers.process import run
 from tools.cluster.settings import BIN, ROOT
 
 KUBECTL = BIN / "kubectl"
-CYCLE = ROOT / "tests/stack/stacks/33-two-wait-for-each-other"
+CYCLE = ROOT / "tests/stack/stacks/two-wait-for-each-other"
 
 
 @pytest.mark.skipif(not KUBECTL.exists(), reason="needs `python -m tools.servers cluster`")

@@ -106,11 +106,12 @@ def viewer(cluster: Cluster) -> Iterator[User]:
 def stacks(cluster: Cluster, viewer: User) -> Iterator[dict[str, Running]]:
     """Start all stacks, and ask about each until the answer is right.
 
-    The keys are the stacks' numbers.
+    The keys are the stacks' names.
     """
     # The stack that takes longest comes first.
     slowest_first = sorted(IN_CLUSTER, key=lambda stack: -int(stack.line("after")))
-    every = [Running(stack, Namespace(cluster, f"why-{str(stack)[:2]}")) for stack in slowest_first]
+    # The stack's name must not appear in the answers, whose words we check.
+    every = [Running(stack, Namespace(cluster, "why")) for stack in slowest_first]
     back_off = every[0]
     back_off.is_held = True
     try:
@@ -132,7 +133,7 @@ def stacks(cluster: Cluster, viewer: User) -> Iterator[dict[str, Running]]:
             if not trial.problems and IS_RECORDING:
                 text = record(cluster, trial.namespace.name, trial.elsewhere)
                 (trial.stack.folder / "snapshot.jsonl").write_text(text)
-        yield {str(trial.stack)[:2]: trial for trial in every}
+        yield {str(trial.stack): trial for trial in every}
     finally:
         names = [name for trial in every for name in (trial.namespace.name, trial.elsewhere)]
         cluster.kubectl(
@@ -143,14 +144,14 @@ def stacks(cluster: Cluster, viewer: User) -> Iterator[dict[str, Running]]:
 @pytest.mark.parametrize("stack", IN_CLUSTER, ids=str)
 def test_answer(stacks: dict[str, Running], stack: Broken) -> None:
     """The answer names the objects to correct, and contains what `expected.txt` demands."""
-    running = stacks[str(stack)[:2]]
+    running = stacks[str(stack)]
     assert running.problems == [], running.text + running.namespace.problems()
 
 
 def test_where_permissions_end(stacks: dict[str, Running]) -> None:
     """Somebody who may read only one namespace gets the host in the other, and the gate's last
     cause."""
-    running = stacks["50"]
+    running = stacks["cause-in-another-namespace"]
     done = User.viewer(running.namespace, everywhere=False).why("shop", "-o", "json")
     host = f"db.{running.elsewhere}.svc:5432"
     assert done.status == 1

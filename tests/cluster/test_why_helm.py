@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.timeout(300)]
 
 def test_a_hook_that_has_not_run(namespace: Namespace, tmp_path: Path) -> None:
     """The pod waits for a post-install hook, and Helm for the pod. The next command shows it."""
-    manifests = (STACKS / "49-helm-wait-never-ends/manifests.yaml").read_text()
+    manifests = (STACKS / "helm-wait-never-ends/manifests.yaml").read_text()
     for written, instead in SWAPS.items():
         manifests = manifests.replace(written, instead)
     (tmp_path / "Chart.yaml").write_text("{apiVersion: v2, name: shop, version: 0.1.0}")

@@ -263,9 +263,7 @@ def test_gitlab_example() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("stack", "status"), [("48-all-is-up", 0), ("33-two-wait-for-each-other", 1)]
-)
+@pytest.mark.parametrize(("stack", "status"), [("all-is-up", 0), ("two-wait-for-each-other", 1)])
 def test_gitlab_lint_job(stack: str, status: int, tmp_path: Path) -> None:
     """The job fails only if the manifests contain an error."""
     _, lint = yaml.safe_load((EXAMPLES / "ci/gitlab-lint.yml").read_text())["lint"]["script"]

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-CYCLE = Path(__file__).parents[1] / "stack/stacks/33-two-wait-for-each-other"
+CYCLE = Path(__file__).parents[1] / "stack/stacks/two-wait-for-each-other"
 
 
 @pytest.mark.smoke

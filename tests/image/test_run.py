@@ -268,7 +268,7 @@ def test_every_subcommand_has_help(subcommand: str, start: Start) -> None:
 @pytest.mark.smoke
 def test_lint_reads_manifests(start: Start) -> None:
     """`precheck lint` works in the image, with its compiled libraries."""
-    cycle = Path(__file__).parents[1] / "stack/stacks/33-two-wait-for-each-other"
+    cycle = Path(__file__).parents[1] / "stack/stacks/two-wait-for-each-other"
     with start("lint", "/deploy", entrypoint=["precheck"], files={"/deploy": cycle}) as cli:
         done = cli.wait()
     assert (done.status, "wait for each other" in done.stdout) == (1, True), done

@@ -76,7 +76,7 @@ def test_wait(runner: Runner, web: ScriptedHTTP, enter: Enter, tmp_path: Path) -
 def test_lint(runner: Runner, tmp_path: Path) -> None:
     """The example fails for a deadlock, writes SARIF, and GitHub's matcher finds the line."""
     inputs = yaml.safe_load(EXAMPLES[1].read_text())["jobs"]["lint"]["steps"][1]["with"]
-    shutil.copytree(STACKS / "33-two-wait-for-each-other", tmp_path / "deploy")
+    shutil.copytree(STACKS / "two-wait-for-each-other", tmp_path / "deploy")
     status, log = runner.run(inputs, tmp_path)
     assert status == 1
     (run,) = json.loads((tmp_path / inputs["sarif-file"]).read_text())["runs"]
@@ -94,7 +94,7 @@ def test_hostile_inputs(runner: Runner, tmp_path: Path) -> None:
     attack = "$(touch hacked)`touch hacked`\"; touch hacked; '; touch hacked #"
     folders = attack, "--cluster *"
     for folder in folders:
-        shutil.copytree(STACKS / "48-all-is-up", tmp_path / folder)
+        shutil.copytree(STACKS / "all-is-up", tmp_path / folder)
         status, log = runner.run({"lint": folder, "sarif-file": f"{attack}.sarif"}, tmp_path)
         assert status == 0, log
     assert runner.run({"targets": attack, "full": attack}, tmp_path)[0] == 2
@@ -106,7 +106,7 @@ def test_hostile_inputs(runner: Runner, tmp_path: Path) -> None:
 @pytest.mark.system
 def test_a_link_as_sarif_file(runner: Runner, tmp_path: Path) -> None:
     """A pull request cannot make the action overwrite another file."""
-    job = shutil.copytree(STACKS / "48-all-is-up", tmp_path / "job")
+    job = shutil.copytree(STACKS / "all-is-up", tmp_path / "job")
     (job / "a.sarif").symlink_to("../outside")
     status, log = runner.run({"lint": ".", "sarif-file": "a.sarif"}, job)
     assert (status, (tmp_path / "outside").exists()) == (2, False), log
@@ -116,7 +116,7 @@ def test_a_link_as_sarif_file(runner: Runner, tmp_path: Path) -> None:
 def test_the_modules_of_the_job(runner: Runner, enter: Enter, tmp_path: Path) -> None:
     """A job's `PYTHONPATH` does not replace the modules that the action needs."""
     (tmp_path / "argparse.py").write_text("raise SystemExit('hacked')")
-    inputs = {"targets": enter(Server(hang)).address, "lint": str(STACKS / "48-all-is-up")}
+    inputs = {"targets": enter(Server(hang)).address, "lint": str(STACKS / "all-is-up")}
     status, log = runner.run(inputs, tmp_path, {"PYTHONPATH": "."})
     assert status == 0, log
 

@@ -149,7 +149,7 @@ import sys
 from tests.stack.snapshot import Snapshot
 
 def main():
-    reply = Snapshot.of("09").respond(tuple(sys.argv[1:]))
+    reply = Snapshot.of("crash-with-last-words").respond(tuple(sys.argv[1:]))
     print(reply.output)
     sys.exit(reply.error or None)
 """

@@ -66,6 +66,6 @@ def _short(name: str) -> str:
     return "/".join(name.lower().split("/")[-2:])
 
 
-ALL = [Broken(folder) for folder in sorted((Path(__file__).parent / "stacks").glob("[0-9]*"))]
+ALL = [Broken(file.parent) for file in sorted(Path(__file__).parent.glob("stacks/*/expected.txt"))]
 # The others break only in ways that a cluster cannot show.
 IN_CLUSTER = [stack for stack in ALL if stack.line("ask") != "lint"]

@@ -82,9 +82,8 @@ class Snapshot:
 
     @classmethod
     def of(cls, name: str) -> Snapshot:
-        """Read the snapshot of a stack. `name` is the start of its folder's name."""
-        (path,) = STACKS.glob(f"{name}*/snapshot.jsonl")
-        return cls.read(path)
+        """Read the snapshot of the stack in the folder with this name."""
+        return cls.read(STACKS / name / "snapshot.jsonl")
 
     @classmethod
     def read(cls, path: Path) -> Snapshot:

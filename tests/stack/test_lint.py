@@ -43,7 +43,7 @@ def found_in(path: Path) -> list[Finding]:
     return list(findings(Startup(read_stacks([str(path)]).stacks[0])))
 
 
-@pytest.mark.parametrize("folder", sorted(STACKS.glob("[0-9]*")), ids=lambda folder: folder.name)
+@pytest.mark.parametrize("folder", sorted(STACKS.glob("*/")), ids=lambda folder: folder.name)
 def test_broken_stacks(folder: Path) -> None:
     """The files alone show some problems, and not others."""
     lines = (folder / "expected.txt").read_text().splitlines()

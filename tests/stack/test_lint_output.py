@@ -72,7 +72,7 @@ def test_the_hook_checks_the_whole_folder(monkeypatch: pytest.MonkeyPatch) -> No
     """The changed files alone are not a stack."""
     (hook,) = yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_text())
     assert (hook["entry"], hook["pass_filenames"]) == (lint.SYNTAX.program, False)
-    monkeypatch.chdir(ROOT / "tests/stack/stacks/33-two-wait-for-each-other")
+    monkeypatch.chdir(ROOT / "tests/stack/stacks/two-wait-for-each-other")
     assert lint.run(hook["args"], {}) == 1
 
 

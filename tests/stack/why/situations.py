@@ -37,7 +37,7 @@ def condition(pod: Json, name: str) -> Json:
 def waiting_for_api(line: str) -> Snapshot:
     """Return a stack in which the gate of `web` has written this line about `api`, whose pod has
     long been ready."""
-    snapshot = Snapshot.of("83")
+    snapshot = Snapshot.of("endpoint-reports-down")
     snapshot.now += 600
     # Unlike a TCP probe, this one does not show that the port is open.
     snapshot.manifest("Pod", "api")["spec"]["containers"][0]["readinessProbe"] = {
@@ -70,7 +70,10 @@ def with_log(snapshot: Snapshot, start: str, log: str) -> Snapshot:
 
 def stuck_rollout() -> Snapshot:
     """Return a stack in which `orders` has a ready pod, and a new one that lacks a Secret."""
-    snapshot, broken = Snapshot.of("48"), Snapshot.of("04").manifest("Pod", "api")
+    snapshot, broken = (
+        Snapshot.of("all-is-up"),
+        Snapshot.of("secret-missing").manifest("Pod", "api"),
+    )
     new = json.loads(json.dumps(broken).replace('"api', '"orders'))
     new["metadata"]["creationTimestamp"] = ago(snapshot, 0)
     snapshot.objects.append(new)
@@ -90,7 +93,7 @@ def with_loop(snapshot: Snapshot, pod: str, script: str, log: str) -> Snapshot:
 def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
     """Return a stack in which `worker` crashes with this line, and a Service with this name is
     down."""
-    snapshot = Snapshot.of("81")
+    snapshot = Snapshot.of("no-gate-but-a-log")
     manifest = snapshot.manifest("Service", "rabbitmq")
     manifest["metadata"]["name"] = service
     snapshot.logs = dict.fromkeys(
@@ -101,7 +104,7 @@ def crashing_with(line: str, service: str = "rabbitmq") -> Snapshot:
 
 def broken_alternatives() -> Snapshot:
     """Return a stack in which `shop` needs either `orders` or `cache`, and both are broken."""
-    snapshot = Snapshot.of("44")
+    snapshot = Snapshot.of("two-causes")
     (gate,) = snapshot.manifest("Pod", "shop")["spec"]["initContainers"]
     gate["args"] = [f"any({', '.join(gate['args'])})"]
     return snapshot
@@ -109,7 +112,7 @@ def broken_alternatives() -> Snapshot:
 
 def calling(name: str, value: str) -> Snapshot:
     """Return a stack that is up, with a variable in shop."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     (container,) = snapshot.manifest("Deployment", "shop")["spec"]["template"]["spec"]["containers"]
     container["env"] = [{"name": name, "value": value}]
     return snapshot

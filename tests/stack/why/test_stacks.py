@@ -17,7 +17,15 @@ from tests.stack.why.asking import Words, ask
 ROOT = Path(__file__).parents[3]
 SCHEMA = json.loads((ROOT / "docs/schemas/why-v1.json").read_text())
 # Only logs show what these stacks wait for, or why.
-NEED_LOGS = ("23", "53", "67", "81", "83", "93", "94")
+NEED_LOGS = (
+    "a-name-proved-nothing",
+    "target-from-a-secret",
+    "kube-target-without-a-role",
+    "no-gate-but-a-log",
+    "endpoint-reports-down",
+    "gate-and-loop-wait-for-one-port",
+    "migration-tries-only-once",
+)
 
 every_stack = pytest.mark.parametrize("stack", IN_CLUSTER, ids=str)
 
@@ -47,7 +55,9 @@ def test_the_next_command_only_reads(stack: Broken) -> None:
 
 def test_a_backend_with_a_similar_name() -> None:
     """The answer names the Service that the Ingress may mean."""
-    sentence = Words(Snapshot.of("96").answer("ingress/front").causes[0].sentence)
+    sentence = Words(
+        Snapshot.of("ingress-leads-nowhere").answer("ingress/front").causes[0].sentence
+    )
     assert "carts" in sentence
     assert "cart" in sentence
 
@@ -55,7 +65,7 @@ def test_a_backend_with_a_similar_name() -> None:
 def test_the_command_that_resumes_a_job() -> None:
     """The advice contains the whole command."""
     patch = """kubectl patch job migrate -p '{"spec":{"suspend":false}}'"""
-    assert patch in ask(Snapshot.of("68"), "shop").advice
+    assert patch in ask(Snapshot.of("job-suspended"), "shop").advice
 
 
 @pytest.mark.slow
@@ -85,7 +95,7 @@ def test_without_logs(stack: Broken) -> None:
         for answer in (blind, seeing)
     ]
     assert blind.verdict == seeing.verdict
-    assert objects[0] == objects[1] or str(stack).startswith(NEED_LOGS)
+    assert objects[0] == objects[1] or str(stack) in NEED_LOGS
 
 
 def test_the_check_notices_wrong_answers() -> None:

@@ -39,7 +39,7 @@ def late_start() -> Snapshot:
             key = f"shop/{pod['metadata']['name']}/worker"
             snapshot.logs[f"{key} --previous"] = snapshot.logs[key]
         deployment = snapshot.manifest("Deployment", name)
-        deployment["status"] = Snapshot.of("48").manifest("Deployment", "orders")["status"]
+        deployment["status"] = Snapshot.of("all-is-up").manifest("Deployment", "orders")["status"]
     return snapshot
 
 
@@ -61,9 +61,9 @@ def test_a_ready_pod_after_other_crashes() -> None:
 
 def test_a_slow_workload_besides_a_broken_one() -> None:
     """The headline counts both."""
-    snapshot = Snapshot.of("47")
+    snapshot = Snapshot.of("slow-but-well")
     slow = len(snapshot.document()["not_up"])
-    broken = Snapshot.of("81")
+    broken = Snapshot.of("no-gate-but-a-log")
     snapshot.objects += [broken.manifest(kind, "rabbitmq") for kind in ("Deployment", "Pod")]
     assert re.match(rf"{slow + 1} of \d+ .*\({slow} still starting\)", snapshot.text())
 
@@ -71,10 +71,10 @@ def test_a_slow_workload_besides_a_broken_one() -> None:
 @pytest.mark.parametrize("copies", [0, 3])
 def test_only_workloads_count_as_waiters(copies: int) -> None:
     """The Ingresses in front of a workload are affected, but they are not workloads."""
-    snapshot = Snapshot.of("04")
+    snapshot = Snapshot.of("secret-missing")
     many(snapshot, "web", copies)
     for number in range(3):
-        ingress = Snapshot.of("96").manifest("Ingress", "")
+        ingress = Snapshot.of("ingress-leads-nowhere").manifest("Ingress", "")
         ingress["metadata"]["name"] += str(number)
         ingress["spec"] = {"defaultBackend": {"service": {"name": "api", "port": {"number": 80}}}}
         snapshot.objects.append(ingress)

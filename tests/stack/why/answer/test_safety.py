@@ -10,7 +10,7 @@ from tests.stack.why.situations import with_log
 
 def test_text_from_the_cluster_is_escaped() -> None:
     """A log cannot run commands of a terminal or of a CI system."""
-    snapshot = Snapshot.of("09")
+    snapshot = Snapshot.of("crash-with-last-words")
     snapshot.logs = dict.fromkeys(snapshot.logs, "error \x1b]0;title\x07 ##vso[task.complete]\n")
     assert r"error \x1b]0;title\x07 \x23\x23vso[task.complete]" in snapshot.text("web")
 
@@ -29,7 +29,7 @@ def test_text_from_the_cluster_is_escaped() -> None:
 def test_hostile_logs(log: str) -> None:
     """A log can neither write the next step, nor show a secret, nor cause any number of
     requests."""
-    snapshot = with_log(Snapshot.of("41"), "cart", log)
+    snapshot = with_log(Snapshot.of("somebody-elses-wait-loop"), "cart", log)
     snapshot.manifest("Pod", "cart")["spec"]["initContainers"][0]["command"] = ["/setup"]
     assert "hunter2" not in snapshot.text("cart") + str(snapshot.document("cart"))
     assert "evil" not in snapshot.answer("cart").explanations[0].cause.command
@@ -38,7 +38,7 @@ def test_hostile_logs(log: str) -> None:
 
 def test_secrets_in_events() -> None:
     """Kubernetes may repeat a secret, too."""
-    snapshot = Snapshot.of("86")
+    snapshot = Snapshot.of("daemonset-lacks-a-host-path")
     for event in (
         resource for resource in snapshot.objects if resource.get("reason") == "FailedMount"
     ):

@@ -25,13 +25,13 @@ EXAMPLE = re.compile(
 
 
 def blocked_update() -> Snapshot:
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     apply(chain(snapshot, target=""), snapshot.manifest("Deployment", "orders"))
     return snapshot
 
 
 def forbidden_ingresses() -> Snapshot:
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     snapshot.forbidden.add("ingresses")
     return snapshot
 

@@ -177,7 +177,7 @@ def test_other_causes_after_an_unexplained_crash() -> None:
     other = expect(snapshot, "rabbitmq", RABBITMQ_LACKS_ITS_IMAGE)
     assert other.cause.sentence in expect(snapshot, "worker", WORKER_CRASHES).notes
     assert other.answer.notes == snapshot.answer().notes == ()
-    assert Snapshot.of("09").answer("web").notes == ()
+    assert Snapshot.of("crash-with-last-words").answer("web").notes == ()
 
 
 @pytest.mark.parametrize(
@@ -192,7 +192,7 @@ def test_a_404_with_a_failed_connection(log: str, fault: Fault) -> None:
 
     The answer shows the 404 in both cases.
     """
-    snapshot = with_log(Snapshot.of("65"), "api", log)
+    snapshot = with_log(Snapshot.of("readiness-gets-404"), "api", log)
     assert "statuscode: 404" in expect(snapshot, "api", fault).text
 
 
@@ -412,7 +412,7 @@ def test_a_port_that_is_only_undeclared(output: str, age: int, ready: int) -> No
 
 def test_a_failing_probe_blames_nobody() -> None:
     """A failing probe does not prove that the application or the probe needs a change."""
-    found = expect(Snapshot.of("65"), "web", API_FAILS_ITS_PROBE)
+    found = expect(Snapshot.of("readiness-gets-404"), "web", API_FAILS_ITS_PROBE)
     assert found.cause.command.startswith("kubectl logs api-")
     assert "application" in found.advice
     assert "probe" in found.advice
@@ -421,7 +421,7 @@ def test_a_failing_probe_blames_nobody() -> None:
 @pytest.mark.parametrize("is_over", [False, True])
 def test_a_full_disk(is_over: bool) -> None:
     """The first line mentions a full disk, unless the application has gone on."""
-    snapshot = Snapshot.of("65")
+    snapshot = Snapshot.of("readiness-gets-404")
     log = "error writing '/data/wal': No space left on device\n" + "listening\n" * is_over
     with_log(snapshot, "api", log)
     found = expect(snapshot, "web", API_FAILS_ITS_PROBE)
@@ -434,11 +434,11 @@ def test_a_ready_workload_with_broken_neighbours() -> None:
 
     The verdict does not change.
     """
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     assert snapshot.answer("orders").notes == ()
     snapshot.objects += [
         resource
-        for resource in Snapshot.of("09").objects
+        for resource in Snapshot.of("crash-with-last-words").objects
         if "search" in resource["metadata"]["name"]
     ]
     assert ask(snapshot, "search").cause.sentence in expect(snapshot, "orders", UP).notes
@@ -447,7 +447,7 @@ def test_a_ready_workload_with_broken_neighbours() -> None:
 def quorum_loop() -> Snapshot:
     """Return a stack in which the main container of zk-0 runs, and waits for a peer that does not
     exist."""
-    snapshot = Snapshot.of("71")
+    snapshot = Snapshot.of("peers-start-in-order")
     pod = snapshot.manifest("Pod", "zk-0")
     pod["spec"]["initContainers"] = pod["status"]["initContainerStatuses"] = []
     script = "httpd -p 2888; until nc -z zk-1.zk 2888; do sleep 3; done; httpd -f -p 2181"
@@ -477,6 +477,6 @@ def test_only_an_init_container_must_drop_the_port_of_its_peers() -> None:
     advice = expect(quorum_loop(), "zk", cycle).advice
     assert "podManagementPolicy: Parallel" in advice
     assert "port" not in advice
-    snapshot = Snapshot.of("71")
+    snapshot = Snapshot.of("peers-start-in-order")
     snapshot.manifest("Pod", "zk-0")["spec"]["initContainers"][0]["args"] = ["zk-1.zk:2888"]
     assert "port" in expect(snapshot, "zk", cycle).advice

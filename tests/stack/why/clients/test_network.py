@@ -87,7 +87,7 @@ def test_a_service_for_its_own_node(
 def test_a_name_that_misses_its_service(spec: Json, line: str, fault: Fault) -> None:
     """If the pod's own settings lead it elsewhere, `why` does not blame the Service or the
     network."""
-    address = Snapshot.of("83").manifest("Service", "api")["spec"]["clusterIP"]
+    address = Snapshot.of("endpoint-reports-down").manifest("Service", "api")["spec"]["clusterIP"]
     spec, line = json.loads(json.dumps([spec, line]).replace("ADDRESS", address))
     snapshot = waiting_for_api(line)
     snapshot.manifest("Pod", "web")["spec"].update(spec)

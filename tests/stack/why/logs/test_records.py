@@ -105,6 +105,6 @@ def test_a_message_after_long_fields() -> None:
 )
 def test_secrets_stay_masked(line: str) -> None:
     """No escape hides a secret from the masking."""
-    text = with_log(Snapshot.of("09"), "", line).text("web")
+    text = with_log(Snapshot.of("crash-with-last-words"), "", line).text("web")
     assert "cannot start" in text
     assert "hunter2" not in text

@@ -27,7 +27,7 @@ CLAIM = "persistentvolumeclaim/data-mysql-0"
 )
 def test_provisioners(reason: str, age: int, fault: Fault) -> None:
     """A new volume may take a while. A claim that waits for its pod is not the cause."""
-    snapshot = Snapshot.of("01")
+    snapshot = Snapshot.of("storage-class-missing")
     snapshot.manifest("PersistentVolumeClaim", "data")["metadata"]["creationTimestamp"] = ago(
         snapshot, age
     )
@@ -39,7 +39,7 @@ def test_provisioners(reason: str, age: int, fault: Fault) -> None:
 
 def test_a_claim_without_a_class() -> None:
     """Nothing provisions a volume for this claim, so the answer leads to the volumes that exist."""
-    snapshot = Snapshot.of("01")
+    snapshot = Snapshot.of("storage-class-missing")
     message = "no persistent volumes available for this claim and no storage class is set"
     snapshot.manifest("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
     found = expect(snapshot, "shop", Fault(CauseKind.STORAGE, CLAIM))
@@ -52,7 +52,7 @@ def test_a_volume_of_another_claim() -> None:
 
     Only the volume shows whether it is Released.
     """
-    snapshot = Snapshot.of("01")
+    snapshot = Snapshot.of("storage-class-missing")
     message = 'volume "disk-1" already bound to a different claim.'
     snapshot.manifest("Event", "data-mysql-0").update(reason="FailedBinding", message=message)
     found = expect(
@@ -64,7 +64,7 @@ def test_a_volume_of_another_claim() -> None:
 @pytest.mark.parametrize(("age", "verdict"), [(5, "starting"), (60, "broken")])
 def test_a_mount_error_of_a_new_pod(age: int, verdict: str) -> None:
     """The kubelet's first attempt to mount a volume may fail although nothing is broken."""
-    snapshot = Snapshot.of("86")
+    snapshot = Snapshot.of("daemonset-lacks-a-host-path")
     for pod in (resource for resource in snapshot.objects if resource["kind"] == "Pod"):
         pod["metadata"]["creationTimestamp"] = ago(snapshot, age)
     assert snapshot.answer().verdict == verdict

@@ -18,7 +18,7 @@ def test_between_two_crashes(runs: int, fault: Fault | None) -> None:
 
     It is up only if it outlives its last run.
     """
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     status = snapshot.manifest("Pod", "orders")["status"]["containerStatuses"][0]
     end = {"exitCode": 1, "startedAt": ago(snapshot, 100), "finishedAt": ago(snapshot, 98)}
     status.update(restartCount=3, lastState={"terminated": end})
@@ -30,7 +30,7 @@ def test_between_two_crashes(runs: int, fault: Fault | None) -> None:
 @pytest.mark.parametrize("error", ["Read-only file system", "Permission denied"])
 def test_a_read_only_root(is_set: bool, error: str) -> None:
     """The advice names `readOnlyRootFilesystem` only if both the spec and the log point to it."""
-    snapshot = Snapshot.of("09")
+    snapshot = Snapshot.of("crash-with-last-words")
     (container,) = snapshot.manifest("Pod", "search")["spec"]["containers"]
     container["securityContext"] = {"readOnlyRootFilesystem": is_set}
     snapshot.logs |= {key: f"mkdir: /data: {error}\n" for key in snapshot.logs if "/search" in key}
@@ -50,7 +50,7 @@ def test_a_read_only_root(is_set: bool, error: str) -> None:
 )
 def test_a_file_that_the_kernel_cannot_run(line: str, advice: str) -> None:
     """The runtime's message gets advice. Similar messages of an application do not."""
-    snapshot = Snapshot.of("09")
+    snapshot = Snapshot.of("crash-with-last-words")
     snapshot.logs |= {key: f"{line}\n" for key in snapshot.logs if "/search" in key}
     answer = snapshot.text("web")
     assert "".join(word for word in ("CRLF", "architecture") if word in answer) == advice
@@ -59,7 +59,7 @@ def test_a_file_that_the_kernel_cannot_run(line: str, advice: str) -> None:
 @pytest.mark.parametrize(("ports", "is_wrong"), [([80], True), ([80, 5432], False), ([], False)])
 def test_a_probe_that_uses_another_port(ports: list[int], is_wrong: bool) -> None:
     """If the pod declares only other ports, the probe needs another port rather than more time."""
-    snapshot = Snapshot.of("87")
+    snapshot = Snapshot.of("sidecar-never-starts")
     (container,) = snapshot.manifest("Pod", "api")["spec"]["containers"]
     container["ports"] = [{"containerPort": port} for port in ports]
     found = expect(
@@ -72,7 +72,7 @@ def test_a_probe_that_uses_another_port(ports: list[int], is_wrong: bool) -> Non
 
 def test_the_log_of_a_container_that_a_probe_kills() -> None:
     """The answer quotes the last line of the killed run, masked. This needs no second log."""
-    snapshot = Snapshot.of("63")
+    snapshot = Snapshot.of("liveness-kills-a-slow-starter")
     (key,) = (key for key in snapshot.logs if key.endswith("/reports --previous"))
     status = snapshot.manifest("Pod", "reports")["status"]["containerStatuses"][0]
     status["state"] = {"running": {"startedAt": ago(snapshot, 1)}}
@@ -86,7 +86,7 @@ def test_the_log_of_a_container_that_a_probe_kills() -> None:
 
 def test_a_container_that_runs_out_of_memory() -> None:
     """The answer shows the limit."""
-    snapshot = Snapshot.of("09")
+    snapshot = Snapshot.of("crash-with-last-words")
     pod = snapshot.manifest("Pod", "search")
     pod["spec"]["containers"][0]["resources"] = {"limits": {"memory": "24Mi"}}
     (status,) = pod["status"]["containerStatuses"]

@@ -29,8 +29,8 @@ def test_a_lost_node() -> None:
 @pytest.mark.parametrize(
     ("stack", "fault"),
     [
-        ("47", Fault(CauseKind.PROBE, "statefulset/db", "startup")),
-        ("86", Fault(CauseKind.UNKNOWN, "daemonset/log-agent", "kubelet")),
+        ("slow-but-well", Fault(CauseKind.PROBE, "statefulset/db", "startup")),
+        ("daemonset-lacks-a-host-path", Fault(CauseKind.UNKNOWN, "daemonset/log-agent", "kubelet")),
     ],
 )
 def test_nothing_starts_forever(stack: str, fault: Fault) -> None:
@@ -43,7 +43,7 @@ def test_nothing_starts_forever(stack: str, fault: Fault) -> None:
 
 def test_an_evicted_pod() -> None:
     """An evicted pod matters only if somebody asks about it, or if its workload has no other."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     ready = snapshot.manifest("Pod", "orders")
     evicted = copy.deepcopy(ready)
     evicted["metadata"]["name"] = "orders-old"
@@ -64,7 +64,7 @@ def test_an_evicted_pod() -> None:
 @pytest.mark.parametrize("error", ["dial tcp: i/o timeout", "401 Unauthorized"])
 def test_the_advice_for_an_image(error: str) -> None:
     """Pull secrets cannot help if the node does not reach the registry."""
-    snapshot = Snapshot.of("07")
+    snapshot = Snapshot.of("image-cannot-be-pulled")
     for event in snapshot.objects:
         if event.get("message", "").startswith("Failed to pull"):
             event["message"] = f'Failed to pull image "registry.invalid/pricing:2.7.1": {error}'
@@ -83,7 +83,7 @@ def test_the_advice_for_an_image(error: str) -> None:
 )
 def test_a_pod_that_is_being_deleted(seconds: int, fault: Fault) -> None:
     """The node matters only after the pod's grace period."""
-    snapshot = Snapshot.of("47")
+    snapshot = Snapshot.of("slow-but-well")
     snapshot.manifest("Pod", "db")["metadata"]["deletionTimestamp"] = ago(snapshot, seconds)
     found = expect(snapshot, "shop", fault)
     times = re.findall(r"\d+ (?:s|min)", found.answer.steps[-1].text)
@@ -95,7 +95,7 @@ def test_a_pod_that_is_being_deleted(seconds: int, fault: Fault) -> None:
 def test_the_time_in_the_gate_does_not_count_as_stuck() -> None:
     """After a long wait, the gate opens, and the kubelet needs a moment to start the
     application."""
-    snapshot = Snapshot.of("83")
+    snapshot = Snapshot.of("endpoint-reports-down")
     snapshot.now += 3600
     (gate,) = snapshot.manifest("Pod", "web")["status"]["initContainerStatuses"]
     gate["state"] = {"terminated": {"exitCode": 0, "finishedAt": ago(snapshot, 3)}}
@@ -106,7 +106,7 @@ def test_the_time_in_the_gate_does_not_count_as_stuck() -> None:
 
 def test_the_time_without_a_node_does_not_count_as_stuck() -> None:
     """After a long wait, the pod gets a node, and the kubelet needs a moment to start it."""
-    snapshot = Snapshot.of("83")
+    snapshot = Snapshot.of("endpoint-reports-down")
     snapshot.now += 3600
     web = snapshot.manifest("Pod", "web")
     condition(web, "PodScheduled")["lastTransitionTime"] = ago(snapshot, 3)

@@ -17,7 +17,7 @@ def test_a_daemonset_that_fits_no_node() -> None:
 
     In a whole namespace, it may be unused.
     """
-    snapshot = Snapshot.of("86")
+    snapshot = Snapshot.of("daemonset-lacks-a-host-path")
     agent = snapshot.manifest("DaemonSet", "log-agent")
     agent["spec"]["template"]["spec"]["nodeSelector"] = {"pool": "gpu"}
     agent["status"] = {"desiredNumberScheduled": 0, "observedGeneration": 1}
@@ -31,7 +31,7 @@ def test_a_daemonset_that_fits_no_node() -> None:
 
 def test_a_node_selector_and_a_taint() -> None:
     """The tainted node may have the label, so the answer does not blame only the selector."""
-    snapshot = Snapshot.of("58")
+    snapshot = Snapshot.of("no-node-has-the-label")
     fault = Fault(
         CauseKind.SCHEDULING, "deployment/ranker", "pool=gpu-large", command="--show-labels"
     )
@@ -58,7 +58,7 @@ def test_a_node_selector_and_a_taint() -> None:
 )
 def test_a_node_selector_and_another_reason(other: str) -> None:
     """A cordoned node may have the label. A node that fails a later check has it."""
-    snapshot = Snapshot.of("58")
+    snapshot = Snapshot.of("no-node-has-the-label")
     condition(snapshot.manifest("Pod", "ranker"), "PodScheduled")["message"] = (
         "0/2 nodes are available: 1 node(s) didn't match Pod's node affinity/selector, "
         f"1 node(s) {other}."
@@ -72,7 +72,7 @@ def test_a_node_selector_and_another_reason(other: str) -> None:
 
 def test_anti_affinity() -> None:
     """If each node already has a pod that this one avoids, the advice lists the ways out."""
-    snapshot = Snapshot.of("58")
+    snapshot = Snapshot.of("no-node-has-the-label")
     scheduled = condition(snapshot.manifest("Pod", "ranker"), "PodScheduled")
     scheduled["message"] = (
         "0/2 nodes are available: 2 node(s) didn't match pod anti-affinity rules."
@@ -89,7 +89,7 @@ def test_anti_affinity() -> None:
 
 def test_a_rollout_without_a_spare_node() -> None:
     """If the old pods fill all nodes, one of them has to go first."""
-    snapshot = Snapshot.of("83")
+    snapshot = Snapshot.of("endpoint-reports-down")
     new = copy.deepcopy(snapshot.manifest("Pod", "api"))
     new["metadata"] |= {"name": "api-new", "uid": "new"}
     new["metadata"]["labels"]["pod-template-hash"] = "new"
@@ -109,7 +109,7 @@ def test_a_rollout_without_a_spare_node() -> None:
 
 def test_the_anti_affinity_of_old_pods() -> None:
     """A StatefulSet does not replace the pods whose old rule keeps its new pod out."""
-    snapshot = Snapshot.of("72")
+    snapshot = Snapshot.of("peers-are-not-published")
     old, new = snapshot.manifest("Pod", "etcd-0"), snapshot.manifest("Pod", "etcd-1")
     del new["spec"]["nodeName"]
     scheduled = condition(new, "PodScheduled")

@@ -18,8 +18,8 @@ def has_remark(advice: Words, name: str) -> bool:
 @pytest.mark.parametrize(
     ("stack", "field", "name", "needs_new_pods"),
     [
-        ("71", "podManagementPolicy: Parallel", "zk", False),
-        ("73", "serviceName: mysql", "mysql", True),
+        ("peers-start-in-order", "podManagementPolicy: Parallel", "zk", False),
+        ("pod-under-the-wrong-service", "serviceName: mysql", "mysql", True),
     ],
 )
 def test_immutable_fields_of_a_statefulset(
@@ -42,7 +42,7 @@ def test_immutable_fields_of_a_statefulset(
 @pytest.mark.parametrize("kind", ["Job", "Pod"])
 def test_immutable_workloads(kind: str) -> None:
     """Nobody can update the wait in a Job or in a single pod."""
-    snapshot = Snapshot.of("74")
+    snapshot = Snapshot.of("pod-beyond-the-replicas")
     assert not has_remark(ask(snapshot, "consumer").advice, "deployment/consumer")
     workload, pod = (
         snapshot.manifest("Deployment", "consumer"),
@@ -66,7 +66,7 @@ def test_immutable_workloads(kind: str) -> None:
 def test_a_host_from_a_configmap(value: str, is_hidden: bool) -> None:
     """If the template does not contain a wrong host, the advice names the sources of its
     variables."""
-    snapshot = Snapshot.of("66")
+    snapshot = Snapshot.of("short-name-of-another-namespace")
     gate = snapshot.manifest("Deployment", "cart")["spec"]["template"]["spec"]["initContainers"][0]
     gate |= {"args": [value], "envFrom": [{"configMapRef": {"name": "settings"}}]}
     advice = expect(snapshot, "cart", Fault(CauseKind.MISSING, "deployment/cart", "redis")).advice

@@ -15,7 +15,7 @@ from tests.stack.why.situations import ago, waiting_for_api, with_log
 
 def test_the_probe_of_another_container() -> None:
     """The events about a sidecar's probe do not explain the application's."""
-    snapshot = Snapshot.of("65")
+    snapshot = Snapshot.of("readiness-gets-404")
     (event,) = copy.deepcopy(
         [resource for resource in snapshot.objects if "404" in resource.get("message", "")]
     )
@@ -31,7 +31,7 @@ def test_a_closed_port_may_open_soon(refused: bool) -> None:
 
     Waiting does not fix a 404.
     """
-    snapshot = Snapshot.of("65")
+    snapshot = Snapshot.of("readiness-gets-404")
     for event in snapshot.objects:
         if refused and event.get("reason") == "Unhealthy":
             event["message"] = "Readiness probe failed: 10.0.0.1:80: connect: connection refused"
@@ -41,7 +41,7 @@ def test_a_closed_port_may_open_soon(refused: bool) -> None:
 
 def test_the_log_behind_a_failing_probe() -> None:
     """A 404 looks like a wrong path, but the log may show another reason."""
-    snapshot = Snapshot.of("65")
+    snapshot = Snapshot.of("readiness-gets-404")
     (key,) = (key for key in snapshot.logs if key.endswith("/api"))
     snapshot.logs[key] = "recovering\n" + "write error: No space left on device, token=abc\n" * 21
     (cause,) = snapshot.document("web")["causes"]

@@ -1,6 +1,6 @@
 """`why` follows Flux. The reasons and messages are those in the controllers' source code.
 
-In snapshot 48, everything in the namespace shop is up.
+In the snapshot all-is-up, everything in the namespace shop is up.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ UPGRADE = "Helm upgrade failed for release shop/api with chart api@2.0.0: contex
 @pytest.mark.parametrize("question", ["", "orders", "ks/apps", "kustomization/apps", "apps", "new"])
 def test_the_first_failure(question: str) -> None:
     """Each question leads to it, although the old revision runs."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     apply(chain(snapshot, target=""), snapshot.manifest("Deployment", "orders"))
     assert causes(snapshot, question) == ["flux kustomization/base"]
     assert REJECTED in snapshot.text(question)
@@ -42,14 +42,22 @@ def test_an_empty_namespace(target: str) -> None:
 @pytest.mark.parametrize("target", ["other", ""])
 def test_the_failure_of_another_team(target: str) -> None:
     """It is not a cause. If its namespace is unknown, it gets a note."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     chain(snapshot, target)
     assert causes(snapshot) == causes(snapshot, "orders") == []
     assert ("base" in snapshot.text()) == (not target)
 
 
 @pytest.mark.parametrize("target", ["shop", ""])
-@pytest.mark.parametrize("stack", ["01", "04", "45", "96"])
+@pytest.mark.parametrize(
+    "stack",
+    [
+        "storage-class-missing",
+        "secret-missing",
+        "one-cause-and-many-who-wait",
+        "ingress-leads-nowhere",
+    ],
+)
 def test_no_advice_to_create(stack: str, target: str) -> None:
     """A missing object may be in the revision that Flux cannot apply."""
     snapshot = Snapshot.of(stack)
@@ -66,7 +74,7 @@ def test_no_advice_to_create(stack: str, target: str) -> None:
 @pytest.mark.parametrize("kind", ["GitRepository", "OCIRepository", "Bucket"])
 def test_a_source(kind: str) -> None:
     """A source fails, although its old artifact keeps the release ready. Or it is missing."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     kustomization(snapshot, "apps", sourceRef={"kind": kind, "name": "own"})
     assert causes(snapshot) == ["missing kustomization/apps"]
     source = add(snapshot, kind, "own")
@@ -79,7 +87,7 @@ def test_a_source(kind: str) -> None:
 @pytest.mark.parametrize("has_reference", [False, True])
 def test_the_sources_of_a_chart(has_reference: bool) -> None:
     """The search passes the HelmChart. A repository of the type oci needs no status."""
-    snapshot, reference = Snapshot.of("48"), {"kind": "HelmRepository", "name": "charts"}
+    snapshot, reference = Snapshot.of("all-is-up"), {"kind": "HelmRepository", "name": "charts"}
     release = report(add(snapshot, "HelmRelease", "api"), "SourceNotReady")
     if has_reference:
         release["spec"]["chartRef"] = {"kind": "HelmChart", "name": "api"}
@@ -95,7 +103,7 @@ def test_the_sources_of_a_chart(has_reference: bool) -> None:
 
 def test_a_rollback() -> None:
     """The answer quotes the failed upgrade, and not only the successful rollback."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     release = apply(add(snapshot, "HelmRelease", "api"), snapshot.manifest("Deployment", "orders"))
     report(release, "UpgradeFailed", UPGRADE, "Released")
     for name in ("Ready", "Remediated"):
@@ -117,7 +125,7 @@ def test_a_rollback() -> None:
 )
 def test_a_health_check(kind: str, reason: str) -> None:
     """It leads through a parent to the workload's cause. The waiting release is not a suspect."""
-    snapshot = Snapshot.of("04")
+    snapshot = Snapshot.of("secret-missing")
     child = report(add(snapshot, kind, "api", wait=True), reason)
     apply(child, snapshot.manifest("Deployment", "api"))
     apply(report(kustomization(snapshot, "parent"), "Progressing"), child)
@@ -127,7 +135,7 @@ def test_a_health_check(kind: str, reason: str) -> None:
 
 def test_a_parent_with_the_values() -> None:
     """A ready HelmRelease is out of date if its Kustomization fails."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     release = apply(add(snapshot, "HelmRelease", "api"), snapshot.manifest("Deployment", "orders"))
     apply(report(kustomization(snapshot, "root", targetNamespace=""), "BuildFailed"), release)
     for question in ("orders", "hr/api"):
@@ -136,7 +144,7 @@ def test_a_parent_with_the_values() -> None:
 
 def test_dependencies() -> None:
     """A dependency is missing, has just become ready, or is in a cycle."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     kustomization(snapshot, "apps", "base")
     assert causes(snapshot) == ["missing kustomization/apps"]
     base = kustomization(snapshot, "base")
@@ -157,7 +165,7 @@ def test_dependencies() -> None:
 )
 def test_a_change_that_flux_has_not_applied(section: str, change: Json) -> None:
     """An old Ready is not evidence. A suspension is a cause only if it holds back a change."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     release = kustomization(snapshot, "apps", suspend=True)
     assert causes(snapshot) == []
     assert "kustomization/apps" in ask(snapshot).notes
@@ -169,7 +177,7 @@ def test_a_change_that_flux_has_not_applied(section: str, change: Json) -> None:
 
 def test_a_recent_push() -> None:
     """An old release that queues for the controller is not broken."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     kustomization(snapshot, "apps")["status"]["lastAppliedRevision"] = "old"
     artifact = snapshot.manifest("GitRepository", "fleet")["status"]["artifact"]
     artifact["lastUpdateTime"] = ago(snapshot, 5)
@@ -178,7 +186,7 @@ def test_a_recent_push() -> None:
 
 def test_a_workload_below_ready_releases() -> None:
     """The root is not up, although Flux reports no failure. It applies itself, as is usual."""
-    snapshot = Snapshot.of("04")
+    snapshot = Snapshot.of("secret-missing")
     child = apply(add(snapshot, "HelmRelease", "api"), snapshot.manifest("Deployment", "api"))
     root = apply(kustomization(snapshot, "root", wait=False), child)
     apply(root, root)
@@ -191,7 +199,7 @@ def test_a_workload_below_ready_releases() -> None:
 @pytest.mark.parametrize("question", ["", "cart", "ks/apps"])
 def test_a_deleted_workload(question: str) -> None:
     """Flux notices it only at its next interval. A Job may be gone because it has ended."""
-    snapshot, metadata = Snapshot.of("48"), {"name": "cart", "namespace": "shop"}
+    snapshot, metadata = Snapshot.of("all-is-up"), {"name": "cart", "namespace": "shop"}
     release = kustomization(snapshot, "apps")
     apply(release, {"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata})
     assert causes(snapshot) == []
@@ -202,7 +210,7 @@ def test_a_deleted_workload(question: str) -> None:
 
 def test_a_dependency_in_another_namespace() -> None:
     """The advice names the namespace that the reference lacks."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     kustomization(snapshot, "base")["metadata"]["namespace"] = "platform"
     kustomization(snapshot, "apps", "base")
     assert "platform" in ask(snapshot, "ks/apps").advice
@@ -210,7 +218,7 @@ def test_a_dependency_in_another_namespace() -> None:
 
 def test_a_later_release_of_an_unknown_namespace() -> None:
     """It cannot provide an object that its dependency needs to become healthy."""
-    snapshot = Snapshot.of("04")
+    snapshot = Snapshot.of("secret-missing")
     base = report(kustomization(snapshot, "base"), "HealthCheckFailed")
     apply(base, snapshot.manifest("Deployment", "api"))
     kustomization(snapshot, "apps", "base", targetNamespace="")
@@ -220,7 +228,7 @@ def test_a_later_release_of_an_unknown_namespace() -> None:
 
 def test_a_retry() -> None:
     """Work in progress is a failure if the same revision has failed before."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     status = report(kustomization(snapshot, "apps"), "Progressing")["status"]
     status["history"] = [
         {"lastReconciledStatus": "HealthCheckFailed", "metadata": {"revision": "a"}}
@@ -232,7 +240,7 @@ def test_a_retry() -> None:
 
 def test_permissions() -> None:
     """The answer names the kinds that the user may not read, and uses the others."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     chain(snapshot)
     snapshot.forbidden = {"--all-namespaces", "gitrepositories.source.toolkit.fluxcd.io"}
     assert causes(snapshot) == ["flux kustomization/base"]
@@ -255,7 +263,7 @@ def test_permissions() -> None:
 )
 def test_secrets_in_errors(message: str) -> None:
     """Errors may repeat the content of a manifest."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     report(kustomization(snapshot, "apps"), "BuildFailed", message)
     assert "***" in snapshot.text()
     assert "hunter2" not in str(snapshot.document())

@@ -164,7 +164,7 @@ def test_the_role_view() -> None:
 
 def test_a_cluster_without_operators() -> None:
     """Their kinds cost no request and no note."""
-    snapshot = Snapshot.of("45")
+    snapshot = Snapshot.of("one-cause-and-many-who-wait")
     snapshot.discovery = {"api-versions": "v1 apps/v1"}
     assert snapshot.answer().notes == ()
     assert not re.search(r"get \w+\.", " ".join(snapshot.requests))

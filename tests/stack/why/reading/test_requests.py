@@ -15,14 +15,16 @@ from tests.stack.why.situations import API_FAILS_ITS_PROBE, many
 @pytest.mark.parametrize("word", ["logs", "events"])
 def test_missing_permissions(word: str) -> None:
     """Without logs or events, `why` still answers, and says what it could not read."""
-    snapshot = Snapshot.of("65")
+    snapshot = Snapshot.of("readiness-gets-404")
     snapshot.now += 60
     snapshot.forbidden.add(word)
     assert word in expect(snapshot, "web", API_FAILS_ITS_PROBE).notes
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("stack", "name", "logs"), [("04", "web", 0), ("83", "web", 2)])
+@pytest.mark.parametrize(
+    ("stack", "name", "logs"), [("secret-missing", "web", 0), ("endpoint-reports-down", "web", 2)]
+)
 def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
     """The number of requests does not grow with the number of gates that wait for the same
     thing."""
@@ -42,7 +44,7 @@ def test_a_hundred_workloads(stack: str, name: str, logs: int) -> None:
 
 def test_the_logs_of_many_ready_workloads() -> None:
     """The answer says how many it has left out. A question about one of them reads its log."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     many(snapshot, "shop", SPARE_LOGS + 1)
     assert "Left out 3 logs" in ask(snapshot).notes
     logs = {request for request in snapshot.requests if request.startswith("logs")}
@@ -54,7 +56,7 @@ def test_the_logs_of_many_ready_workloads() -> None:
 
 def test_a_log_that_is_gone() -> None:
     """Gates that look alike share one log. If it is unavailable, each has its own."""
-    snapshot = Snapshot.of("53")
+    snapshot = Snapshot.of("target-from-a-secret")
     many(snapshot, "shop", 2)
     snapshot.logs = {key: log for key, log in snapshot.logs.items() if "/shop-" not in key}
     assert {str(workload) for workload in snapshot.answer().explanations[0].resources} >= {
@@ -66,7 +68,7 @@ def test_a_log_that_is_gone() -> None:
 def test_many_gates_do_not_displace_a_quote() -> None:
     """If many gates wait for a slow workload, `why` reads the log of this workload, but none of
     theirs."""
-    snapshot = Snapshot.of("84")
+    snapshot = Snapshot.of("job-still-running")
     snapshot.answer()
     needed = {request for request in snapshot.requests if re.match("logs (?!shop)", request)}
     many(snapshot, "shop", 20)

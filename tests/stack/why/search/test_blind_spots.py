@@ -18,7 +18,7 @@ SOURCES = "gitrepositories.source.toolkit.fluxcd.io"
 @pytest.fixture
 def snapshot() -> Snapshot:
     """Return a stack that is up. The Kustomization apps applies a chart with orders."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     chart = apply(add(snapshot, "HelmRelease", "chart"), snapshot.manifest("Deployment", "orders"))
     apply(kustomization(snapshot, "apps"), chart)
     return snapshot
@@ -44,7 +44,7 @@ def test_a_forbidden_kind(snapshot: Snapshot, kind: str, questions: tuple[str, .
 
 def test_workloads_that_flux_does_not_apply(snapshot: Snapshot) -> None:
     """Their users need no permissions for Flux."""
-    without_flux = Snapshot.of("48")
+    without_flux = Snapshot.of("all-is-up")
     without_flux.forbidden = snapshot.forbidden = set(FLUX_KINDS)
     assert snapshot.answer("shop").verdict == without_flux.answer().verdict == "up"
 

@@ -17,7 +17,7 @@ def is_certain(found: Found) -> bool:
 
 def test_a_cycle_with_a_way_out() -> None:
     """If one member of `any(...)` is enough, a cycle through another member is not a cause."""
-    snapshot = Snapshot.of("33")
+    snapshot = Snapshot.of("two-wait-for-each-other")
     snapshot.logs = {}
     snapshot.manifest("Pod", "orders")["spec"]["initContainers"][0]["args"] = [
         "any(payments:80, bank:80)"
@@ -29,7 +29,7 @@ def test_a_cycle_with_a_way_out() -> None:
 
 def test_a_wait_for_localhost() -> None:
     """An init container cannot wait for a proxy in the same pod, unless that proxy is a sidecar."""
-    snapshot = Snapshot.of("41")
+    snapshot = Snapshot.of("somebody-elses-wait-loop")
     pod = snapshot.manifest("Pod", "cart")
     pod["spec"]["initContainers"][0]["command"] = [
         "sh",
@@ -48,7 +48,7 @@ def test_a_loop_over_the_peers(numbers: str, is_published: bool) -> None:
     """The loop or its log shows the pod that OrderedReady never creates."""
     script = f"for i in {numbers}; do until nslookup zk-$i.zk.shop.svc; do sleep 4; done; done"
     log = f"** server can't find zk-{int(is_published)}.zk.shop.svc: NXDOMAIN\n"
-    snapshot = with_loop(Snapshot.of("71"), "zk-0", script, log)
+    snapshot = with_loop(Snapshot.of("peers-start-in-order"), "zk-0", script, log)
     snapshot.manifest("Service", "zk")["spec"]["publishNotReadyAddresses"] = is_published
     text = expect(snapshot, "zk", Fault(CauseKind.CYCLE, "statefulset/zk", "OrderedReady")).text
     assert "podManagementPolicy: Parallel" in text
@@ -61,7 +61,9 @@ def test_a_loop_over_the_peers(numbers: str, is_published: bool) -> None:
 )
 def test_a_wait_for_a_proxy_that_is_not_a_sidecar(hint: Json) -> None:
     """The pod needs its proxy, so the remedy keeps the wait. The proxy need not show its port."""
-    snapshot = with_loop(Snapshot.of("83"), "web", "until nc 127.0.0.1 5432; do :; done", "")
+    snapshot = with_loop(
+        Snapshot.of("endpoint-reports-down"), "web", "until nc 127.0.0.1 5432; do :; done", ""
+    )
     proxy = {"name": "proxy", **hint}
     snapshot.manifest("Pod", "web")["spec"]["containers"].append(proxy)
     found = expect(snapshot, "web", Fault(CauseKind.CYCLE, "deployment/web", "5432", "proxy"))
@@ -80,7 +82,7 @@ def test_a_wait_for_a_proxy_that_is_not_a_sidecar(hint: Json) -> None:
 )
 def test_a_cycle_with_a_timeout(target: str, kind: CauseKind) -> None:
     """A cycle is not a deadlock if `#on-timeout=start` will end it."""
-    snapshot = Snapshot.of("33")
+    snapshot = Snapshot.of("two-wait-for-each-other")
     snapshot.logs = {}
     gate = snapshot.manifest("Pod", "orders")["spec"]["initContainers"][0]
     gate["args"] = [target.format("#timeout=2m#on-timeout=start")]

@@ -37,7 +37,7 @@ def own(owner: Json, resource: Json) -> None:
 )
 def test_restarts(restarts: int, runs: int, verdict: str, has_note: bool) -> None:
     """A ready container must clearly outlive its last run, and its average run."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     pod = snapshot.manifest("Pod", "orders")
     pod["spec"]["containers"][0]["readinessProbe"] = {"tcpSocket": {"port": 80}}
     pod["metadata"]["creationTimestamp"] = ago(snapshot, runs + 1800)
@@ -55,7 +55,10 @@ def test_restarts(restarts: int, runs: int, verdict: str, has_note: bool) -> Non
 
 @pytest.mark.parametrize(
     ("stack", "name", "cause"),
-    [("95", "prices", "selector service/prices-api"), ("96", "cart", "port ingress/front")],
+    [
+        ("empty-service-that-nobody-awaits", "prices", "selector service/prices-api"),
+        ("ingress-leads-nowhere", "cart", "port ingress/front"),
+    ],
 )
 def test_a_workload_behind_a_broken_route(stack: str, name: str, cause: str) -> None:
     """A Service or an Ingress that is meant for a workload belongs to the answer about it."""
@@ -66,15 +69,17 @@ def test_a_workload_behind_a_broken_route(stack: str, name: str, cause: str) -> 
 
 def test_a_broken_route_without_workloads() -> None:
     """A namespace with only a Service still gets an answer."""
-    snapshot = Snapshot.of("95")
+    snapshot = Snapshot.of("empty-service-that-nobody-awaits")
     snapshot.objects = [snapshot.manifest("Service", "prices")]
     assert causes(snapshot) == ["selector service/prices-api"]
 
 
 def test_a_route_to_a_workload_that_is_switched_off() -> None:
     """This is a fault only for somebody who asks about the route."""
-    snapshot = Snapshot.of("48")
-    service, ingress = (Snapshot.of("96").manifest(kind, "") for kind in ("Service", "Ingress"))
+    snapshot = Snapshot.of("all-is-up")
+    service, ingress = (
+        Snapshot.of("ingress-leads-nowhere").manifest(kind, "") for kind in ("Service", "Ingress")
+    )
     service["spec"]["selector"] = {"app": "spare"}
     ingress["spec"] = {"defaultBackend": {"service": {"name": "cart", "port": {"number": 80}}}}
     snapshot.objects += [service, ingress]
@@ -86,7 +91,7 @@ def test_a_route_to_a_workload_that_is_switched_off() -> None:
 @pytest.mark.parametrize("sign", ["label", "owner"])
 def test_a_service_for_a_role_that_no_pod_has(sign: str) -> None:
     """Operators create a Service for replicas even if there is only a primary."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     primary = snapshot.manifest("Service", "orders")
     service = copy.deepcopy(primary)
     service["metadata"]["name"] = "orders-replicas"
@@ -106,14 +111,14 @@ def test_a_service_for_a_role_that_no_pod_has(sign: str) -> None:
 
 def test_a_selector_for_an_old_revision() -> None:
     """A label that Kubernetes adds to pods is not a role."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     snapshot.manifest("Service", "orders")["spec"]["selector"]["pod-template-hash"] = "old"
     assert snapshot.answer("orders").verdict == "broken"
 
 
 def test_a_service_for_a_cron_job() -> None:
     """It has no pods between two runs."""
-    snapshot = Snapshot.of("95")
+    snapshot = Snapshot.of("empty-service-that-nobody-awaits")
     template = {"metadata": {"labels": {"app": "price"}}}
     cron_job = add_custom(snapshot, "CronJob", "update")
     cron_job["spec"] = {"jobTemplate": {"spec": {"template": template}}}
@@ -122,7 +127,7 @@ def test_a_service_for_a_cron_job() -> None:
 
 def test_ingresses_that_the_user_may_not_read() -> None:
     """The answer says so, and does not claim to have checked them."""
-    snapshot = Snapshot.of("96")
+    snapshot = Snapshot.of("ingress-leads-nowhere")
     snapshot.forbidden.add("ingresses")
     assert "ingresses" in ask(snapshot).notes
     assert "ingress" not in str(snapshot.document()["checked"])
@@ -131,7 +136,7 @@ def test_ingresses_that_the_user_may_not_read() -> None:
 @pytest.mark.parametrize("path", ["broker.a.test/bus", "brokers.v1.a.test#all"])
 def test_a_chain_of_owners(path: str) -> None:
     """A wait leads to the workloads that an object owns through other objects."""
-    snapshot = Snapshot.of("04")
+    snapshot = Snapshot.of("secret-missing")
     snapshot.manifest("Pod", "web")["spec"]["initContainers"][0]["args"] = [f"kube://{path}"]
     snapshot.logs.clear()
     pool = add_custom(snapshot, "Pool", "small")
@@ -148,7 +153,7 @@ def test_a_chain_of_owners(path: str) -> None:
 )
 def test_an_operators_object_with_ready_pods(phase: str, verdict: str) -> None:
     """Its own status counts, too."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     own(
         add_custom(snapshot, "Broker", "bus", phase=phase),
         snapshot.manifest("Deployment", "orders"),
@@ -166,7 +171,7 @@ def test_an_operators_object_with_ready_pods(phase: str, verdict: str) -> None:
 @pytest.mark.parametrize("kind", ["secret", "Secrets.v1", "secrets.v1.", "secrets..", "cm"])
 def test_no_spelling_requests_a_secret(kind: str) -> None:
     """Neither a question nor an owner makes `why` read Secrets or ConfigMaps."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     owner = {"apiVersion": "v1", "kind": kind, "metadata": {"name": "a"}}
     own(owner, snapshot.manifest("Deployment", "orders"))
     for question in (f"{kind}/b", "broker/b"):
@@ -177,7 +182,7 @@ def test_no_spelling_requests_a_secret(kind: str) -> None:
 
 def test_a_ready_object_that_has_scaled_to_zero() -> None:
     """Its idle workload is not a fault."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     own(
         add_custom(snapshot, "Broker", "bus", phase="Ready"),
         snapshot.manifest("Deployment", "spare"),
@@ -187,7 +192,7 @@ def test_a_ready_object_that_has_scaled_to_zero() -> None:
 
 def test_a_quota_names_each_shortage() -> None:
     """The first line contains all resources that exceed the quota."""
-    snapshot = Snapshot.of("59")
+    snapshot = Snapshot.of("quota-refuses-the-pod")
     for resource in snapshot.objects:
         for condition in resource.get("status", {}).get("conditions", ()):
             if condition["type"] == "ReplicaFailure":

@@ -30,7 +30,7 @@ def with_twin(stack: str, name: str) -> Snapshot:
 
 def test_a_running_migration_explains_a_missing_table() -> None:
     """A gate may wait for a job and for the table that it creates. Then nothing is broken."""
-    snapshot = Snapshot.of("84")
+    snapshot = Snapshot.of("job-still-running")
     target = "postgresql://app@db.example.org.:5432/shop#name=db#table=orders"
     snapshot.manifest("Pod", "shop")["spec"]["initContainers"][0]["args"].append(target)
     (key,) = (key for key in snapshot.logs if key.endswith("/precheck"))
@@ -46,13 +46,13 @@ def test_a_running_migration_explains_a_missing_table() -> None:
 @pytest.mark.parametrize(
     ("stack", "name"),
     [
-        ("09", "search"),
-        ("57", "search"),
-        ("58", "ranker"),
-        ("62", "orders"),
-        ("79", "wiki"),
-        ("88", "orders"),
-        ("92", "cart"),
+        ("crash-with-last-words", "search"),
+        ("no-node-has-the-cpu", "search"),
+        ("no-node-has-the-label", "ranker"),
+        ("command-not-found", "orders"),
+        ("other-init-container-fails", "wiki"),
+        ("image-runs-as-root", "orders"),
+        ("loop-lacks-its-command", "cart"),
     ],
 )
 def test_the_same_failure_is_one_reason(stack: str, name: str) -> None:
@@ -63,7 +63,10 @@ def test_the_same_failure_is_one_reason(stack: str, name: str) -> None:
     assert set(map(str, found.cause.objects)) == {f"deployment/{name}", "deployment/twin"}
 
 
-@pytest.mark.parametrize(("stack", "name"), [("04", "api"), ("07", "pricing"), ("18", "cart")])
+@pytest.mark.parametrize(
+    ("stack", "name"),
+    [("secret-missing", "api"), ("image-cannot-be-pulled", "pricing"), ("name-misspelt", "cart")],
+)
 def test_the_advice_names_each_workload_to_correct(stack: str, name: str) -> None:
     """If two workloads have the same wrong name, it is not enough to correct one of them."""
     advice = str(ask(with_twin(stack, name)).cause.advice)
@@ -82,7 +85,7 @@ def test_crashes_are_the_same_only_with_the_same_error(
     first: str, second: str, reasons: int
 ) -> None:
     """The same image and the same exit status do not prove that two crashes have the same cause."""
-    snapshot = with_twin("09", "search")
+    snapshot = with_twin("crash-with-last-words", "search")
     for key in snapshot.logs:
         if "/search" in key or "/twin" in key:
             snapshot.logs[key] = second if "/twin" in key else first
@@ -91,7 +94,7 @@ def test_crashes_are_the_same_only_with_the_same_error(
 
 def test_pods_at_different_stages_of_their_start() -> None:
     """A workload that is only starting appears once, with a row for each stage."""
-    snapshot = Snapshot.of("47")
+    snapshot = Snapshot.of("slow-but-well")
     snapshot.manifest("StatefulSet", "db")["spec"].update(
         replicas=2, podManagementPolicy="Parallel"
     )
@@ -102,7 +105,7 @@ def test_pods_at_different_stages_of_their_start() -> None:
     found = expect(snapshot, "shop", Fault(CauseKind.STARTING, "", "db", "startup"))
     assert found.chain == ["shop", "db-0", "db-1"]
     assert "image" in found.answer.steps[-1].text
-    assert found.sentence == ask(Snapshot.of("47"), "shop").sentence
+    assert found.sentence == ask(Snapshot.of("slow-but-well"), "shop").sentence
 
 
 def test_nothing_needs_fixing_while_alternatives_start() -> None:

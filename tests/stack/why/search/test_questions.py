@@ -15,7 +15,7 @@ def test_pods_of_an_operator() -> None:
 
     One can ask about it.
     """
-    snapshot = Snapshot.of("09")
+    snapshot = Snapshot.of("crash-with-last-words")
     snapshot.objects.remove(snapshot.manifest("Deployment", "search"))
     snapshot.manifest("Pod", "search")["metadata"]["ownerReferences"][0].update(
         kind="Cluster", name="es"
@@ -28,8 +28,12 @@ def test_pods_of_an_operator() -> None:
 @pytest.mark.parametrize(
     ("stack", "service", "fault"),
     [
-        ("15", "orders", Fault(CauseKind.SELECTOR, "service/orders", "app=order")),
-        ("04", "api", Fault(CauseKind.MISSING, "secret/api-database")),
+        (
+            "selector-matches-nobody",
+            "orders",
+            Fault(CauseKind.SELECTOR, "service/orders", "app=order"),
+        ),
+        ("secret-missing", "api", Fault(CauseKind.MISSING, "secret/api-database")),
     ],
 )
 def test_a_question_about_a_service(stack: str, service: str, fault: Fault) -> None:
@@ -40,12 +44,32 @@ def test_a_question_about_a_service(stack: str, service: str, fault: Fault) -> N
 @pytest.mark.parametrize(
     ("stack", "question", "fault"),
     [
-        ("93", "db", Fault(CauseKind.PORT, "deployment/db", "5432")),
-        ("93", "service/db", Fault(CauseKind.PORT, "deployment/db", "5432")),
-        ("93", "db-6cbfcb444c-hgk2h", Fault(CauseKind.PORT, "deployment/db", "5432")),
-        ("64", "orders", Fault(CauseKind.PORT, "service/orders", "targetPort", "8080")),
-        ("64", "service/orders", Fault(CauseKind.PORT, "service/orders", "targetPort", "8080")),
-        ("15", "orders", Fault(CauseKind.SELECTOR, "service/orders", "app=order")),
+        ("gate-and-loop-wait-for-one-port", "db", Fault(CauseKind.PORT, "deployment/db", "5432")),
+        (
+            "gate-and-loop-wait-for-one-port",
+            "service/db",
+            Fault(CauseKind.PORT, "deployment/db", "5432"),
+        ),
+        (
+            "gate-and-loop-wait-for-one-port",
+            "db-6cbfcb444c-hgk2h",
+            Fault(CauseKind.PORT, "deployment/db", "5432"),
+        ),
+        (
+            "target-port-leads-nowhere",
+            "orders",
+            Fault(CauseKind.PORT, "service/orders", "targetPort", "8080"),
+        ),
+        (
+            "target-port-leads-nowhere",
+            "service/orders",
+            Fault(CauseKind.PORT, "service/orders", "targetPort", "8080"),
+        ),
+        (
+            "selector-matches-nobody",
+            "orders",
+            Fault(CauseKind.SELECTOR, "service/orders", "app=order"),
+        ),
     ],
 )
 def test_a_question_about_a_ready_culprit(stack: str, question: str, fault: Fault) -> None:
@@ -56,7 +80,7 @@ def test_a_question_about_a_ready_culprit(stack: str, question: str, fault: Faul
 
 def test_a_ready_workload_without_its_service() -> None:
     """Others wait for a Service with the name of the workload, but nobody has created it."""
-    snapshot = Snapshot.of("64")
+    snapshot = Snapshot.of("target-port-leads-nowhere")
     snapshot.objects.remove(snapshot.manifest("Service", "orders"))
     snapshot.logs = {}
     expect(
@@ -70,7 +94,7 @@ def test_a_ready_workload_without_its_service() -> None:
 @pytest.mark.parametrize("has_other_port", [False, True])
 def test_a_broken_service_that_nobody_waits_for(has_other_port: bool) -> None:
     """The Service alone shows that nobody can reach a workload, unless another port leads to it."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     ports = snapshot.manifest("Service", "orders")["spec"]["ports"]
     ports[has_other_port:] = [{"port": 81, "targetPort": "wrong"}]
     fault = Fault(CauseKind.PORT, "service/orders", "targetPort", "wrong")

@@ -74,7 +74,7 @@ def test_a_backend_in_another_namespace() -> None:
 
 def test_a_backend_that_is_down_in_another_namespace() -> None:
     """Nothing else in the route's namespace leads to this workload."""
-    snapshot = Snapshot.of("66")
+    snapshot = Snapshot.of("short-name-of-another-namespace")
     route = route_in(bakery(name="redis", namespace="elsewhere", port=6379))
     snapshot.objects.append(route)
     snapshot.objects.remove(snapshot.manifest("Pod", "redis"))

@@ -57,7 +57,7 @@ def test_a_refused_port_that_only_the_service_names(ports: list[dict[str, int]])
 
 def test_a_wrong_port_of_a_service_without_a_selector() -> None:
     """Such a Service also forwards only its own ports."""
-    snapshot = Snapshot.of("17")
+    snapshot = Snapshot.of("port-not-in-the-service")
     for resource in snapshot.objects:
         if resource["kind"] == "Service":
             del resource["spec"]["selector"]
@@ -67,7 +67,7 @@ def test_a_wrong_port_of_a_service_without_a_selector() -> None:
 @pytest.mark.parametrize("question", ["", "api", "service/api"])
 def test_a_worker_behind_a_service(question: str) -> None:
     """The answer names its pods."""
-    snapshot = Snapshot.of("05")
+    snapshot = Snapshot.of("selector-also-matches-a-worker")
     (cause,) = snapshot.answer(question).causes
     assert cause.kind is CauseKind.SELECTOR
     assert snapshot.manifest("Pod", "worker")["metadata"]["name"] in snapshot.text(question)
@@ -84,7 +84,7 @@ def test_a_worker_behind_a_service(question: str) -> None:
 )
 def test_a_second_workload_that_does_no_harm(target: object, worker: Json, has_note: bool) -> None:
     """Kubernetes skips the pods that lack a named port, and a pod need not declare its port."""
-    snapshot = Snapshot.of("05")
+    snapshot = Snapshot.of("selector-also-matches-a-worker")
     snapshot.manifest("Service", "api")["spec"]["ports"][0]["targetPort"] = target
     snapshot.manifest("Pod", "worker")["spec"]["containers"][0].update(worker)
     assert ("worker" in expect(snapshot, "", UP).notes) == has_note
@@ -92,7 +92,7 @@ def test_a_second_workload_that_does_no_harm(target: object, worker: Json, has_n
 
 def test_a_second_workload_that_lacks_only_one_port() -> None:
     """It serves the Service's main port, so the missing port for metrics gets only a note."""
-    snapshot = Snapshot.of("05")
+    snapshot = Snapshot.of("selector-also-matches-a-worker")
     snapshot.manifest("Service", "api")["spec"]["ports"].append({"name": "metrics", "port": 9090})
     snapshot.manifest("Pod", "api")["spec"]["containers"][0]["ports"] += [{"containerPort": 9090}]
     snapshot.manifest("Pod", "worker")["spec"]["containers"][0]["ports"] = [{"containerPort": 8080}]
@@ -101,7 +101,7 @@ def test_a_second_workload_that_lacks_only_one_port() -> None:
 
 def test_a_worker_that_differs_only_in_a_variable() -> None:
     """The same image and command do not prove the same program."""
-    snapshot = Snapshot.of("05")
+    snapshot = Snapshot.of("selector-also-matches-a-worker")
     api, worker = (snapshot.manifest("Pod", name)["spec"] for name in ("api", "worker"))
     api["containers"][0].update(command=["app"], args=[])
     mode = {"env": [{"name": "MODE", "value": "worker"}], "ports": [], "readinessProbe": None}

@@ -54,7 +54,7 @@ def test_a_policy_that_allows_the_connection(rule: Json, kind: CauseKind) -> Non
 
 def test_an_outside_host_with_the_name_of_a_service() -> None:
     """`orders.corp` is not a missing Service, although there is a Service `orders`."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     (container,) = snapshot.manifest("Deployment", "shop")["spec"]["template"]["spec"]["containers"]
     container["env"] = [{"name": "ORDERS_URL", "value": "http://orders.corp:80"}]
     assert snapshot.answer("shop").verdict == "up"
@@ -63,8 +63,8 @@ def test_an_outside_host_with_the_name_of_a_service() -> None:
 @pytest.mark.parametrize("question", ["", "web", "rollout/web", f"{ROLLOUTS}/web"])
 def test_rollouts_are_workloads(question: str) -> None:
     """The search passes through Rollouts as it does through Deployments."""
-    (expected,) = Snapshot.of("04").answer("web").explanations
-    (found,) = with_rollouts("04").answer(question).explanations
+    (expected,) = Snapshot.of("secret-missing").answer("web").explanations
+    (found,) = with_rollouts("secret-missing").answer(question).explanations
     assert found.cause == expected.cause
     assert "rollout/web" in map(str, found.resources)
 
@@ -74,7 +74,7 @@ def test_rollouts_are_workloads(question: str) -> None:
 )
 def test_without_the_list_of_rollouts(error: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The answer is the same if kubectl cannot list a custom kind of workloads."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     expected, run = snapshot.text(), snapshot.run
     monkeypatch.setattr(
         snapshot, "run", lambda words: Reply(error=error) if ROLLOUTS in words else run(words)
@@ -95,6 +95,6 @@ def test_a_target_for_a_rollout(rest: str) -> None:
         (explanation,) = snapshot.answer("web", logs=False).explanations
         return explanation.cause.kind, [resource.name for resource in explanation.resources]
 
-    expected = cause(Snapshot.of("04"), "deployment")
+    expected = cause(Snapshot.of("secret-missing"), "deployment")
     assert expected[0] != CauseKind.UNKNOWN
-    assert cause(with_rollouts("04"), "rollout.argoproj.io") == expected
+    assert cause(with_rollouts("secret-missing"), "rollout.argoproj.io") == expected

@@ -65,7 +65,7 @@ def test_pods_that_declare_only_a_port_for_probes() -> None:
 
 def test_a_namesake_in_another_namespace() -> None:
     """The command shows it, and the advice leaves the choice to the user."""
-    (cause,) = Snapshot.of("66").answer("cart").causes
+    (cause,) = Snapshot.of("short-name-of-another-namespace").answer("cart").causes
     assert cause.command == "kubectl get services -A"
     assert str(cause.advice).startswith("if you mean that one, write redis.elsewhere.svc")
 

@@ -37,7 +37,7 @@ def test_a_broken_service(question: str) -> None:
 )
 def test_an_address_in_a_config_map(use: Json) -> None:
     """The answer shows only its host and port, or that the user may not read it."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     pod = snapshot.manifest("Deployment", "shop")["spec"]["template"]["spec"]
     pod["containers"][0] |= use
     if "volumeMounts" in use:
@@ -55,7 +55,7 @@ def test_an_address_in_a_config_map(use: Json) -> None:
 
 def test_no_needless_request_for_config_maps() -> None:
     """The certificate that every pod mounts is not a reason to read them."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     pod = snapshot.manifest("Deployment", "shop")["spec"]["template"]["spec"]
     pod["volumes"] = [{"projected": {"sources": [{"configMap": {"name": "kube-root-ca.crt"}}]}}]
     snapshot.answer()
@@ -74,7 +74,7 @@ def test_an_address_that_may_be_unused() -> None:
 
 def logging(line: str) -> Snapshot:
     """Return a stack that has long been up. Only this line in shop's log names an address."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     snapshot.now += 600
     snapshot.logs[f"shop/{snapshot.manifest('Pod', 'shop')['metadata']['name']}/shop"] = f"{line}\n"
     return snapshot

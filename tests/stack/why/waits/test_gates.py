@@ -24,9 +24,12 @@ from tests.stack.why.situations import (
 def gave_up(target: str, cause: str) -> Snapshot:
     """Return a stack in which the gate of `shop` gave up on a target, long after `orders` became
     ready."""
-    snapshot = Snapshot.of("40")
+    snapshot = Snapshot.of("timeout-causes-a-back-off")
     snapshot.now += 600
-    pod, job = snapshot.manifest("Pod", "shop"), Snapshot.of("12").manifest("Job", "migrate")
+    pod, job = (
+        snapshot.manifest("Pod", "shop"),
+        Snapshot.of("migration-failed").manifest("Job", "migrate"),
+    )
     pod["spec"]["initContainers"][0]["args"] = [target]
     end = {"exitCode": 1, "finishedAt": ago(snapshot, 60), "message": f"{target}: no [{cause}]"}
     pod["status"]["initContainerStatuses"][0].update(
@@ -166,7 +169,7 @@ def test_a_service_that_is_younger_than_the_line() -> None:
 
 def test_an_invalid_line_in_the_annotation() -> None:
     """The admission policy writes the gate's arguments, so the user must correct the annotation."""
-    snapshot = Snapshot.of("78")
+    snapshot = Snapshot.of("target-mistyped")
     gate = snapshot.manifest("Pod", "shop")["spec"]["initContainers"][0]
     gate.update(name="precheck", args=[ARGUMENT])
     fault = Fault(CauseKind.TARGET, "deployment/shop", "service-precheck/wait-for")

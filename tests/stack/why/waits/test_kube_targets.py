@@ -28,7 +28,9 @@ def with_gate_line(stack: str, line: str) -> Snapshot:
 
 
 @pytest.mark.parametrize(
-    ("stack", "count"), [("12", 2), ("84", 1), ("67", 1)], ids=["failed", "running", "complete"]
+    ("stack", "count"),
+    [("migration-failed", 2), ("job-still-running", 1), ("kube-target-without-a-role", 1)],
+    ids=["failed", "running", "complete"],
 )
 def test_a_missing_permission_in_each_state_of_a_job(stack: str, count: int) -> None:
     """A gate that may not read a Job would wait even if the Job were complete, so this is a cause
@@ -41,7 +43,7 @@ def test_a_missing_permission_in_each_state_of_a_job(stack: str, count: int) -> 
 @pytest.mark.parametrize("cause", ["auth-refused", "tls-untrusted", "connect-timeout", "local"])
 def test_a_gate_that_cannot_use_the_api_server(cause: str) -> None:
     """A running Job does not hide that the gate cannot read it, and is not blamed for this."""
-    snapshot = with_gate_line("84", f"kube://job/migrate: no [{cause}]")
+    snapshot = with_gate_line("job-still-running", f"kube://job/migrate: no [{cause}]")
     expect(
         snapshot,
         "shop",
@@ -70,7 +72,7 @@ def test_a_missing_kind_in_any_words(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_a_job_that_was_deleted_after_its_success() -> None:
     """The events of a job outlive it. They tell the reader whether a migration has run already."""
-    snapshot = Snapshot.of("69")
+    snapshot = Snapshot.of("job-does-not-exist")
     snapshot.objects.append(
         {
             "kind": "Event",
@@ -96,10 +98,10 @@ def test_a_job_that_was_deleted_after_its_success() -> None:
 def test_a_binding_may_name_the_wrong_account() -> None:
     """A second role would work, but it would leave the error in the first binding."""
     fault = Fault(CauseKind.PERMISSION, "deployment/shop", command="get rolebindings -o wide")
-    advice = expect(Snapshot.of("67"), "", fault).advice.text
+    advice = expect(Snapshot.of("kube-target-without-a-role"), "", fault).advice.text
     assert advice.index("RoleBinding") < advice.index("kubectl precheck rbac --namespace")
 
 
 def test_a_missing_role_may_have_just_been_added() -> None:
     """The gate's last 403 stays in its log until its next attempt."""
-    assert ASK_AGAIN in ask(Snapshot.of("67")).advice
+    assert ASK_AGAIN in ask(Snapshot.of("kube-target-without-a-role")).advice

@@ -31,12 +31,12 @@ from tests.stack.why.situations import (
 )
 def test_a_log_that_names_a_host(log: str, fault: Fault) -> None:
     """The search goes on at a host only if the application complains about it."""
-    expect(with_log(Snapshot.of("81"), "worker", log), "worker", fault)
+    expect(with_log(Snapshot.of("no-gate-but-a-log"), "worker", log), "worker", fault)
 
 
 def test_a_log_with_only_a_cluster_ip() -> None:
     """BusyBox's nc logs neither the name nor the port of the Service that refuses it."""
-    snapshot = Snapshot.of("81")
+    snapshot = Snapshot.of("no-gate-but-a-log")
     address = snapshot.manifest("Service", "rabbitmq")["spec"]["clusterIP"]
     log = (
         f"nc: can't connect to remote host ({address}): Connection refused\n"

@@ -17,7 +17,7 @@ DATABASE = "postgresql://db.example.org:5432/shop"
 HOOK = Fault(CauseKind.HOOK, "deployment/shop", "store", command="helm get hooks store")
 NO_JOB = Fault(CauseKind.DEPENDENCY, "deployment/shop", "no job", command="get jobs")
 # The stacks in which the job has failed, is running, or is complete under another name.
-FAILED, RUNNING, COMPLETE = "12", "84", "69"
+FAILED, RUNNING, COMPLETE = "migration-failed", "job-still-running", "job-does-not-exist"
 
 
 def gate_of(snapshot: Snapshot) -> Json:

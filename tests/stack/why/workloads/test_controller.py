@@ -20,7 +20,7 @@ def test_a_rollout_that_is_stuck() -> None:
 
 def test_an_old_refusal() -> None:
     """A refusal stays long after its fix. `why` shows its age, and how to retry."""
-    snapshot = Snapshot.of("59")
+    snapshot = Snapshot.of("quota-refuses-the-pod")
     failure = condition(snapshot.manifest("Deployment", "orders"), "ReplicaFailure")
     message = "maximum memory usage per Container is 128Mi, but limit is 256Mi"
     failure.update(message=message, lastUpdateTime=ago(snapshot, 900))
@@ -38,7 +38,7 @@ def test_an_old_refusal() -> None:
 
 def test_a_workload_with_a_ready_pod_is_not_starting() -> None:
     """Otherwise an answer could report that the same workload is both ready and starting."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     snapshot.manifest("Deployment", "orders")["status"]["replicas"] = 2
     expect(
         snapshot, "orders", Fault(CauseKind.STARTING, "", "rollout", command="deployment/orders")
@@ -52,7 +52,7 @@ def test_a_workload_with_a_ready_pod_is_not_starting() -> None:
 
 def test_a_refusal_in_the_middle_of_a_rollout() -> None:
     """One new pod is ready. The old one crashes, and a quota refuses its replacement."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     orders, old = (
         snapshot.manifest("Deployment", "orders"),
         copy.deepcopy(snapshot.manifest("Pod", "orders")),

@@ -13,7 +13,7 @@ from tests.stack.why.situations import ago
 
 def test_a_job_that_makes_progress() -> None:
     """A job with many completions may have some failures on its way."""
-    snapshot = Snapshot.of("84")
+    snapshot = Snapshot.of("job-still-running")
     snapshot.manifest("Job", "migrate")["status"].update(failed=2, succeeded=900)
     expect(snapshot, "shop", Fault(CauseKind.STARTING, "", "migrate", "2"))
 
@@ -21,7 +21,7 @@ def test_a_job_that_makes_progress() -> None:
 @pytest.mark.parametrize(("seconds", "kind"), [(2, "starting"), (300, "job")])
 def test_a_sidecar_keeps_a_job_open(seconds: int, kind: str) -> None:
     """A sidecar gets a moment to end after the work is done. After that, waiting does not help."""
-    snapshot = Snapshot.of("84")
+    snapshot = Snapshot.of("job-still-running")
     snapshot.now += 600
     pod = snapshot.manifest("Pod", "migrate")
     pod["spec"]["containers"].append({"name": "proxy"})
@@ -39,6 +39,6 @@ def test_a_sidecar_keeps_a_job_open(seconds: int, kind: str) -> None:
 @pytest.mark.parametrize(("failed", "words"), [(1, "is retrying"), (2, "keeps failing")])
 def test_a_job_that_tries_again(failed: int, words: str) -> None:
     """The second attempt may well succeed. After two failures, waiting is unlikely to help."""
-    snapshot = Snapshot.of("84")
+    snapshot = Snapshot.of("job-still-running")
     snapshot.manifest("Job", "migrate")["status"]["failed"] = failed
     assert words in snapshot.text("shop")

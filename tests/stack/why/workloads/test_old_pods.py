@@ -14,7 +14,7 @@ from tests.stack.why.situations import QUOTA, ago, condition
 
 def test_a_pod_with_the_old_template() -> None:
     """Somebody has corrected a StatefulSet, but it does not replace a pod that is not ready."""
-    snapshot = Snapshot.of("47")
+    snapshot = Snapshot.of("slow-but-well")
     snapshot.now += 86_400
     snapshot.manifest("StatefulSet", "db")["status"]["updateRevision"] = "db-new"
     found = expect(snapshot, "shop", Fault(CauseKind.OUTDATED, "pod/db-0", "StatefulSet"))
@@ -27,7 +27,7 @@ def test_an_old_pod_without_a_node(has_claim: bool, kind: str) -> None:
 
     But a partition keeps the old template.
     """
-    snapshot = Snapshot.of("01")
+    snapshot = Snapshot.of("storage-class-missing")
     if not has_claim:
         snapshot.manifest("Pod", "mysql-0")["spec"]["volumes"] = []
     mysql = snapshot.manifest("StatefulSet", "mysql")
@@ -39,14 +39,14 @@ def test_an_old_pod_without_a_node(has_claim: bool, kind: str) -> None:
 
 def test_an_old_pod_that_is_only_slow() -> None:
     """The StatefulSet replaces this pod as soon as it is ready."""
-    snapshot = Snapshot.of("47")
+    snapshot = Snapshot.of("slow-but-well")
     snapshot.manifest("StatefulSet", "db")["status"]["updateRevision"] = "db-new"
     assert cause_kinds(snapshot, "shop") == ["starting"]
 
 
 def test_an_old_pod_with_a_removed_wait() -> None:
     """A wait leads to its cause only as long as the template has it."""
-    snapshot = Snapshot.of("71")
+    snapshot = Snapshot.of("peers-start-in-order")
     before = cause_kinds(snapshot, "zk")
     zk = snapshot.manifest("StatefulSet", "zk")
     zk["status"]["updateRevision"] = "zk-new"
@@ -60,7 +60,7 @@ def test_an_old_pod_with_a_removed_wait() -> None:
 )
 def test_a_rollout_that_has_fixed_a_crash(replicas: int, newest: str, verdict: str) -> None:
     """A pod with an old template does not count if enough pods with the newest one are ready."""
-    snapshot = Snapshot.of("48")
+    snapshot = Snapshot.of("all-is-up")
     deployment, old = (
         snapshot.manifest("Deployment", "orders"),
         copy.deepcopy(snapshot.manifest("Pod", "orders")),
@@ -80,7 +80,7 @@ def test_a_rollout_that_has_fixed_a_crash(replicas: int, newest: str, verdict: s
 
 def test_a_pod_with_an_old_subdomain() -> None:
     """A StatefulSet with a new serviceName adopts the old pods, which keep their names."""
-    snapshot = Snapshot.of("73")
+    snapshot = Snapshot.of("pod-under-the-wrong-service")
     snapshot.manifest("StatefulSet", "mysql")["spec"]["serviceName"] = "mysql"
     found = expect(
         snapshot, "shop", Fault(CauseKind.OUTDATED, "pod/mysql-0", "subdomain", "mysql-headless")
@@ -94,7 +94,7 @@ def test_a_removed_wait_without_a_new_pod(kind: str) -> None:
 
     After that, the rollout is the cause.
     """
-    snapshot = Snapshot.of("33")
+    snapshot = Snapshot.of("two-wait-for-each-other")
     payments = snapshot.manifest("Deployment", "payments")
     del payments["status"]["updatedReplicas"]
     payments["status"]["conditions"] += [QUOTA] * (kind == "rejected")
@@ -108,7 +108,7 @@ def test_a_removed_wait_without_a_new_pod(kind: str) -> None:
 
 def test_an_old_pod_of_a_daemon_set() -> None:
     """With `OnDelete`, somebody must delete the broken pods."""
-    snapshot = Snapshot.of("86")
+    snapshot = Snapshot.of("daemonset-lacks-a-host-path")
     agent = snapshot.manifest("DaemonSet", "log-agent")
     agent["spec"]["updateStrategy"] = {"type": "OnDelete"}
     assert cause_kinds(snapshot, "log-agent") == ["storage"]
