@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextvars import ContextVar
 from typing import Self
 
-from . import redaction
+from .redaction import Redactor
 from .text import escaped
 
 # A server may still repeat a password or token after it was replaced. So the last few secrets from
@@ -32,7 +32,7 @@ class Secrets:
         self.public = public
         # An ordered set. The last secrets were used most recently.
         self.values: dict[str, None] = dict.fromkeys(given)
-        self._spellings: tuple[str, ...] | None = None
+        self._redactor: Redactor | None = None
         self._outer: Secrets | None = None
 
     def __enter__(self) -> Self:
@@ -46,7 +46,7 @@ class Secrets:
     def add(self, value: str) -> None:
         """Mask one more secret."""
         if value not in self.values:
-            self._spellings = None
+            self._redactor = None
         self.values.pop(value, None)
         self.values[value] = None
 
@@ -58,13 +58,13 @@ class Secrets:
             del kept[0]
         if len(kept) < len(read):
             self.values = dict.fromkeys((*self.given, *kept))
-            self._spellings = None
+            self._redactor = None
 
     def redact(self, text: str) -> str:
         """Return `text` with `***` in place of each word that contains a secret or its part."""
-        if self._spellings is None:
-            self._spellings = redaction.spellings(self.values, self.public)
-        return redaction.redact(text, self._spellings, self.public)
+        if self._redactor is None:
+            self._redactor = Redactor(self.values, self.public)
+        return self._redactor.redact(text)
 
 
 def keep_secret(value: str) -> str:

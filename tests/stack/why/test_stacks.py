@@ -11,7 +11,7 @@ import pytest
 
 from service_precheck.stack.why.answer.cause_kinds import CAUSE_KINDS
 from tests.stack.broken import IN_CLUSTER, Broken
-from tests.stack.snapshot import Snapshot
+from tests.stack.snapshot import STACKS, Snapshot
 from tests.stack.why.asking import Words, ask
 
 ROOT = Path(__file__).parents[3]
@@ -100,8 +100,7 @@ def test_without_logs(stack: Broken) -> None:
 
 def test_the_check_notices_wrong_answers() -> None:
     """The answer for one stack does not pass as the answer for another."""
-    first, second = IN_CLUSTER[:2]
-    snapshot = Snapshot.of(str(first))
+    snapshot, second = Snapshot.of("storage-class-missing"), Broken(STACKS / "secret-missing")
     assert second.problems(snapshot.text(), snapshot.document()) == [
         "the kinds are ['storage']",
         "the objects to correct are ['persistentvolumeclaim/data-mysql-0']",

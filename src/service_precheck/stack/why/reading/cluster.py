@@ -113,7 +113,7 @@ class Cluster:
             return Unreadable(place)
         if not place and (guess := namespace_in(lacking_svc(host) or host)):
             # If there is such a namespace, the host has a place in the next round.
-            self.requests.can_read(guess)
+            self.requests.prefetch(guess)
         destination = route(client, host, port, self.stack)
         if not isinstance(destination, NoService):
             return destination

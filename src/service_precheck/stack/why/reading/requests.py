@@ -110,23 +110,30 @@ class Requests:
         """Make the requests that the search has noted. Return False if there are none."""
         return self._replies.fetch()
 
-    def can_read(self, namespace: str) -> bool:
-        """Return True if the objects of a namespace are known."""
+    def prefetch(self, namespace: str) -> None:
+        """Request the objects of a namespace, unless its name is invalid or there are too many."""
         if namespace not in self._namespaces:
             if not is_namespace(namespace) or len(self._namespaces) > MAX_NAMESPACES:
-                return False
+                return
             self._namespaces[namespace] = _basics(namespace)
         for kind in CUSTOM_KINDS:
             if not self.lacks_kind(kind, self.home):
                 self.add_to_stack(kind, namespace)
-        replies = [self._replies.ask(request) for request in self._namespaces[namespace]]
-        return not any(reply.error for reply in replies)
+        for request in self._namespaces[namespace]:
+            self._replies.ask(request)
+
+    def can_read(self, namespace: str) -> bool:
+        """Request the objects of a namespace, and return True if they are known."""
+        self.prefetch(namespace)
+        if namespace not in self._namespaces:
+            return False
+        return not any(self._replies.ask(item).error for item in self._namespaces[namespace])
 
     def include(self, namespace: str) -> None:
         """Request a namespace that a GitOps object names, even beyond MAX_NAMESPACES."""
         if is_namespace(namespace):
             self._namespaces.setdefault(namespace, _basics(namespace))
-            self.can_read(namespace)
+            self.prefetch(namespace)
 
     def is_unreadable(self, kind: str, namespace: str, *options: str) -> bool:
         """Return True if kubectl has failed to list a kind, although the cluster may have it."""

@@ -1,7 +1,15 @@
-"""Answer a question about a namespace, or about one name in it."""
+"""Answer a question about a namespace, or about one name in it.
 
-from dataclasses import replace
+Each answer takes the same steps:
+
+1. `question` turns the user's words into a topic: some workloads, or one other object.
+2. `walk` follows each wait from the topic to a cause. If it finds none, the search looks further.
+3. This module keeps the most urgent causes, and decides which objects count as down.
+4. `notes` and `blind_spots` add what the search has not seen, or is not sure about.
+"""
+
 from functools import partial
+from typing import NamedTuple
 
 from service_precheck.stack.model.api.meta import Reference
 from service_precheck.stack.model.objects.base import Object
@@ -20,6 +28,17 @@ from .question import Topic, active, asked, empty_namespace, selected
 from .walk import Walk, find_causes, only_broken
 
 
+class _Findings(NamedTuple):
+    """The results of the first three steps. The fields are as in `Answer`."""
+
+    topic: Topic
+    name: str
+    explanations: list[Explanation]
+    down: list[Named]
+    examined: list[Object]
+    notes: list[str]
+
+
 def why(cluster: Cluster, question: str, selector: str = "") -> Answer:
     """Explain `KIND/NAME`, `NAME`, some labels, or else the whole namespace. Raises UsageError."""
     if selector:
@@ -31,49 +50,62 @@ def why(cluster: Cluster, question: str, selector: str = "") -> Answer:
 
 def _about_namespace(cluster: Cluster) -> Answer:
     workloads = active(cluster)
-    explanations = find_causes(cluster, Walk.from_namespace)
-    if not explanations:
-        # Argo CD also judges kinds that we do not read. Otherwise it only repeats our causes.
-        explanations = find_causes(cluster, lambda _: argo_cd.health_steps(cluster))
-    if not explanations and not workloads:
-        namespace = empty_namespace(cluster)
-        explanations = find_causes(cluster, lambda walk: walk.from_topic(namespace))
-    down, explanations = _result(cluster, workloads, explanations)
-    lacks = list(cluster.requests.notes())
+    explanations = _most_urgent(cluster, _causes_in_namespace(cluster, workloads))
+    down = _not_up(cluster, workloads, "", explanations)
+    # Take these now. The searches for notes may lack more, but that does not weaken the answer.
+    gaps = list(cluster.requests.notes())
+
     examined: list[Object] = [*workloads, *cluster.home_services, *cluster.routers]
     examined += ProducerExplainer(cluster).of_namespace()
     others = notes.unplaced_causes(cluster, explanations)
     others += notes.unclear_statuses(cluster, explanations)
     if not explanations:
         others += notes.unready_resources(cluster)
-    answer = _answer(cluster, workloads, down, explanations, examined)
-    return replace(answer, notes=(*answer.notes, *others, *lacks))
+    return _answer(cluster, _Findings(workloads, "", explanations, down, examined, others + gaps))
+
+
+def _causes_in_namespace(cluster: Cluster, workloads: list[Workload]) -> list[Explanation]:
+    if found := find_causes(cluster, Walk.from_namespace):
+        return found
+    # Argo CD also judges kinds that we do not read. Otherwise, it only repeats our causes.
+    if found := find_causes(cluster, lambda _: argo_cd.health_steps(cluster)):
+        return found
+    if workloads:
+        return []
+    namespace = empty_namespace(cluster)
+    return find_causes(cluster, lambda walk: walk.from_topic(namespace))
 
 
 def _about_topic(cluster: Cluster, topic: Topic, name: str) -> Answer:
-    explanations = find_causes(cluster, lambda walk: walk.from_topic(topic, name))
-    down, explanations = _result(cluster, topic, explanations, name)
+    own = find_causes(cluster, lambda walk: walk.from_topic(topic, name))
+    explanations = _most_urgent(cluster, own)
+    down = _not_up(cluster, topic, name, explanations)
     if not down:
-        known = {explanation.cause for explanation in explanations}
-        of_clients = problems_of_clients(cluster, topic)
-        explanations += [other for other in of_clients if other.cause not in known]
-        explanations = _most_urgent(cluster, explanations)
-    # The searches for other causes may lack more, but that does not weaken this answer.
-    lacks = list(cluster.requests.notes())
+        explanations = _with_problems_of_clients(cluster, topic, explanations)
+    gaps = list(cluster.requests.notes())
+
     others = notes.other_causes(cluster, explanations)
     if any(explanation.cause.missing_in for explanation in explanations):
         others = notes.unplaced_causes(cluster, explanations) + others
-    answer = _answer(cluster, topic, down, explanations, _examined_for(cluster, topic))
-    return replace(answer, name=name, notes=(*answer.notes, *others, *lacks))
+    examined = _examined_for(cluster, topic)
+    return _answer(cluster, _Findings(topic, name, explanations, down, examined, others + gaps))
 
 
-def _result(
-    cluster: Cluster, topic: Topic, explanations: list[Explanation], name: str = ""
-) -> tuple[list[Named], list[Explanation]]:
-    """Return the objects in question that are not up, and the explanations to show."""
-    shown = _most_urgent(cluster, explanations)
+def _with_problems_of_clients(
+    cluster: Cluster, topic: Topic, own: list[Explanation]
+) -> list[Explanation]:
+    """Add why others cannot use a topic that is up."""
+    known = {explanation.cause for explanation in own}
+    new = [other for other in problems_of_clients(cluster, topic) if other.cause not in known]
+    return _most_urgent(cluster, own + new)
+
+
+def _not_up(
+    cluster: Cluster, topic: Topic, name: str, explanations: list[Explanation]
+) -> list[Named]:
+    """Return the objects of a topic that are not up."""
     if not isinstance(topic, list):
-        return [topic] if shown else [], shown
+        return [topic] if explanations else []
     at_fault = {item for broken in only_broken(explanations) for item in broken.resources}
     down: list[Named] = []
     for workload in topic:
@@ -81,7 +113,7 @@ def _result(
         has_recovered = _has_started(cluster, workload) and not is_at_fault
         if not cluster.is_up(workload, name) and not has_recovered:
             down.append(workload)
-    return down, shown
+    return down
 
 
 def _most_urgent(cluster: Cluster, explanations: list[Explanation]) -> list[Explanation]:
@@ -114,14 +146,9 @@ def _examined_for(cluster: Cluster, topic: Topic) -> list[Object]:
     return examined
 
 
-def _answer(
-    cluster: Cluster,
-    topic: Topic,
-    down: list[Named],
-    explanations: list[Explanation],
-    examined: list[Object],
-) -> Answer:
+def _answer(cluster: Cluster, findings: _Findings) -> Answer:
     """Return an answer with these causes. Without any, it has the reasons to doubt that."""
+    topic, explanations, examined = findings.topic, findings.explanations, findings.examined
     doubts = []
     unread = []
     if not explanations:
@@ -129,16 +156,17 @@ def _answer(
         unread = cluster.settled(lambda: blind_spots(cluster, topic, examined))
     return Answer(
         namespace=cluster.home,
-        name="",
+        name=findings.name,
         resources=tuple(_resources(topic)),
-        down=tuple(down),
-        ready_pods=tuple(_count_serving(cluster, resource) for resource in down),
+        down=tuple(findings.down),
+        ready_pods=tuple(_count_serving(cluster, resource) for resource in findings.down),
         explanations=tuple(explanations),
         notes=(
             *doubts,
             *notes.missing_gates(cluster, examined),
             *notes.mistyped_fields(examined),
             *notes.about_injected_gates(cluster, explanations),
+            *findings.notes,
         ),
         checked=tuple(notes.checked(examined)),
         exists=not isinstance(topic, Reference),
