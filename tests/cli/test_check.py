@@ -156,7 +156,7 @@ def test_a_variable_names_the_file_with_targets(enter: Enter, tmp_path: Path) ->
         ((), "no target"),
         (("db:0",), "the port is not valid"),
         (("--timeout", "1s", "db:1"), "unknown option"),
-        (("db:1", "--", "true"), "use service-precheck TARGET... -- COMMAND"),
+        (("db:1", "--", "true"), "use precheck TARGET... -- COMMAND"),
         (("--output", "live", "db:1"), "use text or json"),
     ],
 )

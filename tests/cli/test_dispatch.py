@@ -57,17 +57,17 @@ def test_no_subcommand_is_an_error_that_helps() -> None:
     assert done.stderr == precheck("--help").stdout
 
 
-OR_THE_NAME = "To wait for a host with this name, write service-precheck"
+OR_THE_NAME = "To wait for a host with this name, write dns://"
 
 
 @pytest.mark.parametrize(
     ("given", "message"),
     [
-        ("chek", f"there is no subcommand 'chek'; did you mean check? {OR_THE_NAME} chek"),
-        ("causs", f"there is no subcommand 'causs'; did you mean causes? {OR_THE_NAME} causs"),
-        ("chcek", f"there is no subcommand 'chcek'; did you mean check? {OR_THE_NAME} chcek"),
-        ("lintt", f"there is no subcommand 'lintt'; did you mean lint? {OR_THE_NAME} lintt"),
-        ("Rbak", f"there is no subcommand 'Rbak'; did you mean rbac? {OR_THE_NAME} Rbak"),
+        ("chek", f"there is no subcommand 'chek'; did you mean check? {OR_THE_NAME}chek"),
+        ("causs", f"there is no subcommand 'causs'; did you mean causes? {OR_THE_NAME}causs"),
+        ("chcek", f"there is no subcommand 'chcek'; did you mean check? {OR_THE_NAME}chcek"),
+        ("lintt", f"there is no subcommand 'lintt'; did you mean lint? {OR_THE_NAME}lintt"),
+        ("Rbak", f"there is no subcommand 'Rbak'; did you mean rbac? {OR_THE_NAME}Rbak"),
     ],
 )
 def test_unknown_subcommand_names_the_nearest(

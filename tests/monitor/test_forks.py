@@ -100,11 +100,12 @@ until(lambda: os.getpid() in callers)
 
 
 def test_a_child_for_each_job() -> None:
-    """Its call counts, although it ends at once."""
+    """Its call counts, although it leaves its process group and ends at once, as under RQ."""
     code = """
 for _ in range(5):
     if not os.fork():
         try:
+            os.setpgrp()
             health.track("db")(int)("x")
         finally:
             os._exit(0)

@@ -220,7 +220,8 @@ def test_options_of_similar_tools(arguments: tuple[str, ...], right: str) -> Non
 @pytest.mark.parametrize("form", re.findall("'(.*?)'", " ".join(_FOREIGN_OPTIONS.values())))
 def test_our_forms_of_foreign_options_are_valid(form: str) -> None:
     """The gate accepts each target that its advice shows."""
-    assert understand([re.sub("URL|TARGET", "https://api", form)], {}).root.members
+    target = re.sub(r"\bURL|TARGET", "https://api", form)
+    assert understand([target], {"DATABASE_URL": "postgres://db"}).root.members
 
 
 @pytest.mark.parametrize("line", ["-t 30", "-t30", "-t=30s", "-timeout 30s", "-qt 30", "'-t 30'"])

@@ -8,6 +8,7 @@ from __future__ import annotations
 from service_precheck.core.causes import Cause
 from service_precheck.core.verdict import Verdict
 from service_precheck.engine.state import Settings, State
+from service_precheck.targets.groups import GroupKind
 
 
 def leaf(
@@ -41,7 +42,8 @@ def group(
     """Return the state of a group, which is ready if one of its members is."""
     ready = any(member.ready for member in members)
     verdict = Verdict(None if ready else Cause.TOO_FEW, seen, summary=seen.partition(" (")[0])
-    return State(name, target, ready=ready, verdict=verdict, members=members)
+    kind = GroupKind(target.partition("(")[0])
+    return State(name, target, ready=ready, verdict=verdict, members=members, kind=kind)
 
 
 class Gate:

@@ -347,7 +347,7 @@ def test_each_end_has_its_sentence() -> None:
     assert sentence(Outcome(ExitStatus.OPEN, 2.0, (good,) * 3)) == (
         "open after 2 s: all 3 dependencies are ready"
     )
-    assert sentence(Outcome(ExitStatus.OPEN, 0.0, ())) == "open: no target was given"
+    assert sentence(Outcome(ExitStatus.OPEN, 0.0, ())) == "open: there is nothing to wait for"
     late = sentence(Outcome(ExitStatus.TIMED_OUT, 2.0, (good, bad, bad, bad, bad)))
     assert late == "gave up after 2 s: b, b, b and 1 more are not ready"
     failed = leaf("c", Cause.FAILED, "c failed", failed=True)

@@ -240,7 +240,7 @@ def test_templates_are_skipped(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text(yaml.safe_dump(workload("a")))
     done = lint(str(tmp_path))
     assert done.status == 0
-    assert "1 template; run helm template . | precheck lint -" in done.stderr
+    assert "1 template; pipe the rendered YAML" in done.stderr
 
 
 @pytest.mark.parametrize(

@@ -54,6 +54,7 @@ class State(Immutable):
     `skipped` is True if it is not ready, but `#on-timeout=start` has ended the wait for it.
     `host` is the target's `HOST[:PORT]`, with commas between several. `ip` is the address to which
     the last attempt has resolved the first host in order to connect. Both may be empty.
+    `kind` is the kind of a group, or None for a target.
     """
 
     def __init__(
@@ -72,6 +73,7 @@ class State(Immutable):
         members: tuple["State", ...] = (),
         host: str = "",
         ip: str = "",
+        kind: GroupKind | None = None,
     ) -> None:
         self.name: Final = name
         self.target: Final = target
@@ -86,6 +88,7 @@ class State(Immutable):
         self.members: Final = members
         self.host: Final = host
         self.ip: Final = ip
+        self.kind: Final = kind
 
     @property
     def cause(self) -> Cause | None:

@@ -407,6 +407,7 @@ class Tree:
             attempts=sum(member.attempts for member in members),
             retry_in=min(retries, default=None),
             members=members,
+            kind=branch.group.kind,
         )
 
     def _retry_in(self, leaf: Leaf) -> float | None:

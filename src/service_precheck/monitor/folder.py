@@ -25,6 +25,9 @@ from service_precheck.system.environment import CAN_RUN_MONITOR, detect_runtime
 if CAN_RUN_MONITOR:
     import fcntl
 
+    # A forked child keeps this value, even if it leaves the group, as each job of RQ does.
+    _PROCESS_GROUP = os.getpgrp()
+
 PARENT = Path("/tmp" if sys.platform == "darwin" else "/dev/shm")
 MAX_FILE_BYTES = 8 << 20
 MAX_JOIN_RETRIES = 100
@@ -134,7 +137,7 @@ def path_for(key: str) -> Path:
     """Return the path of this replica's folder. The key must not contain a secret."""
     # With `hostIPC`, several pods share /dev/shm. But each has its own network.
     network = 0 if sys.platform == "darwin" else Path("/proc/self/ns/net").stat().st_ino
-    scope = "pod" if detect_runtime() is Runtime.POD else f"group{os.getpgrp()}"
+    scope = "pod" if detect_runtime() is Runtime.POD else f"group{_PROCESS_GROUP}"
     return PARENT / f"service-precheck-{os.geteuid()}-{scope}-{digest(f'{network} {key}')}"
 
 

@@ -18,6 +18,7 @@ import jinja2
 from service_precheck.core.causes import Cause
 from service_precheck.engine.state import State
 from service_precheck.report import words
+from service_precheck.targets.groups import GroupKind
 
 from . import chart, headline, timeline
 from .health import Condition, Dependency, Health, Severity
@@ -87,7 +88,7 @@ def render(health: Health) -> str:
 
 def _members(state: State) -> tuple[State, ...]:
     """Return the members to show. The verdict on `not(...)` already explains its member."""
-    return () if state.target.startswith("not(") else state.members
+    return () if state.kind is GroupKind.NOT else state.members
 
 
 def _remedies(problems: list[Dependency]) -> dict[Cause, str]:

@@ -16,6 +16,7 @@ from service_precheck.core.text import escaped, seconds
 from service_precheck.core.verdict import NO_ANSWER
 from service_precheck.engine.state import ExitStatus, Outcome, State, blocking, unready_optional
 from service_precheck.system.environment import detect_runtime
+from service_precheck.targets.groups import GroupKind
 
 from . import suffix
 
@@ -81,7 +82,7 @@ def shown_members(state: State) -> tuple[State, ...]:
     For `not(...)` there are none, because the text about the group already says that its member
     still exists.
     """
-    return () if state.ready or state.target.startswith("not(") else state.members
+    return () if state.ready or state.kind is GroupKind.NOT else state.members
 
 
 def brief_reason(state: State) -> str:

@@ -9,6 +9,7 @@ import os
 import signal
 import sys
 from collections.abc import Callable
+from typing import NoReturn
 
 from . import cleanup
 
@@ -46,10 +47,10 @@ def keep_exit_statuses() -> None:
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
 
 
-def replace_process(command: tuple[str, ...], environment: dict[str, str]) -> None:
+def replace_process(command: tuple[str, ...], environment: dict[str, str]) -> NoReturn:
     """Hand over to a command, with the signal actions that this process has inherited.
 
-    This never returns. It raises OSError or ValueError if the command does not start.
+    Raises OSError or ValueError if the command does not start.
     """
     if sys.platform == "win32":
         from . import windows  # noqa: PLC0415 it loads only there

@@ -107,12 +107,14 @@ def _cluster_suffixes(name: str, zone: str, search: tuple[str, ...]) -> tuple[st
     """Return the suffixes that can complete `name` (Kubernetes DNS specification 1.1)."""
     own = tuple(s for s in search if s.endswith(f".svc.{zone}"))
     service = _without_port(name)
+    # An SRV record belongs to a Service, never to one of its pods.
+    may_name_pod = service == name
     dots = service.count(".")
     if service.endswith(".svc") and dots:
         return (zone,)
     if dots == 0:
         return own
     if dots == 1:
-        return (*own, f"svc.{zone}") if service is name else (f"svc.{zone}",)
+        return (*own, f"svc.{zone}") if may_name_pod else (f"svc.{zone}",)
     # The name can be POD.SERVICE.NAMESPACE.
-    return (f"svc.{zone}",) if dots == 2 and service is name else ()
+    return (f"svc.{zone}",) if dots == 2 and may_name_pod else ()
