@@ -67,7 +67,7 @@ def test_a_namesake_in_another_namespace() -> None:
     """The command shows it, and the advice leaves the choice to the user."""
     (cause,) = Snapshot.of("short-name-of-another-namespace").answer("cart").causes
     assert cause.command == "kubectl get services -A"
-    assert str(cause.advice).startswith("if you mean that one, write redis.elsewhere.svc")
+    assert str(cause.advice).startswith("if you mean that one, write redis.NAMESPACE.svc")
 
 
 def test_a_target_port_that_a_setting_mentions() -> None:

@@ -96,7 +96,7 @@ def no_service(cluster: Cluster, place: Place, waiter: Object) -> Diagnosis:
     if others:
         # Such a Service may be the database of production, or of another team.
         sentence = f"{cause.sentence}, but there is one in namespace {first_few(others)}"
-        host = Place(name, others[0] if len(others) == 1 else "NAMESPACE").host
+        host = Place(name, waiter.namespace if waiter.namespace in others else "NAMESPACE").host
         advice = edit_name(cluster, waiter, name, f"if you mean that one, write {host}")
         cause = replace(cause, sentence=sentence, advice=advice)
     return replace(cause, command=cluster.command("", "get services -A"))
