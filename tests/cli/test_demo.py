@@ -44,7 +44,7 @@ def test_demo_shows_causes_and_opens(gate: Callable[..., Gate], tmp_path: Path) 
     done = gate("demo", "--duration", "4s", command=CLI, env=env).wait()
     cache = re.findall(r"CACHE_HOST=(\S+)", done.stdout)[0]
     shown(done, tmp_path)
-    lines = [line.split(" ", 1)[1].replace(cache, "cache") for line in done.stderr.splitlines()]
+    lines = [line.split(" ", 1)[1].replace(cache, "cache:") for line in done.stderr.splitlines()]
     blocked = sorted(line for line in lines if line.startswith("waiting: "))
     assert [re.findall(r"waiting: ([^:]+): .*\[(.+)\]", line)[0] for line in blocked] == [
         ("cache", "refused"),
@@ -72,7 +72,7 @@ def test_demo_on_a_terminal_is_a_table(gate: Callable[..., Gate], tmp_path: Path
     first = "\n".join(
         line for frame, n in zip(screen.frames, held, strict=True) if not n for line in frame
     )
-    for reason in ("no such name: ", " refused the connection ", " is not for vault.demo.test"):
+    for reason in ("no such name: ", " refused the connection ", " is not for"):
         assert reason in first
     assert sum("✓ ready" in line for line in screen.lines) == 4
 

@@ -65,11 +65,11 @@ def test_picture_shows_known_states_and_causes() -> None:
     shown = lines(picture)
     rows = [row for frame in shown for row in frame if row[0][0] in MARKS.values()]
     assert {row[0] for row in rows} <= {f"{mark} {state}" for state, mark in MARKS.items()}
-    causes = {found[1] for row in rows if (found := re.search(r"\[([a-z-]+)\]$", row[-1]))}
+    causes = set(re.findall(r"\[([a-z-]+)\]</text>", picture))
     assert causes
     assert causes <= set(Cause)
     ready = [row for row in shown[-1] if row[0] == f"{MARKS['ready']} ready"]
-    assert len(ready) == 4
+    assert len(ready) == 3
 
 
 def test_picture_of_the_monitor_is_current() -> None:

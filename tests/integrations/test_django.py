@@ -33,17 +33,19 @@ def test_broken_sqlite_file(tmp_path: Path) -> None:
 
 
 def test_start_before_a_fork(tmp_path: Path) -> None:
-    """A worker whose queries would not count logs one warning."""
+    """A worker joins the monitor at its first query."""
     script = """
-import os
-from django.core.signals import request_started
+import os, threading
+from django.db import connection
 health.wait()
-if os.fork():
-    os.wait()
-request_started.send(None)
-request_started.send(None)
+if not os.fork():
+    before = threading.active_count()
+    connection.cursor().execute("SELECT 1")
+    print("joined:", threading.active_count() > before, flush=True)
+    os._exit(0)
+os.wait()
 """
-    assert DjangoProject(tmp_path).shell(script).stderr.count("again in each worker") == 1
+    assert "joined: True" in DjangoProject(tmp_path).shell(script).stdout
 
 
 def test_silent_database(tmp_path: Path) -> None:

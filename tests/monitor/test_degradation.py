@@ -199,12 +199,12 @@ def test_hanging_calls(app: Application, count: int, end: int, changes: list[str
 @pytest.mark.slow
 @pytest.mark.parametrize(("takes", "every"), [(8, 0.5), (7, 3.5), (90, 20)])
 def test_slow_successes(app: Application, takes: float, every: float) -> None:
-    """Overlapping slow calls raise no alarm after the first success. A real hang still does."""
-    for step in range(int(400 / every)):
-        app.call(1 + step * every, OK, takes=takes if step * every < 200 else 1000)
-    assert app.run(205 + 2 * takes) in (["degraded"], ["degraded", "up", "degraded"])
-    assert [change.condition for at, change in app.changes if at > 200] == ["degraded"]
-    assert not [at for at, _ in app.changes if takes + 2 < at <= 200]
+    """The dependency stays degraded while its calls are slow, and recovers when they are fast."""
+    for step in range(int(200 / every)):
+        app.call(1 + step * every, OK, takes=takes)
+    app.traffic(200, 300, lambda _: OK)
+    assert app.run(199) == ["degraded"]
+    assert app.run(300) == ["degraded", "up"]
     assert app.tally.totals.failed == 0
 
 

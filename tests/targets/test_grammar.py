@@ -152,6 +152,8 @@ def targets(draw: st.DrawFn, common: tuple[Option, ...]) -> Target:
 
 def fits_under_not(target: Target) -> bool:
     """Return False if the parser adds a flag to a target under `not`, or rejects its options."""
+    if not all(option.negatable for option in target.given_options):
+        return False
     objects = [name for name, _ in target.given if name in target.scheme.objects]
     return not target.scheme.not_implies and len(objects) < 2 and target.number("successes") == 1
 
