@@ -72,8 +72,8 @@ def test_demo_on_a_terminal_is_a_table(gate: Callable[..., Gate], tmp_path: Path
     first = "\n".join(
         line for frame, n in zip(screen.frames, held, strict=True) if not n for line in frame
     )
-    for reason in ("no such name: ", " refused the connection ", " is not for"):
-        assert reason in first
+    for reason in ("no such name: ", " refused the connection ", " is not for vault.demo.test"):
+        assert reason in " ".join(first.split())
     assert sum("✓ ready" in line for line in screen.lines) == 4
 
 

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from service_precheck.core.project import DEFAULT_IMAGE
-from tests.cluster.helpers import EXAMPLES, Namespace, until
-from tests.cluster.workloads import OURS, named, program
+from tests.cluster.helpers import EXAMPLES, Namespace, new, until
+from tests.cluster.workloads import OURS, program
 
 pytestmark = [pytest.mark.timeout(300)]
 
@@ -41,7 +41,7 @@ def test_helm_waits_for_the_job(namespace: Namespace, tmp_path: Path) -> None:
         helm = pool.submit(upgrade, job)
         until(lambda: "[name-not-found]" in log(1), namespace.problems)
         assert not helm.done()
-        namespace.apply(named("Service", "cache", spec={"ports": [{"port": 80}]}))
+        namespace.apply(new("Service", "cache", spec={"ports": [{"port": 80}]}))
         helm.result()
     assert namespace.get("job", "dependencies-1")["status"]["succeeded"] == 1
     upgrade(job.replace('"cache"', '"cache", "localhost"'))

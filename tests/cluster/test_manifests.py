@@ -21,9 +21,10 @@ from tests.cluster.helpers import (
     Namespace,
     Object,
     gate_result,
+    new,
     until,
 )
-from tests.cluster.workloads import BUSYBOX, OURS, RESTRICTED, named, program
+from tests.cluster.workloads import BUSYBOX, OURS, RESTRICTED, program
 
 pytestmark = [pytest.mark.timeout(600)]
 
@@ -91,7 +92,7 @@ def cache() -> tuple[Object, Object]:
     metadata = {"name": "cache", "labels": {"app": "cache"}}
     server = running("cache", "/bin/sh", "-c", "exec httpd -f -p 6379")
     service = {"selector": {"app": "cache"}, "ports": [{"port": 6379}]}
-    return named("Service", "cache", spec=service), named(
+    return new("Service", "cache", spec=service), new(
         "Pod", "cache", metadata=metadata, spec=server
     )
 
@@ -122,10 +123,10 @@ def test_hardened_gates(posture: str, restricted: Namespace) -> None:
     assert gate["imagePullPolicy"] == "IfNotPresent"
     needs_the_api = any(target.startswith("kube:") for target in gate["args"])
     assert spec.get("automountServiceAccountToken", True) is needs_the_api
-    restricted.apply(*cache(), *before, named("Pod", "shop", spec=spec))
+    restricted.apply(*cache(), *before, new("Pod", "shop", spec=spec))
     if needs_the_api:
         until(lambda: "[missing-object]" in log(restricted), restricted.problems)
-        restricted.apply(named("ConfigMap", "settings"))
+        restricted.apply(new("ConfigMap", "settings"))
     until(
         lambda: restricted.get("pod", "shop")["status"]["phase"] == "Running", restricted.problems
     )
@@ -145,7 +146,7 @@ def test_each_security_field_is_needed(restricted: Namespace) -> None:
     requires."""
     (block,) = blocks("posture:restricted")
     spec = pod_of(block, restricted)
-    pod = named("Pod", "shop", spec=spec)
+    pod = new("Pod", "shop", spec=spec)
     context = spec["initContainers"][0]["securityContext"]
     required = {"runAsNonRoot", "allowPrivilegeEscalation", "capabilities", "seccompProfile"}
     assert required <= set(context)

@@ -40,11 +40,6 @@ def follow_guide(namespace: Namespace, heading: str) -> None:
 RESTRICTED = "pod-security.kubernetes.io/enforce=restricted"
 
 
-def named(kind: str, name: str, **fields: object) -> Object:
-    """Return an object of the core API group, such as a Pod or a Service."""
-    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, **fields}
-
-
 def program(name: str, *words: str, inside: Cluster | None = None, fails: bool = False) -> str:
     """Run helm or kustomize, and return its output.
 

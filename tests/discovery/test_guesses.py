@@ -107,6 +107,7 @@ NOT_FOUND = (
     "DB_PASSWORD=postgres:5432 | DB_SECRET_VALUE=postgres:5432",
     "REDIS_URL=redis://pw;x://y@kv",
     "ES_ENABLED=false | ES_HOST=es | DB_TYPE=sqlite3 | DB_HOST=db",
+    "REDIS_URL=kv:6379,hunter2",
     "PRECHECK_TARGETS=redis://kv",
     "DATABASE_URL=exec:///bin/true",
     "DATABASE_URL=file:///etc/passwd",

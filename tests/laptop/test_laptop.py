@@ -183,8 +183,9 @@ def test_the_pytest_plugin(closed_port: int) -> None:
     """Two processes share their waits."""
     Path("test_shop.py").write_text(TESTS.format(ready=SERVERS[0], port=closed_port))
     output = run(sys.executable, "-m", "pytest", "-n2", "-pno:hypothesispytest", status=1)
-    assert "4 passed" in output
+    assert "4 passed, 4 errors" in output, output
     assert "[refused]" in output
+    assert "OSError" not in output
 
 
 def test_the_monitor(closed_port: int, caplog: pytest.LogCaptureFixture) -> None:

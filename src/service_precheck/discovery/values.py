@@ -193,6 +193,9 @@ def _in_list(value: str) -> list[Address]:
         for word in part.split() if ":" in part else [part]:
             place = word.partition("/")[0] if ":" in word else word
             found.append(Address(*_host_and_port(place)))
+    if any(first.port and not second.port for first, second in pairwise(found)):
+        # The last word of `cache:6379,WORD` may be a password.
+        raise Skip(UNREADABLE)
     return found
 
 

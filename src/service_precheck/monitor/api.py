@@ -157,8 +157,9 @@ class Monitor:
         of classes, or a function that tests them. It hangs after `slow_seconds` (default: that of
         the limits). A cancelled call fails if it has used 15% of that time.
 
-        This never blocks or swallows an exception. Only the calls of a process that has started
-        the monitor count, and those of its children. Raises KeyError for an unknown name.
+        This never swallows an exception, or waits for the network. Only the calls of a process that
+        has started the monitor count, and those of its children. Raises KeyError for an unknown
+        name.
         """
         recorder = self._runner.recorders.get(name) or self.recorder(name)
         if ignore != ():

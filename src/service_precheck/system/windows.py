@@ -50,7 +50,8 @@ def lock(descriptor: int) -> None:
     """Wait for the lock of a file. Closing the file releases it."""
     os.lseek(descriptor, 0, os.SEEK_SET)
     while True:
-        with suppress(PermissionError):
+        # If another process has the lock, Windows reports EACCES, but Wine sets no errno.
+        with suppress(OSError):
             return msvcrt.locking(descriptor, msvcrt.LK_NBLCK, 1)
         time.sleep(LOCK_RETRY_SECONDS)
 
