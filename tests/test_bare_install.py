@@ -88,7 +88,7 @@ def test_alpine_needs_no_compiler(machine: str, tmp_path: Path) -> None:
 
 
 def test_modules_load(bare: Environment) -> None:
-    """Only the modules of extras, and those for other frameworks, need a further package."""
+    """Only the modules of extras, and those for other frameworks or systems, need more."""
     done = bare.run("python", "-c", IMPORT_ALL)
     assert done.status == 0, done.stderr
     assert set(done.stdout.split()) == {
@@ -97,6 +97,7 @@ def test_modules_load(bare: Environment) -> None:
         *("kubernetes.kubeconfig", "kubernetes.kubeconfig_fields", "net.yaml"),
         *("report.display", "report.live", "report.table"),
         *("net.aws.chain", "protocols.mysql.rsa", "protocols.nats.nkeys", "protocols.sql.worker"),
+        "system.windows",
     }
 
 
