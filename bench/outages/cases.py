@@ -175,5 +175,11 @@ CASES = (
         autoscales=True,
     ),
     healthy(HORIZON, "long polls of 8 s", paths=(PAGE, "/poll")),
+    healthy(
+        HORIZON,
+        "long polls of 8 s, with slow_seconds",
+        paths=(PAGE, "/poll"),
+        env={"WITH_LONG_POLLS": "1"},
+    ),
     healthy(HORIZON, "404s and BRPOP", paths=(PAGE, "/missing", "/v1/namespaces/7", "/pop")),
 )

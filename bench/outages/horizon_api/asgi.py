@@ -22,13 +22,15 @@ HTTPXClientInstrumentor().instrument(tracer_provider=provider)
 RedisInstrumentor().instrument(tracer_provider=provider)
 
 if "WITHOUT_MONITOR" not in os.environ:
-    from service_precheck import Monitor
+    from service_precheck import CallLimits, Monitor
     from service_precheck.integrations.opentelemetry import MonitorSpanProcessor
 
+    patient = CallLimits(slow_seconds=30)
     health = Monitor(
         "env(HORIZON__DATABASE__URL)#name=db",
         "env(CACHE_URL)#name=cache",
         f"{os.environ['API_URL']}/health#name=api",
+        limits={"api": patient, "requests": patient} if "WITH_LONG_POLLS" in os.environ else {},
     )
     provider.add_span_processor(MonitorSpanProcessor(health))
     app = health.wrap(app, endpoints=False)
