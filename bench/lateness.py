@@ -3,12 +3,14 @@ then."""
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import heapq
+import itertools
 import random
 import time
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from functools import partial
 
 from .competitors import (
     GATE,
@@ -20,7 +22,7 @@ from .competitors import (
     WAIT_FOR_IT,
     InstalledPrograms,
 )
-from .launch import Failed, Launcher, Run
+from .launch import Failed, Run
 from .pod import Ports, simulated_pod
 from .results import MILLI, Goal, Row
 
@@ -28,10 +30,26 @@ NAMED = (GATE, WAIT4X, NSLOOKUP, GETADDRINFO)
 PORTED = (GATE, WAIT4X, WAIT_FOR_IT)
 # How many processes of each program wait for a closed port.
 COPIES = 3
-# The programs for one moment need almost a second of CPU time to start on a slow machine.
-STAGGER_SECONDS = 2.0
+# Programs start one after another, so that they do not compete for the CPU.
+STAGGER_SECONDS = 0.35
 
 Steps = list[tuple[float, Callable[[], None]]]
+Command = Callable[[str], list[str]]
+
+
+@dataclasses.dataclass(frozen=True)
+class Period:
+    """A range of waits in seconds, their number, and the values of `--interval` to try."""
+
+    shortest: int
+    longest: int
+    waits: int
+    intervals: tuple[str, ...]
+
+
+# 25 ms is the gate's shortest interval. In the long waits, it would overload the machine.
+SHORT = Period(2, 8, 40, ("250ms", "25ms"))
+LONG = Period(60, 240, 24, ("250ms",))
 
 
 def run_steps(steps: Steps) -> None:
@@ -45,104 +63,100 @@ def run_steps(steps: Steps) -> None:
         step()
 
 
-@dataclasses.dataclass(eq=False)
-class Moment:
-    """A target that becomes ready after `after` seconds, and the runs of the programs that wait for
-    it."""
+@dataclasses.dataclass
+class Wait:
+    """One run of a program, whose target becomes ready after `seconds`."""
 
-    after: float
-    at: float = 0.0
-    runs: dict[str, Run] = dataclasses.field(default_factory=dict)
+    seconds: float
+    run: Run
+    ready_at: float = 0.0
 
-    def was_waited_for(self) -> bool:
-        """Return whether all programs started roughly on time, and before the target was ready."""
-        return all(self.at - run.began > 0.9 * self.after for run in self.runs.values())
+    @property
+    def began_on_time(self) -> bool:
+        """False if the machine was too busy to start the program when we asked it to."""
+        return self.ready_at - self.run.began > 0.9 * self.seconds
+
+
+class Waiter:
+    """A program that waits for several names or ports, each in a process of its own.
+
+    It has its own network, so that we can count its queries or connections.
+    """
+
+    def __init__(self, stack: ExitStack, kind: str, command: Command, targets: int) -> None:
+        self._kind, self._command = kind, command
+        self._pod = stack.enter_context(simulated_pod())
+        self._ports = stack.enter_context(Ports(self._pod.netns, targets))
+        self._waits: dict[int, Wait] = {}
+
+    def begin(self, index: int, seconds: float) -> None:
+        """Start to wait for one target."""
+        target = f"db-{index}.db.shop" if self._kind == NAME else self._ports.address(index)
+        self._waits[index] = Wait(seconds, self._pod.launcher.start(self._command(target)))
+
+    def make_ready(self, index: int) -> None:
+        """Publish the name, or open the port."""
+        if self._kind == NAME:
+            self._waits[index].ready_at = self._pod.publish(f"db-{index}.db.shop")
+        else:
+            self._waits[index].ready_at = self._ports.open(index)
+
+    def delays(self) -> list[float]:
+        """Wait for all processes, and return the milliseconds by which each was late."""
+        waits = self._waits.values()
+        for wait in waits:
+            self._pod.launcher.good(wait.run)
+        return [(wait.run.ended - wait.ready_at) * MILLI for wait in waits if wait.began_on_time]
+
+    def cost(self) -> float:
+        """Return the mean number of queries or connections of a wait."""
+        total = len(self._pod.dns.asked()) if self._kind == NAME else self._pod.connections()
+        return total / len(self._waits)
 
 
 def lateness(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
-    """Measure how long programs take to exit after a name or port is ready, for waits of 2 s to 5
-    minutes."""
-    draw = random.Random()
-    short = [draw.uniform(2, 8) for _ in range(10 if quick else 40)]
-    middle = [] if quick else [draw.uniform(8, 60) for _ in range(16)]
-    long = [] if quick else [draw.uniform(60, 299) for _ in range(24)]
-    kinds = {NAME: installed.of(NAME, *NAMED), PORT: installed.of(PORT, *PORTED)}
-    found: dict[str, list[Moment]] = {NAME: [], PORT: []}
-    with contextlib.ExitStack() as stack:
-        pod = stack.enter_context(simulated_pod())
-        count = len(short) + len(middle) + len(long)
-        ports = stack.enter_context(Ports(pod.netns, count))
-        steps: Steps = []
-        # The launcher notices no exit while it starts programs, so few programs must start at once.
-        for index, after in enumerate([*long, *middle, *short]):
-            begins = STAGGER_SECONDS * index + draw.uniform(0, 0.2)
-            name = f"db-{index}.db.shop"
-            for kind, target, up in (
-                (NAME, name, lambda name=name: pod.publish(name)),
-                (PORT, ports.address(index), lambda index=index: ports.open(index)),
-            ):
-                moment = Moment(after)
-                found[kind].append(moment)
-                steps += _moment(pod.launcher, kinds[kind], target, moment, begins, up, draw)
+    """Measure the delay from a name or a port becoming ready to the exit, and what it costs."""
+    periods = [dataclasses.replace(SHORT, waits=10)] if quick else [LONG, SHORT]
+    waiters: dict[tuple[Period, str], dict[str, Waiter]] = {}
+    steps: Steps = []
+    begins = 0.0
+    with ExitStack() as stack:
+        for period, kind in itertools.product(periods, (PORT, NAME)):
+            waiters[period, kind] = {
+                name: Waiter(stack, kind, command, period.waits)
+                for name, command in _commands(installed, kind, period.intervals).items()
+            }
+            for index in range(period.waits):
+                seconds = random.uniform(period.shortest, period.longest)
+                for waiter in waiters[period, kind].values():
+                    begins += STAGGER_SECONDS
+                    steps.append((begins, partial(waiter.begin, index, seconds)))
+                    steps.append((begins + seconds, partial(waiter.make_ready, index)))
         installed.set_up()
         run_steps(steps)
-        for moments in found.values():
-            for moment in moments:
-                for run in moment.runs.values():
-                    pod.launcher.good(run)
-    # A port is ready only after a connection has stayed open for 100 ms.
-    goals_of = {
-        NAME: (Goal(0.15, WAIT4X), 1000.0),
-        PORT: (Goal(0.3, WAIT4X, figure="mean"), 1100.0),
-    }
-    for kind, moments in found.items():
-        early, max_ms = goals_of[kind]
-        for low, high, text in ((2, 8, "2 to 8 s"), (8, 60, "8 to 60 s"), (60, 300, "60 to 299 s")):
-            drawn = [moment for moment in moments if low <= moment.after < high]
-            chosen = [moment for moment in drawn if moment.was_waited_for()]
-            late = len(drawn) - len(chosen)
-            note = (
-                f"In the row for a {kind} and a wait of {text}, {late} of {len(drawn)} runs do not "
-                "count: the machine was too busy to start them on time."
-            )
-            if chosen:
-                goals = [early] if low == 2 else []
-                if kind == NAME and low == 60:
-                    goals.append(Goal(0.7, WAIT4X, figure="mean"))
-                goals.append(Goal(max_ms, subject=GATE, figure="max"))
-                yield Row(
-                    f"lateness/{kind}/{low}",
-                    f"time to exit after a {kind} becomes ready, following a wait of {text}",
-                    "ms",
-                    {
-                        competitor: [(m.runs[competitor].ended - m.at) * MILLI for m in chosen]
-                        for competitor in kinds[kind]
-                    },
-                    *goals,
-                    paired=False,
-                    note=note if late else "",
-                )
+        for (period, kind), programs in waiters.items():
+            key = f"{kind}/{period.shortest}"
+            wait = f"a wait of {period.shortest} to {period.longest} s for a {kind}"
+            delays = {name: waiter.delays() for name, waiter in programs.items()}
+            yield Row(f"lateness/{key}", f"delay after {wait}", "ms", delays, paired=False)
+            unit = "queries" if kind == NAME else "connections"
+            costs = {name: [waiter.cost()] for name, waiter in programs.items()}
+            yield Row(f"lateness-cost/{key}", f"{unit} in {wait}", unit, costs, paired=False)
 
 
-def _moment(
-    launcher: Launcher,
-    competitors: dict[str, Callable[[str], list[str]]],
-    target: str,
-    moment: Moment,
-    begins: float,
-    up: Callable[[], float],
-    draw: random.Random,
-) -> Steps:
-    def begin() -> None:
-        names = list(competitors)
-        draw.shuffle(names)
-        for name in names:
-            moment.runs[name] = launcher.start(competitors[name](target))
+def _commands(
+    installed: InstalledPrograms, kind: str, intervals: tuple[str, ...]
+) -> dict[str, Command]:
+    """Return each program with its defaults, and the gate and wait4x with each interval."""
 
-    def rise() -> None:
-        moment.at = up()
+    def with_interval(command: Command, interval: str) -> Command:
+        return lambda target: [*command(target), f"--interval={interval}"]
 
-    return [(begins, begin), (begins + moment.after, rise)]
+    commands: dict[str, Command] = installed.of(kind, GATE, WAIT4X, WAIT_FOR_IT, NSLOOKUP)
+    for interval in intervals:
+        for name, command in installed.of(kind, GATE, WAIT4X).items():
+            commands[f"{name}, interval {interval}"] = with_interval(command, interval)
+    return commands
 
 
 def queries(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
@@ -153,7 +167,7 @@ def queries(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     asked: dict[str, dict[str, list[float]]] = {text: {} for text in names}
     connected: dict[str, list[float]] = {}
     spent: dict[str, list[float]] = {}
-    with contextlib.ExitStack() as stack:
+    with ExitStack() as stack:
         pods = {
             competitor: stack.enter_context(simulated_pod())
             for competitor in dict.fromkeys((*NAMED, *PORTED))
@@ -183,7 +197,7 @@ def queries(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
                 for text, name in names.items():
                     asked[text][competitor] = [float(pod.queries(name))]
             if on_ports:
-                connected[competitor] = [connections(on_ports[0].pid) / COPIES]
+                connected[competitor] = [pod.connections() / COPIES]
                 spent[competitor] = [pod.launcher.stop(run).cpu * MILLI for run in on_ports]
     period = f"{seconds / 60:g} min" if seconds >= 60 else f"{seconds} s"
     for text, counts in asked.items():
@@ -209,10 +223,3 @@ def queries(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
         spent,
         paired=False,
     )
-
-
-def connections(pid: int) -> int:
-    """Return how many TCP connections were started in the network namespace of a process."""
-    with open(f"/proc/{pid}/net/snmp") as file:
-        head, values = (line.split() for line in file if line.startswith("Tcp:"))
-    return int(values[head.index("ActiveOpens")])

@@ -7,6 +7,7 @@ import select
 import socket
 import time
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 from typing import Self
 
 from tests.helpers.names import ScriptedDNS
@@ -40,6 +41,12 @@ class Pod:
     def queries(self, name: str) -> int:
         """Return the number of queries for this name, with and without suffixes."""
         return sum(query.name.startswith(f"{name}.") for query in self.dns.asked())
+
+    def connections(self) -> int:
+        """Return how many TCP connections were started in this network."""
+        lines = self.netns.inside(Path("/proc/thread-self/net/snmp").read_text).splitlines()
+        head, values = (line.split() for line in lines if line.startswith("Tcp:"))
+        return int(values[head.index("ActiveOpens")])
 
 
 @contextlib.contextmanager

@@ -14,12 +14,13 @@ from pathlib import Path
 
 import pytest
 
-from bench.competitors import PORT, WAIT4X, InstalledPrograms
+from bench.competitors import PORT, USUAL, WAIT4X, InstalledPrograms
 from bench.launch import BASELINE, PYTHON, Failed, Launcher
 from bench.many import opening_times
 from bench.monitor import Program
 from bench.results import Goal, Row, as_json, from_json, table
-from bench.verdicts import PORT_CHECK, USUAL, http_states, judged
+from bench.server_states import http_states
+from bench.verdicts import PORT_CHECK, judged
 from tests.helpers.netns import Etc
 from tests.helpers.process import need, need_root
 
