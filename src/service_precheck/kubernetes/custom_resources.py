@@ -158,7 +158,7 @@ def _verdict(signals: list[Signal], resource: Json) -> Verdict:
 
 def _undecided(seen: str, resource: Json) -> Verdict:
     hint = f"to tell the gate what ready means, write {options_for(resource)}"
-    return Verdict(Cause.NOT_READY, seen, hint, urgent=True)
+    return Verdict(Cause.NOT_READY, seen, hint, urgent=True, inconclusive=True)
 
 
 def _defect(resource: Json) -> str:

@@ -19,7 +19,7 @@ from service_precheck.net.dns.config import DNS_PORT, Config, Files
 from service_precheck.net.dns.plan import Candidate, Frequency, plan
 from service_precheck.net.dns.resolver import SWEEP_INTERVAL_SECONDS
 from service_precheck.protocols.mongodb.seedlist import refuse_ambiguous
-from service_precheck.targets.groups import GROUP_OPTIONS, Group, Node, leaves
+from service_precheck.targets.groups import GROUP_OPTIONS, Group, GroupKind, Node, leaves
 from service_precheck.targets.target import Option, Target, masked_query
 from service_precheck.targets.values import write_duration
 
@@ -40,7 +40,7 @@ def explained(node: Node, files: Files) -> Iterator[str]:
         return
     yield str(node)
     yield _line("ready when", _condition(node))
-    if node.kind == "not":
+    if node.kind is GroupKind.NOT:
         yield from _absence(node)
     yield from _lines("options", filter(None, (_given(option, node) for option in GROUP_OPTIONS)))
     for member in node.members:
@@ -67,7 +67,7 @@ def explained_auto(auto: Target, found: Discovery) -> Iterator[str]:
 def _condition(group: Group) -> str:
     """Return the condition for a group to be ready. The text follows the words "ready when"."""
     count = len(group.members)
-    if group.kind == "not":
+    if group.kind is GroupKind.NOT:
         return "its member is gone. Until this is proven, the gate keeps waiting"
     if group.need == count:
         return "its member is ready" if count == 1 else f"all {count} members are ready"

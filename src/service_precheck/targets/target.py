@@ -69,16 +69,23 @@ class Option(NamedTuple):
             return ", ".join(map(self.kind.write, self.default))
         return self.kind.write(self.default)
 
+    def is_secret(self, value: object) -> bool:
+        """Return True if a value is a secret, or may contain one."""
+        if self.secret:
+            return (self.name, value) != ("proxy", "env")
+        if self.kind is VARIABLE:
+            return not is_usual_name(str(value))
+        # Some people write `user:password` as the value.
+        return self.name.endswith("user") and ":" in str(value)
+
     def shown(self, value: object) -> str:
         """Return a value as text, with its secrets masked."""
-        is_secret = self.secret and (self.name, value) != ("proxy", "env")
-        if is_secret or (self.kind is VARIABLE and not is_usual_name(str(value))):
+        if not self.is_secret(value):
+            return self.kind.write(value)
+        if self.secret or self.kind is VARIABLE:
             return "***"
-        text = self.kind.write(value)
-        if self.name.endswith("user") and ":" in text:
-            # Some people write `user:password` as the value.
-            return f"{text.partition(':')[0]}:***"
-        return text
+        user, _, _password = str(value).partition(":")
+        return f"{user}:***"
 
 
 NAME = Option("name", TEXT, "the name to show for this dependency")
@@ -404,8 +411,12 @@ class Target(Immutable):
 
     def has_credentials(self) -> bool:
         """Return True if the target contains a secret, or names a file that does."""
-        return str(self) != self.spelled() or any(
-            name.endswith(("-file", "-env", "aws-iam")) for name, _ in self.given
+        has_secret_parameter = masked_query(self.query, self.scheme.query) != self.query
+        if self.password or self.user_may_be_token() or has_secret_parameter:
+            return True
+        return any(
+            self._row(name).is_secret(value) or name.endswith(("-file", "-env", "aws-iam"))
+            for name, value in self.given
         )
 
     def has_password(self) -> bool:

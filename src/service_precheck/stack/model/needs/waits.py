@@ -35,7 +35,7 @@ from service_precheck.stack.shell.waits import (
     waits_in_variables,
     waits_of,
 )
-from service_precheck.targets.groups import Node, leaves
+from service_precheck.targets.groups import GroupKind, Node, leaves
 from service_precheck.targets.target import Target
 
 from .evidence import Evidence, Origin
@@ -271,7 +271,7 @@ def wanted_targets(node: Node, *, is_required: bool = True) -> Iterator[tuple[Ta
     is_required = is_required and not node.option("optional")
     if isinstance(node, Target):
         yield node, is_required
-    elif node.kind != "not":
+    elif node.kind is not GroupKind.NOT:
         for member in node.members:
             yield from wanted_targets(member, is_required=is_required)
 
@@ -280,7 +280,7 @@ def targets_of(node: Node) -> Iterator[Target]:
     """Yield the targets of a group that have no alternative, also the optional ones."""
     if isinstance(node, Target):
         yield node
-    elif node.kind != "not" and node.need == len(node.members):
+    elif node.kind is not GroupKind.NOT and node.need == len(node.members):
         for member in node.members:
             yield from targets_of(member)
 

@@ -30,7 +30,7 @@ from service_precheck.stack.model.producers.creators import may_appear
 from service_precheck.stack.model.routing.faults import NoSuchPod, OtherServiceName, ServiceFault
 from service_precheck.stack.model.routing.route import Outside, Route, route
 from service_precheck.stack.model.routing.selectors import ALL_NAMESPACES, selected, servers
-from service_precheck.targets.groups import Node, may_start_without, skippable_leaves
+from service_precheck.targets.groups import GroupKind, Node, may_start_without, skippable_leaves
 from service_precheck.targets.target import Target
 
 from .membership import health_checks, release_of
@@ -231,7 +231,7 @@ class Startup:
             return _MET
         if not isinstance(node, Target):
             members = [self._of_node(member, wait, workload) for member in node.members]
-            return _MET if node.kind == "not" else Need(members, node.need)
+            return _MET if node.kind is GroupKind.NOT else Need(members, node.need)
         if node.scheme.name == "kube":
             return self._of_object(node, workload)
         is_name = node.scheme.name == "dns" and not wait.connects

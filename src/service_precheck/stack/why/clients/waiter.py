@@ -3,10 +3,12 @@
 from dataclasses import dataclass
 
 from service_precheck.core.causes import Cause
+from service_precheck.kubernetes.masking import without_values
 from service_precheck.stack.why.answer.cause_kinds import CauseKind
 from service_precheck.stack.why.answer.steps import Advice, Diagnosis
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
+from service_precheck.targets.groups import Group, GroupKind, Node
 from service_precheck.targets.target import Target
 
 from .causes import meaning
@@ -58,9 +60,12 @@ class LiveWaiter:
         command = self.cluster.command(self.pod.namespace, "get pods --watch")
         return Diagnosis(CauseKind.STARTING, f"{name} has just become ready", (), command)
 
-    def reported(self, name: str, cause: Cause) -> Diagnosis:
-        """Return a diagnosis that only repeats the gate's cause for the target with a name."""
-        sentence = self._sentence(name, cause)
+    def reported(self, name: str, cause: Cause, node: Node | None) -> Diagnosis:
+        """Return a diagnosis that only repeats the gate's cause for the dependency with a name.
+
+        `node` is None if we know only the name.
+        """
+        sentence = self._sentence(name, cause, node)
         command = f"precheck causes {cause} --in pod"
         if cause is Cause.STARTING:
             return Diagnosis(CauseKind.STARTING, sentence, (), command)
@@ -70,13 +75,14 @@ class LiveWaiter:
         """Return a diagnosis that only repeats the cause of an attempt, or None without one."""
         if attempt.cause is None:
             return None
-        return self.reported(attempt.target.name, attempt.cause)
+        return self.reported(attempt.target.name, attempt.cause, attempt.target)
 
-    def _sentence(self, name: str, cause: Cause) -> str:
-        if name.startswith("not("):
-            negated = name.removeprefix("not(").removesuffix(")")
+    def _sentence(self, name: str, cause: Cause, node: Node | None) -> str:
+        if isinstance(node, Group) and node.kind is GroupKind.NOT:
+            negated = without_values(node.members[0].name)
             return f"{negated} is still there, but {self.name} waits for it to go away"
-        if cause is Cause.MISSING_OBJECT and name.startswith(("http", "file")):
+        is_document = isinstance(node, Target) and node.scheme.name in ("http", "https", "file")
+        if cause is Cause.MISSING_OBJECT and is_document:
             return f"{name} does not exist"
         if cause is Cause.AUTH_REFUSED:
             return f"{name} {meaning(cause)} of {self.name}"

@@ -22,7 +22,7 @@ from service_precheck.stack.why.logs.gate_log import GateLine
 from service_precheck.stack.why.reading.cluster import Cluster
 from service_precheck.stack.why.reading.containers import LiveContainer
 from service_precheck.stack.why.reading.destinations import service_in
-from service_precheck.targets.groups import Group, Node, may_start_without
+from service_precheck.targets.groups import Group, GroupKind, Node, may_start_without
 from service_precheck.targets.target import Target
 
 from .host_targets import host_blockers, unready_but_published
@@ -81,12 +81,12 @@ class Dependencies:
             return self._kube_target(node, line)
         return self._host_target(node, line)
 
-    def reported(self, line: GateLine | None) -> list[Step]:
+    def reported(self, line: GateLine | None, node: Node | None = None) -> list[Step]:
         """Return a step that only repeats the gate's cause, if there is one."""
         if line is None or line.cause is None:
             return []
         name = without_values(line.name)
-        step = self._named_step(name, self._waiter.reported(name, line.cause))
+        step = self._named_step(name, self._waiter.reported(name, line.cause, node))
         return [self._with_line(step, line)]
 
     def suspected(self, target: Target) -> list[Step]:
@@ -129,14 +129,14 @@ class Dependencies:
         return closest
 
     def _group(self, group: Group, line: GateLine | None) -> list[Step]:
-        if group.kind == "not":
-            return self.reported(line)
+        if group.kind is GroupKind.NOT:
+            return self.reported(line, group)
         # A skipped member neither blocks the group, nor counts as ready.
         awaited = [member for member in group.members if not self._is_skipped(member)]
         steps_by_member = [self.follow(member) for member in awaited]
         unblocked = steps_by_member.count([])
         if unblocked >= min(group.need, len(awaited)):
-            return self.reported(line)
+            return self.reported(line, group)
         steps = list(chain.from_iterable(steps_by_member))
         if group.need == len(group.members):
             return steps

@@ -154,7 +154,7 @@ def _unusable(
     """Return the cause that a monitor cannot use a ready container in its own pod."""
     command = monitor.cluster.logs_command(server)
     if cause is not Cause.REFUSED:
-        return replace(monitor.reported(target.name, cause), command=command)
+        return replace(monitor.reported(target.name, cause, target), command=command)
     where = f"its port {target.port} at {target.host}"
     sentence = f"{monitor.name} runs, but refuses connections to {where}"
     advice = Edit("check the port and the address that it listens on,", monitor.workload)

@@ -25,7 +25,7 @@ class CustomResource(Object):
     @property
     def has_clear_status(self) -> bool:
         """True if the status shows whether it is ready. Otherwise, a gate asks for an option."""
-        return self.has_status and not self.verdict.urgent
+        return self.has_status and not self.verdict.inconclusive
 
     @property
     def phase(self) -> str:
