@@ -10,6 +10,8 @@ from tests.cluster.helpers import IMAGES, Cluster, Namespace, Object
 from tests.helpers.process import CLI, Finished, run
 from tools.cluster.settings import BIN, STATE, kubeconfig
 
+# `why` reports a state that is younger than this as "starting", because Kubernetes may still react.
+REACTION_SECONDS = 20
 SWAPS = {
     "busybox:1.37": IMAGES["busybox"],
     "registry.example/service-precheck:0.1.0": IMAGES["service-precheck"],

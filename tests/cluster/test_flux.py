@@ -289,14 +289,16 @@ def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
     central, home = shop.namespace, Namespace(shop.namespace.cluster, "flux-app")
     request.addfinalizer(home.delete)
 
-    def wait_for(question: str, kind: str, *facts: str) -> None:
-        def causes() -> list[Object]:
-            return list(why(home, *question.split())["causes"])
+    def wait_for_report(kustomization: str, text: str) -> None:
+        def status() -> str:
+            return str(central.get("kustomization", kustomization).get("status"))
 
-        def is_expected(cause: Object) -> bool:
-            return cause["kind"] == kind and all(fact in str(cause) for fact in facts)
+        until(lambda: text in status(), status)
 
-        until(lambda: any(map(is_expected, causes())), lambda: str(causes()))
+    def expect(question: str, kind: str, *facts: str) -> None:
+        causes = why(home, *question.split())["causes"]
+        texts = [str(cause) for cause in causes if cause["kind"] == kind]
+        assert any(all(fact in text for fact in facts) for text in texts), causes
 
     shop.create(targetNamespace=home.name, path="./base", timeout="30s")
     spec = central.get("kustomization", "shop")["spec"] | {"dependsOn": [{"name": "shop"}]}
@@ -308,22 +310,32 @@ def test_why_follows_flux(shop: Shop, request: pytest.FixtureRequest) -> None:
             spec=spec | {"path": "./apps"},
         )
     )
-    until(lambda: "gitrepository/shop" in str(why(home)["causes"]), shop.problems)
+    for name in ("shop", "apps"):
+        wait_for_report(name, "ArtifactFailed")
+    assert "gitrepository/shop" in str(why(home)["causes"])
     shop.push(1, {"other/cache.yaml": yaml.safe_dump(CACHE)})
-    wait_for("ks/apps", "flux", "kustomization/shop", "path not found")
+    wait_for_report("shop", "path not found")
+    wait_for_report("apps", "DependencyNotReady")
+    expect("ks/apps", "flux", "kustomization/shop", "path not found")
     shop.push(2, {"base/kustomization.yaml": "resources: [absent.yaml]"})
-    wait_for("cache", "flux", "kustomization/shop", "absent.yaml")
+    wait_for_report("shop", "absent.yaml")
+    expect("cache", "flux", "kustomization/shop", "absent.yaml")
 
     home.create()
     teller = WAITING.replace("shop", "teller").replace(".namespace.svc", "")
     home.apply(yaml.safe_load(teller.replace("service-precheck", IMAGES["service-precheck"])))
     shop.push(3, {"base/widget.yaml": yaml.safe_dump(new("Widget", "one", "a.test/v1"))})
-    wait_for("teller", "flux", "deployment/teller", "cache", 'no matches for kind "Widget"')
+    wait_for_report("shop", "no matches for kind")
+    log = "logs", "deployment/teller", "--container=precheck"
+    until(lambda: " waiting: " in home.kubectl(*log, check=False), home.problems)
+    home.wait_for_status("initContainerStatuses[0].state", "running")
+    expect("teller", "flux", "deployment/teller", "cache", 'no matches for kind "Widget"')
     assert "kustomizations" in str(why_as_viewer(home)["notes"])
 
     cache = workload("Deployment", "cache", server(image="absent", imagePullPolicy="Never"))
     shop.push(4, {"base/cache.yaml": yaml.safe_dump(cache)})
-    wait_for("ks/apps", "image", "kustomization/shop", "deployment/cache", "absent")
+    home.wait_for_status("containerStatuses[0].state", "ErrImageNeverPull")
+    expect("ks/apps", "image", "kustomization/shop", "deployment/cache", "absent")
     # This ends the health check, which would delay the deletion.
     home.kubectl("scale", "deployment/cache", "--replicas=0")
 

@@ -10,9 +10,11 @@ from __future__ import annotations
 import json
 import re
 import time
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import cached_property
 
 import pytest
 import yaml
@@ -20,24 +22,30 @@ import yaml
 from service_precheck.stack.why.reading.requests import KINDS
 from tests.cluster.asking import SWAPS, User
 from tests.cluster.helpers import Cluster, Namespace, Object
+from tests.cluster.progress import gate_has_reported, stages
 from tests.cluster.recorder import IS_RECORDING, record
 from tests.stack.broken import IN_CLUSTER, Broken
+from tests.stack.snapshot import Snapshot
 from tests.stack.twins.operators import GROUPS
 
 pytestmark = [pytest.mark.timeout(1200)]
 
 # Even on a busy machine, all stacks show their problems within this many seconds.
 TIMEOUT_SECONDS = 800
+POLL_SECONDS = 5
+BACK_OFF = "timeout-causes-a-back-off"
 
 
 @dataclass
 class Running:
-    """A stack in its namespace, the time of the next question, and the last answer."""
+    """A stack in its namespace, and the answer about it.
+
+    `due` is the time of the question, or None while the cluster does not show the problem.
+    """
 
     stack: Broken
     namespace: Namespace
-    due: float = 0.0
-    asked: int = 0
+    due: float | None = None
     is_held: bool = False
     text: str = ""
     problems: list[str] = field(default_factory=lambda: ["nobody has asked"])
@@ -59,6 +67,23 @@ class Running:
             *objects,
         ]
 
+    @cached_property
+    def expected_stages(self) -> Counter[str]:
+        """The stages in the snapshot. A new stack has none yet."""
+        snapshot = self.stack.folder / "snapshot.jsonl"
+        return stages(Snapshot.read(snapshot).objects if snapshot.exists() else ())
+
+    def observe(self, all_pods: list[Object]) -> None:
+        """Set the time of the question, once the pods have reached their stages."""
+        if self.is_held:
+            self.release()
+        homes = self.namespace.name, self.elsewhere
+        pods = [pod for pod in all_pods if pod["metadata"]["namespace"] in homes]
+        if missing := self.expected_stages - stages(pods):
+            self.problems = [f"the cluster does not show {dict(missing)}"]
+        elif all(gate_has_reported(self.namespace.cluster, pod) for pod in pods):
+            self.due = time.monotonic() + int(self.stack.line("after"))
+
     def release(self) -> None:
         """In the stack with the back-off, start `orders` at the beginning of a long back-off of
         `shop`.
@@ -79,11 +104,34 @@ class Running:
     def ask(self, user: User) -> None:
         words = [*self.stack.question.split(), "-n", self.namespace.name]
         done = user.why(*words, "-o", "json")
-        self.text, self.asked = done.stdout + done.stderr, self.asked + 1
+        self.text = done.stdout + done.stderr
         document = json.loads(done.stdout)
         self.problems = self.stack.problems(sentences(document), document)
         if done.status != (self.stack.line("verdict") != "up"):
             self.problems.append(f"the exit status is {done.status}")
+        if IS_RECORDING and not self.problems:
+            text = record(user.cluster, self.namespace.name, self.elsewhere)
+            (self.stack.folder / "snapshot.jsonl").write_text(text)
+
+
+def ask_each_once(trials: list[Running], user: User) -> None:
+    """Ask about each stack when it is due. If several are, the earlier in the list comes first."""
+    left, end = list(trials), time.monotonic() + TIMEOUT_SECONDS
+    next_poll = 0.0
+    while left and (now := time.monotonic()) < end:
+        starting = [trial for trial in left if trial.due is None]
+        due = [trial for trial in left if trial.due is not None and trial.due <= now]
+        if starting and next_poll <= now:
+            listed = user.cluster.kubectl("get", "pods", "--all-namespaces", "--output=json")
+            pods = json.loads(listed)["items"]
+            for trial in starting:
+                trial.observe(pods)
+            next_poll = time.monotonic() + POLL_SECONDS
+        elif due:
+            due[0].ask(user)
+            left.remove(due[0])
+        else:
+            time.sleep(1)
 
 
 def sentences(document: Object) -> str:
@@ -104,35 +152,19 @@ def viewer(cluster: Cluster) -> Iterator[User]:
 
 @pytest.fixture(scope="module")
 def stacks(cluster: Cluster, viewer: User) -> Iterator[dict[str, Running]]:
-    """Start all stacks, and ask about each until the answer is right.
-
-    The keys are the stacks' names.
-    """
-    # The stack that takes longest comes first.
-    slowest_first = sorted(IN_CLUSTER, key=lambda stack: -int(stack.line("after")))
+    """Start all stacks, and ask about each. The keys are the stacks' names."""
     # The stack's name must not appear in the answers, whose words we check.
-    every = [Running(stack, Namespace(cluster, "why")) for stack in slowest_first]
-    back_off = every[0]
-    back_off.is_held = True
+    every = [
+        Running(stack, Namespace(cluster, "why"), is_held=str(stack) == BACK_OFF)
+        for stack in IN_CLUSTER
+    ]
+    # A back-off and a slow start last only for a while, so they come first.
+    every.sort(key=lambda trial: (not trial.is_held, trial.stack.line("verdict") != "starting"))
     try:
         for trial in every:
             objects = {"apiVersion": "v1", "kind": "List", "items": trial.objects()}
             cluster.kubectl("apply", "-f", "-", stdin=json.dumps(objects))
-            trial.due = time.monotonic() + int(trial.stack.line("after"))
-        back_off.due, end = 0, time.monotonic() + TIMEOUT_SECONDS
-        while (left := [trial for trial in every if trial.problems]) and time.monotonic() < end:
-            if back_off.is_held:
-                back_off.release()
-            trial = min(left, key=lambda trial: float("inf") if trial.is_held else trial.due)
-            if trial.is_held or trial.due > time.monotonic():
-                time.sleep(1)
-                continue
-            trial.ask(viewer)
-            # The back-off lasts only for a while, so it keeps its place at the front.
-            trial.due = 0 if trial is back_off and trial.asked < 5 else time.monotonic() + 5
-            if not trial.problems and IS_RECORDING:
-                text = record(cluster, trial.namespace.name, trial.elsewhere)
-                (trial.stack.folder / "snapshot.jsonl").write_text(text)
+        ask_each_once(every, viewer)
         yield {str(trial.stack): trial for trial in every}
     finally:
         names = [name for trial in every for name in (trial.namespace.name, trial.elsewhere)]

@@ -16,12 +16,11 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass
 
 import pytest
 
-from tests.cluster.asking import User
-from tests.cluster.helpers import TIMEOUT_SECONDS, Cluster, Namespace, Object, new, until
+from tests.cluster.asking import REACTION_SECONDS, User
+from tests.cluster.helpers import Cluster, Namespace, Object, new, until
 from tests.cluster.recorder import IS_RECORDING, record
 from tests.stack.snapshot import HOME
 from tests.stack.twins.cases import CASES, HEALTHY, Case
@@ -79,12 +78,7 @@ class Trial:
         return document
 
 
-@dataclass
-class Twins:
-    """All running cases. Until `deadline`, a test repeats a question after a wrong answer."""
-
-    trials: dict[Case, Trial]
-    deadline: float
+Twins = dict[Case, Trial]
 
 
 def _send(cluster: Cluster, objects: list[Object], *words: str) -> str:
@@ -149,7 +143,8 @@ def twins(cluster: Cluster) -> Iterator[Twins]:
         trials[HEALTHY].home.kubectl("wait", "deployments", "--all", *available)
         for trial in trials.values():
             until(trial.has_settled, trial.home.evidence, START_SECONDS)
-        yield Twins(trials, time.monotonic() + TIMEOUT_SECONDS)
+        time.sleep(REACTION_SECONDS)
+        yield trials
     finally:
         _send(cluster, cluster_wide[::-1], "delete", "--wait=false", "--ignore-not-found")
 
@@ -162,11 +157,8 @@ def viewer(module_namespace: Namespace) -> User:
 @pytest.mark.parametrize("case", CASES, ids=str)
 def test_namespace(cluster: Cluster, viewer: User, twins: Twins, case: Case) -> None:
     """The answer for the namespace has the right verdict, objects and facts."""
-    trial = twins.trials[case]
+    trial = twins[case]
     document = trial.ask(viewer)
-    while case.problems(document) and time.monotonic() < twins.deadline:
-        time.sleep(2)
-        document = trial.ask(viewer)
     if IS_RECORDING:
         text = record(cluster, trial.home.name, trial.elsewhere.name, CUSTOM_KINDS)
         case.snapshot.write_text(text)
@@ -176,7 +168,7 @@ def test_namespace(cluster: Cluster, viewer: User, twins: Twins, case: Case) -> 
 def test_no_secret_is_read(module_namespace: Namespace, viewer: User, twins: Twins) -> None:
     """`why` has read the producers of Secrets, but has requested no Secret and changed nothing."""
     (case,) = (case for case in CASES if str(case) == "external-secret")
-    twins.trials[case].ask(viewer)
+    twins[case].ask(viewer)
     account = f"system:serviceaccount:{module_namespace.name}:viewer"
     resources = set()
     for event in viewer.cluster.audit(account):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import importlib
+import ast
 import re
 import shlex
 
@@ -10,8 +10,9 @@ import pytest
 
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError, suggestion
+from tests.helpers.guides import ROOT
 from tests.helpers.process import GATE, run
-from tests.helpers.wait_scripts import LINES, PAGE
+from tests.helpers.wait_scripts import LINES, PAGE, starting
 
 ROWS = [(line.old, line.new) for line in LINES]
 
@@ -55,12 +56,8 @@ def test_no_line_is_overlooked() -> None:
 def test_each_line_runs_against_its_command() -> None:
     """Each line of the page is a parameter of a test that runs both of its sides."""
     tested = set()
-    for module in ("tests.protocols.real.test_wait_scripts", "tests.cluster.test_wait_scripts"):
-        tests = vars(importlib.import_module(module))
-        for name in (name for name in tests if name.startswith("test_")):
-            for mark in getattr(tests[name], "pytestmark", ()):
-                if mark.args[:1] == ("line",):
-                    tested.update(mark.args[1])
-                elif mark.args[:1] == ("lines",):
-                    tested.update(*mark.args[1])
+    for folder in ("tests/protocols/real", "tests/cluster"):
+        for node in ast.walk(ast.parse((ROOT / folder / "test_wait_scripts.py").read_text())):
+            if isinstance(node, ast.Call) and ast.unparse(node.func) in ("for_lines", "together"):
+                tested.update(starting(*map(ast.literal_eval, node.args)))
     assert [line.old for line in LINES if line not in tested] == []

@@ -6,10 +6,11 @@ With `PRECHECK_SNAPSHOTS=write`, the tests also renew the snapshots that `make t
 from __future__ import annotations
 
 import json
+import time
 
 import pytest
 
-from tests.cluster.asking import User
+from tests.cluster.asking import REACTION_SECONDS, User
 from tests.cluster.helpers import until
 from tests.cluster.recorder import IS_RECORDING, record
 from tests.operator.postgres import TIMEOUT_SECONDS, Postgres
@@ -37,9 +38,11 @@ def ask(postgres: Postgres) -> Json:
 
 
 def expect(postgres: Postgres, case: Case) -> None:
-    """Ask until the answer is right."""
+    """Check the answer about a state that has just begun."""
     home = postgres.namespace
-    until(lambda: not case.problems(ask(postgres)), lambda: str(ask(postgres)), TIMEOUT_SECONDS)
+    time.sleep(REACTION_SECONDS)
+    answer = ask(postgres)
+    assert case.problems(answer) == [], answer
     if IS_RECORDING:
         case.snapshot.write_text(record(home.cluster, home.name, f"{home.name}-elsewhere", KINDS))
 
@@ -48,6 +51,8 @@ def test_a_failed_database(healthy: Postgres) -> None:
     """All pods are ready, but the owner of a Database does not exist."""
     assert ask(healthy)["verdict"] == "up"
     healthy.namespace.apply(*FAILED_DATABASE.build())
+    has_failed = "--for=jsonpath={.status.applied}=false", f"--timeout={TIMEOUT_SECONDS}s"
+    healthy.namespace.kubectl("wait", f"{KINDS[1]}/orders", *has_failed)
     expect(healthy, FAILED_DATABASE)
     healthy.namespace.kubectl("delete", KINDS[1], "orders")
 
@@ -57,4 +62,6 @@ def test_a_fenced_instance(healthy: Postgres) -> None:
     healthy.annotate('cnpg.io/fencedInstances=["*"]')
     until(lambda: not healthy.status().get("readyInstances"), "the fencing", TIMEOUT_SECONDS)
     healthy.namespace.apply(*FENCED.build())
+    log = "logs", "deployment/web", "--container=precheck"
+    until(lambda: " waiting: " in healthy.namespace.kubectl(*log, check=False), "the gate's log")
     expect(healthy, FENCED)
