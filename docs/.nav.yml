@@ -5,7 +5,6 @@ nav:
       - Kubernetes: guides/kubernetes.md
       - kustomize: guides/kustomize.md
       - Flux: guides/flux.md
-      - Helm with Flux: guides/helm.md
       - Argo CD: guides/argo-cd.md
       - Docker Compose: guides/compose.md
       - Your own image: guides/own-image.md
@@ -26,7 +25,6 @@ nav:
       - Track calls to dependencies: guides/calls.md
   - Troubleshooting:
       - A workload is not ready: guides/why.md
-      - A gate keeps waiting: guides/troubleshooting.md
       - Runbook for pods: guides/runbook.md
       - reference/causes.md
   - Supported services: schemes

@@ -410,7 +410,7 @@ def test_the_guide_to_helm(
     shop.flux.publish(namespace.name, name, "1.0.0", story.files_in(folder / "charts"), "helmchart")
     until(lambda: shop.applied(revision), shop.problems)
 
-    _, _, _, *logs = commands(guide("helm"))[-1]
+    _, _, _, *logs = commands(guide("flux"))[-1]
     assert "GET /hostname returned 200" in namespace.kubectl(*logs)
     assert set(namespace.restarts().values()) == {0}
     assert order(namespace.pod("api")) == []

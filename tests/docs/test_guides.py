@@ -76,7 +76,7 @@ def test_repository_for_flux(tmp_path: Path) -> None:
 
     Its gates use the image that the guide has pushed, or else the published one.
     """
-    page = guide("flux")
+    page, _ = guide("flux").split("## Add a gate to a HelmRelease")
     for name in ("clone", "shop"):
         (tmp_path / name).mkdir()
     (tmp_path / "clone/examples").symlink_to(ROOT / "examples")
