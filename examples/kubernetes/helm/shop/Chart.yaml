@@ -5,5 +5,5 @@ type: application
 version: 0.1.0
 dependencies:
   - name: precheck
-    version: 0.4.0
+    version: 0.5.0
     repository: file://../precheck
