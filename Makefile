@@ -117,8 +117,9 @@ lock: python ## pin the packages in requirements/ (ARGS=--upgrade)
 	$(LOCK) --universal requirements/outages.in --extra cli pyproject.toml -o requirements/outages.txt
 
 .PHONY: names
-names: .venv/package.stamp ## set REPOSITORY, IMAGE and the image's tag everywhere (see RELEASING.md)
+names: .venv/dev.stamp ## set REPOSITORY, IMAGE and the image's tag everywhere (see RELEASING.md)
 	@$(BIN)/python -m tools.names "$(REPOSITORY)" "$(IMAGE)"
+	@$(BIN)/python -m bench.docs_tables
 
 .PHONY: release-dry-run
 release-dry-run: dist/image.stamp dist/package.stamp ## build all files in dist, and test the release without publishing
@@ -167,7 +168,7 @@ test-services: .venv/dev.stamp
 		-m services $(ARGS)
 
 test-image: dist/image.stamp dist/package.stamp
-	$(SERVERS) image
+	$(SERVERS) base image
 	$(PYTEST) tests/image -n 3 --dist loadfile -m image $(ARGS)
 
 test-docker: dist/image.stamp

@@ -1,8 +1,8 @@
 """Release the files in `dist`, which `make release-dry-run` builds.
 
     python -m image.release check     check that all versions agree, pack `deploy`, write SHA256SUMS
-    python -m image.release image     check, then push the images and sign them
-    python -m image.release dry-run   check, then push the images to a temporary local registry
+    python -m image.release image     check, then push the images and the chart, and sign the images
+    python -m image.release dry-run   check, then push them to a temporary local registry
 
 A dry run cannot sign or upload anything, because this needs the identity of the CI job. It prints
 the commands that a release would run. $RELEASE_TAG is the tag of the release, if there is one.
@@ -32,6 +32,7 @@ from pathlib import Path
 
 from service_precheck.core.project import IMAGE, IS_PUBLISHED, REPOSITORY
 
+from .chart import chart_of, chart_version, write_artifact
 from .packages import Failed
 from .variants import Variant
 
@@ -143,7 +144,7 @@ def dry_run() -> None:
 
 
 def publish(image: str, version: str, sign: Callable[[list[str]], None]) -> list[str]:
-    """Push both images with all their tags, and return the moving tags of the default image.
+    """Push the chart and both images, and return the moving tags of the default image.
 
     `sign` runs a command of cosign. No tag moves before both images are signed and public. If this
     raises Failed, you can call it again.
@@ -152,7 +153,10 @@ def publish(image: str, version: str, sign: Callable[[list[str]], None]) -> list
         digest = _push(variant, image, version)
         for command in _signing(variant, f"{image}@{digest}"):
             sign(command)
-    moving = moving_tags(version, _public_tags(image))
+    # The owner can make the chart public together with the image only if both exist.
+    _push_chart(chart_of(image), version)
+    tags = {name: _public_tags(name) for name in (image, chart_of(image))}
+    moving = moving_tags(version, tags[image])
     for variant in Variant:
         for tag in moving:
             _push(variant, image, tag)
@@ -245,14 +249,24 @@ def _read(archive: tarfile.TarFile, name: str) -> bytes:
 
 def _push(variant: Variant, image: str, tag: str) -> str:
     """Push the images of all architectures, and return their digest."""
+    return _copy(f"oci-archive:{DIST / variant.archive}", f"{image}:{variant.tag(tag)}")
+
+
+def _push_chart(repository: str, version: str) -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        write_artifact(Path(folder), _archive(ROOT / "deploy/chart"), version)
+        _copy(f"dir:{folder}", f"{repository}:{chart_version(version)}")
+
+
+def _copy(source: str, reference: str) -> str:
+    """Copy from a source in skopeo's syntax to a registry, and return the digest."""
     if not shutil.which("skopeo"):
         raise Failed("this needs skopeo; install the Debian package skopeo")
     with tempfile.NamedTemporaryFile() as digest:
-        source = f"oci-archive:{DIST / variant.archive}"
         # The pushed image must have the digest that was tested.
         command = ["skopeo", "copy", "--all", "--preserve-digests", "--digestfile", digest.name]
-        options = ["--quiet", "--retry-times=3", f"--dest-tls-verify={_has_tls(image)}"]
-        _run([*command, *options, source, f"docker://{image}:{variant.tag(tag)}"])
+        options = ["--quiet", "--retry-times=3", f"--dest-tls-verify={_has_tls(reference)}"]
+        _run([*command, *options, source, f"docker://{reference}"])
         return Path(digest.name).read_text().strip()
 
 

@@ -17,6 +17,7 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
+from image.chart import chart_of, chart_version
 from service_precheck.core.project import site_of
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -76,6 +77,7 @@ def main(repository: str, image: str, root: Path = ROOT) -> None:
         path.write_text(text)
     print(f"repository  https://github.com/{repository}")
     print(f"image       {image}:{module['VERSION']}")
+    print(f"chart       oci://{chart_of(image)}")
     print(f"site        {site_of(repository)}")
     print(f"Changed files: {len(changed)}. Commit them, and continue with RELEASING.md.")
 
@@ -95,8 +97,11 @@ def changes(root: Path, new: Names) -> dict[Path, str]:
             texts[path] = _pinned(text, new.image, module["VERSION"])
     chart = root / "deploy/chart/Chart.yaml"
     texts[chart] = re.sub(
-        r"(?m)^version: .*", f"version: {_semantic(module['VERSION'])}", texts[chart]
+        r"(?m)^version: .*", f"version: {chart_version(module['VERSION'])}", texts[chart]
     )
+    # Unlike the guides, the README's installation needs no clone.
+    installation = rf"\1 oci://{chart_of(new.image)}"
+    texts[readme] = re.sub(r"(helm install service-precheck) .*", installation, texts[readme])
     texts[readme] = _with_absolute_links(texts[readme], new.repository)
 
     url, site = f"https://github.com/{new.repository}", site_of(new.repository)
@@ -124,11 +129,6 @@ def _renamed(text: str, old: Names, new: Names) -> str:
     for before in BEFORE_REPOSITORY:
         text = _replace_name(text, before + old.repository, before + new.repository)
     return text.replace(" a clone", f" [a clone](https://github.com/{new.repository})")
-
-
-def _semantic(version: str) -> str:
-    """Return a version in the form that Helm requires, such as `1.0.0-rc1` for `1.0.0rc1`."""
-    return re.sub(r"^(\d+\.\d+\.\d+)\.?(?=[a-z])", r"\1-", version)
 
 
 def _replace_name(text: str, old: str, new: str) -> str:

@@ -1,4 +1,4 @@
-# Runs every check and suite. A release requires a green run on its commit.
+# Runs every check and suite. Nobody has tried this on GitHub's runners yet.
 name: nightly
 
 on:

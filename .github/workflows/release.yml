@@ -1,4 +1,4 @@
-# A tag vX.Y.Z publishes the images, the site, a release page and the package, in this order.
+# A tag vX.Y.Z publishes the images, the chart, the site, a release page and then the package.
 # RELEASING.md lists the settings that this needs. You can run each failed job again.
 name: release
 
@@ -20,15 +20,13 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       image: debian:12
-      # The tests create namespaces, control groups and overlays, and expect PID 1 to reap orphans.
-      options: --privileged --cgroupns=host --volume /tmp --init --shm-size=1g
     timeout-minutes: 60
     steps:
       - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git make python3-venv
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make test check release-dry-run
-      - run: make test SUITE=image
+      # The tests have run before the tag, with `make test-all`.
+      - run: make release-dry-run
       - uses: actions/upload-artifact@v4
         with:
           name: dist

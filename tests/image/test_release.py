@@ -16,7 +16,7 @@ import yaml
 
 from image.packages import Failed
 from image.release import moving_tags, publish
-from tests.helpers.process import need
+from tests.helpers.process import need, need_cached
 from tests.helpers.registry import LOGIN, oci_registry
 
 pytestmark = pytest.mark.timeout(300)
@@ -121,6 +121,18 @@ def test_stops_while_the_image_is_private(
         assert b"latest" in subprocess.check_output(listing)
 
 
+@pytest.mark.usefixtures("dist")
+def test_helm_reads_the_published_chart(tmp_path: Path) -> None:
+    """Helm finds the newest version in the registry, and renders the policy."""
+    with oci_registry(tmp_path) as address:
+        publish(f"{address}/owner/service-precheck", VERSION, sign=print)
+        chart = f"oci://{address}/owner/charts/service-precheck"
+        rendered = subprocess.check_output(
+            [need_cached("helm"), "template", chart, "--plain-http"], text=True
+        )
+    assert "kind: MutatingAdmissionPolicy\n" in rendered
+
+
 def test_upload_comes_last() -> None:
     """Nobody can undo the package's upload, so its job waits for all others."""
     jobs = yaml.safe_load((ROOT / ".github/workflows/release.yml").read_text())["jobs"]
@@ -144,7 +156,9 @@ def test_workflows_only_use_make(path: Path) -> None:
     exists."""
     targets = set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE))
     workflow: dict[str, Any] = yaml.safe_load(path.read_text())
-    steps = [step for job in workflow["jobs"].values() for step in job["steps"]]
+    # Our Makefile does not work on Windows.
+    jobs = [job for name, job in workflow["jobs"].items() if name != "laptop"]
+    steps = [step for job in jobs for step in job["steps"]]
     commands = [step["run"] for step in steps if "run" in step]
     called = {target for line in commands for target in re.findall(r"\bmake ([a-z][a-z-]*)", line)}
     called -= {"python"}  # `apt-get install make python3` does not run make

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import subprocess
 import sys
 import tomllib
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -62,7 +64,7 @@ def test_no_old_name_remains(copy: Path) -> None:
     assert lines_with(re.compile("first-owner"), copy) == []
     assert f"image: {IMAGE}:{VERSION}\n" in (copy / "examples/kubernetes/first.yaml").read_text()
     assert f"uses: {REPOSITORY}@" in (copy / "examples/ci/github.yml").read_text()
-    assert f"(https://github.com/{REPOSITORY})" in (copy / "docs/guides/helm.md").read_text()
+    assert f"(https://github.com/{REPOSITORY})" in (copy / "docs/guides/flux.md").read_text()
 
 
 def test_the_generated_files_stay_current(copy: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -70,6 +72,17 @@ def test_the_generated_files_stay_current(copy: Path, monkeypatch: pytest.Monkey
     monkeypatch.setattr("tools.deploy.DEFAULT_IMAGE", f"{IMAGE}:{VERSION}")
     for path, text in generated().items():
         assert (copy / path.relative_to(ROOT)).read_text() == text
+
+
+def test_the_generated_pages_stay_current(tmp_path: Path) -> None:
+    """After the first step of a release, `make docs` has no table to change."""
+    generated_files = shutil.ignore_patterns(".*", "__pycache__", "build", "dist")
+    root = shutil.copytree(ROOT, tmp_path / "project", ignore=generated_files)
+    run = partial(subprocess.run, cwd=root, env={**os.environ, "PYTHONPATH": "src"}, check=True)
+    own_environment = f"BIN={Path(sys.executable).parent}", "--assume-old=.venv/dev.stamp"
+    run(["make", "names", f"REPOSITORY={REPOSITORY}", f"IMAGE={IMAGE}", *own_environment])
+    assert IMAGE in (root / "docs/reference/commands.md").read_text()
+    run([sys.executable, "-m", "bench.docs_tables", "--check"])
 
 
 def tags(root: Path) -> set[str]:
