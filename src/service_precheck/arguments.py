@@ -12,6 +12,7 @@ from typing import Any, NoReturn
 
 from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageError, closest
 from service_precheck.core.runtime import Runtime
+from service_precheck.foreign_syntax import Operand, option_advice
 from service_precheck.targets.masking import mask
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import DURATION, FLAG, PATH, choice
@@ -89,55 +90,6 @@ SUBCOMMANDS = {
 }
 # The subcommands that do not hold anything back.
 NON_BLOCKING_SUBCOMMANDS = SUBCOMMANDS.keys() - {"check", "wait"}
-# The commands of these tools may consist of valid targets, such as "nslookup db". Other commands
-# contain an error anyway. Only these two cases load the parser for shell.
-_TOOL_NAMES = (
-    *("bash", "cqlsh", "curl", "dig", "getent", "http", "job", "job-we", "job-wr", "kubectl"),
-    *("mysqladmin", "npx", "nslookup", "pg_isready", "pod", "pod-we", "pod-wr", "psql"),
-    *("redis-cli", "service", "service-we", "service-wr", "sh", "tcp", "timeout", "wait-for"),
-    *("wait-for-it", "wait-for-it.sh", "wait-on", "wait-port", "wait4x", "wget"),
-)
-# Programs, and a pattern for the words after them. Each word is a valid target, but together they
-# are a command, anywhere among the targets.
-_COMMANDS = {
-    "airflow": "db (?:check|check-migrations|init|migrate|reset|upgrade)",
-    "alembic": "check|current|upgrade",
-    "bundle": "exec",
-    "django-admin": "check|migrate",
-    "flask": "run|db (?:check|current|heads|upgrade)",
-    "influx": "ping",
-    "mc": "alias|ls|mb|ping|ready|stat",
-    "n8n": "start",
-    "node": r"\S+\.m?js",
-    "npm pnpm yarn": "run|start|test",
-    "occ": "check|status|upgrade",
-    "php": r"artisan|\S+\.php",
-    "python python3": r"\S+\.py",
-    "rollout": "status",
-    "temporal": "operator (?:cluster|namespace)",
-}
-# These count only at the start of the targets.
-_FIRST_COMMANDS = {
-    "CMD CMD-SHELL": ".*",
-    "aws cqlsh etcdctl kubectl mysqladmin pg_isready psql redis-cli tctl": ".*",
-    "curl dig getent nslookup wget": ".*",
-    "rabbitmq-diagnostics rabbitmqctl zkServer.sh": ".*",
-    "wait-for wait-for-it wait-for-it.sh wait-on wait-port wait4x": ".*",
-    "npx": r"[\w.-]+ \S+",
-    "ping": r"[\w.-]+",
-    "timeout": r"\d+[hms]?",
-}
-# The commands of wait4x that are usual names of hosts, and the start of the address after each.
-_WAIT4X_ADDRESSES = {
-    "kafka": "kafka://",
-    "mongodb": r"mongodb(\+srv)?://",
-    "mysql": r"mysql://|.*(tcp|unix)\(",
-    "postgres": "postgres(ql)?://",
-    "postgresql": "postgres(ql)?://",
-    "rabbitmq": "amqps?://",
-    "redis": "rediss?://",
-}
-
 _SHORT_NAMES = {
     "timeout": "-t",
     "verbose": "-v",
@@ -148,53 +100,20 @@ _SHORT_NAMES = {
     "filename": "-f",
     "all-namespaces": "-A",
 }
-# What to write instead of the options of similar tools, such as wait-for-it, wait4x, wait-on and
-# curl. These apply to each command that takes targets.
-_FOREIGN_OPTIONS = {
-    "-s --strict": "remove it; the gate is always strict",
-    "-h -p --host --port": "write HOST:PORT",
-    "--status --status-code --expect-status-code": "write 'URL#status=200'",
-    "-H --header --request-header": "write 'URL#header=NAME: VALUE'",
-    "-k --insecure --insecure-skip-tls-verify --no-check-certificate": "write 'URL#insecure'",
-    "--ca --cacert --ca-file": "write 'URL#ca=PATH'",
-    "-X --method --request": "write 'URL#method=POST'",
-    "-L --location": "write 'URL#redirects=any'",
-    "--contains": "write 'URL#contains=TEXT'",
-    "--expect-body-regex": "write 'URL#matches=REGEX'",
-    "--expect-header": "write 'URL#expect-header=NAME: VALUE'",
-    "--expect-body-json": "write 'URL#json=status:UP'",
-    "-u -U --user --username --password": "write 'URL#user=NAME#password-env=VARIABLE'",
-    "-e --env": "write 'env(DATABASE_URL)' to use the URL in a variable, or auto to search all",
-    "--env-file --dotenv": "write 'auto#file=.env'",
-    "--any": "write 'any(TARGET, TARGET)'",
-    "--once": "write precheck check TARGET..., which probes each target once",
-    "--query": "write 'postgresql://USER@HOST/DATABASE#query=SELECT 1', or use mysql://",
-    "-r --reverse --invert --invert-check": "write 'not(TARGET)'",
-    "--connect-timeout --connection-timeout --max-time": "write 'TARGET#attempt-timeout=10s'",
-    "-t --timeout": "write 'TARGET#attempt-timeout=10s', or precheck wait --timeout DURATION",
-}
-# Other tools' names for options that some of our commands have.
-_FOREIGN_NAMES = {
-    "--wait --retries --retry": "timeout",
-    "-i --sleep --retry-delay": "interval",
-    "--silent": "quiet",
-    "--debug": "verbose",
-    "--format --log-format": "output",
-}
 
 
 class Arguments:
     """The parts of a command line. They may contain secrets.
 
     options: the value of each option, by its name.
-    operands: each other word before `--` with its place, such as "argument 2".
+    operands: each other word before `--`.
     command: the words after `--`.
     errors: the errors in the options and in the command. The operands are not checked.
     """
 
     def __init__(self, options: dict[str, Any], command: tuple[str, ...]) -> None:
         self.options = options
-        self.operands: list[tuple[str, str]] = []
+        self.operands: list[Operand] = []
         self.command = command
         self.errors: list[InvalidInput] = []
         self.wants_help = False
@@ -275,7 +194,7 @@ def read_gate_arguments(arguments: Sequence[str], environment: Mapping[str, str]
         problem = "this option cannot be combined with targets"
         parsed.errors.append(InvalidInput(problem, advice, given=name))
         parsed.wants_help = parsed.wants_version = False
-    if "--" in arguments and not any(parsed.command[:1]):
+    if "--" in arguments and (not parsed.command or parsed.command[0] == ""):
         advice = "write -- COMMAND [ARG...]; if it is a variable, check that it is set"
         parsed.errors.append(InvalidInput("the command after -- is empty", advice))
     elif parsed.command and parsed.options["ready-file"]:
@@ -319,46 +238,9 @@ def opening_reason(annotation: str) -> str:
     return "" if reason.lower() in ("false", "no", "off", "0", "null") else reason
 
 
-def starts_with_tool(parsed: Arguments) -> bool:
-    """Return True if the first operand is more likely the name of a tool than that of a host."""
-    return bool(parsed.operands) and parsed.operands[0][0] in _TOOL_NAMES
-
-
-def misplaced_commands(parsed: Arguments) -> list[InvalidInput]:
-    """Return an error if valid targets form a command, such as `alembic upgrade head`.
-
-    The gate would wait forever for hosts with these names.
-    """
-    words = [word for word, _ in parsed.operands]
-    for index, (word, place) in enumerate(parsed.operands):
-        table = _COMMANDS if index else _COMMANDS | _FIRST_COMMANDS
-        rest = next((rest for names, rest in table.items() if word in names.split()), None)
-        following = " ".join(words[index + 1 : index + 3])
-        if rest and re.match(f"(?:{rest})(?: |$)", following):
-            advice = (
-                "to run it after the wait, write precheck TARGET... -- COMMAND. "
-                "For a host with this name, put dns:// before it"
-            )
-            return [
-                InvalidInput("this is a command, not a target", advice, place, given=mask(word))
-            ]
-    return []
-
-
-def foreign_exec(parsed: Arguments) -> list[InvalidInput]:
-    """Return an error for `exec COMMAND`, which is the syntax of wait4x and of shells."""
-    if len(parsed.operands) < 2 or parsed.operands[0][0] != "exec":
-        return []
-    advice = (
-        "to wait until the command succeeds, write exec:///PATH#arg=ARGUMENT; to run it after the "
-        "wait, write TARGET... -- COMMAND (for a host with this name, write dns://exec)"
-    )
-    return [InvalidInput("exec COMMAND is not a target", advice, parsed.operands[0][1])]
-
-
 def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> InvalidInput | None:
     """Return an error if the first target of a gate is a subcommand of `precheck`."""
-    if not parsed.operands or parsed.operands[0][0] not in SUBCOMMANDS:
+    if not parsed.operands or parsed.operands[0].text not in SUBCOMMANDS:
         return None
     subcommand, place = parsed.operands[0]
     advice = f"did you mean `precheck {subcommand}`? "
@@ -369,21 +251,6 @@ def misplaced_subcommand(parsed: Arguments, runtime: Runtime) -> InvalidInput | 
     advice += f"To wait for a host with this name, write dns://{subcommand}"
     problem = f"{subcommand} is a subcommand of precheck"
     return InvalidInput(problem, advice, place)
-
-
-def foreign_start(parsed: Arguments) -> InvalidInput | None:
-    """Return an error if the first target is valid, but looks like another tool's syntax."""
-    if not parsed.operands:
-        return None
-    word, place = parsed.operands[0]
-    if word.startswith("tcp:") and (port := word.removeprefix("tcp:")).isdecimal():
-        advice = f"write localhost:{port} (for a host named tcp, write tcp://{word})"
-        return InvalidInput(f"{word} is wait-on's syntax", advice, place)
-    address = _WAIT4X_ADDRESSES.get(word)
-    if address and any(re.match(address, second) for second, _ in parsed.operands[1:2]):
-        advice = f"remove it (for a host with this name, write dns://{word})"
-        return InvalidInput(f"{word} before a URL is wait4x's syntax", advice, place)
-    return None
 
 
 def with_advice(errors: Sequence[InvalidInput], arguments: Sequence[str]) -> list[InvalidInput]:
@@ -430,13 +297,15 @@ def _read_rest(words: list[str], parsed: Arguments, program: str, table: Sequenc
             parsed.wants_version = True
         elif word.startswith("-") and word != "-":
             error = _unknown_option(typed, parsed, program, table)
+            if number == possible_value and len(typed) > len("-p"):
+                error = error._replace(given=Masked("***"))
             parsed.errors.append(error._replace(place=place))
             if not number:
                 # This is the rest of a word like `-vp`, so the place of its value is unknown.
                 return
             possible_value = None if "=" in word else number + 1
         elif number != possible_value:
-            parsed.operands.append((str(word), place))
+            parsed.operands.append(Operand(str(word), place))
 
 
 def _unknown_option(
@@ -444,7 +313,7 @@ def _unknown_option(
 ) -> InvalidInput:
     """Return the error about an unknown option, without its value."""
     name = re.split(r"[=\s]", word)[0]
-    advice = _foreign_advice(name, table)
+    advice = option_advice(name, table, takes_targets=FROM in table)
     similar = closest(name.lstrip("-"), ["help", *(option.name for option in table)], 0.5)
     if similar and not advice:
         advice = f"did you mean --{similar}?"
@@ -456,25 +325,6 @@ def _unknown_option(
     # In `-pSECRET`, the value follows the letter.
     shown = mask(name) if name.startswith("--") or len(name) <= 2 else Masked(f"{name[:2]}***")
     return InvalidInput("unknown option", advice, given=shown)
-
-
-def _foreign_advice(name: str, table: Sequence[Option]) -> str:
-    """Return what to write instead of another tool's option, or ""."""
-    shapes = {option.name: option.kind.shape for option in table}
-    if name == "--json" and "json" in shapes.get("output", ""):
-        if FROM in table:
-            return "write --output json, or 'URL#json=status:UP' to check a response"
-        return "write --output json"
-    for names, ours in _FOREIGN_NAMES.items():
-        if name in names.split() and ours in shapes:
-            if shapes[ours] == FLAG.shape:
-                return f"write --{ours}"
-            return f"write --{ours} {shapes[ours]}"
-    for names, advice in _FOREIGN_OPTIONS.items():
-        # In YAML, `- --port 80` is a single argument, and our own option.
-        if name in names.split() and FROM in table and name.lstrip("-") not in shapes:
-            return advice
-    return ""
 
 
 def _malformed_option(

@@ -36,6 +36,7 @@ FOUND = {
     "URL=jdbc:sqlserver://db:1434;databaseName=shop;user=sa;password=p@ss": "db:1434",
     "URL=jdbc:oracle:thin:app/pw@//db:1522/shop": "db:1522",
     "URL=rediss://:pw@kv:6380/2": "rediss://kv:6380/",
+    "REDIS_URL=tls://kv:6380": "rediss://kv:6380/",
     "URL=redis://[fd00::1]": "redis://[fd00::1]:6379/",
     "URL=amqps://app:pw@mq/shop": "amqps://mq:5671/",
     "URL=mongodb+srv://app:pw@c0.example.net/shop": "mongodb://c0.example.net:27017/",

@@ -13,10 +13,11 @@ from pathlib import Path
 
 import pytest
 
-from service_precheck.arguments import _FOREIGN_OPTIONS, GATE_OPTIONS, variable
+from service_precheck.arguments import GATE_OPTIONS, variable
 from service_precheck.cli.gate import understand
 from service_precheck.core.errors import UsageError
 from service_precheck.core.project import VERSION
+from service_precheck.foreign_syntax import _FOREIGN_OPTIONS
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG
 from tests.helpers.fixtures import Enter
@@ -45,6 +46,7 @@ def error_for(*arguments: str) -> str:
     [
         "--password hunter2_!",
         "--password=hunter2",
+        "--password --hunter2",
         "-phunter2",
         "-thunter2",
         "-t9hunter2",

@@ -14,7 +14,6 @@ from service_precheck.arguments import (
     VARIABLE_PREFIX,
     Arguments,
     before_command,
-    foreign_start,
     misplaced_subcommand,
     read_gate_arguments,
     variable,
@@ -26,6 +25,7 @@ from service_precheck.core.text import counted, escaped
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.plan import expanded
 from service_precheck.engine.state import ExitStatus, Outcome, Settings
+from service_precheck.foreign_syntax import foreign_start
 from service_precheck.report import formats, output
 from service_precheck.report.termination import TerminationLog
 from service_precheck.report.words import opened_unchecked
@@ -204,7 +204,7 @@ def _check_first_word(program: str, parsed: Arguments, environment: Mapping[str,
     In a pod, only print a note, because a Service may have this name.
     """
     runtime = detect_runtime(environment)
-    error = foreign_start(parsed)
+    error = foreign_start(parsed.operands)
     if error is None and program != WAIT:
         error = misplaced_subcommand(parsed, runtime)
     if error is None:

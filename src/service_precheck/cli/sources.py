@@ -11,13 +11,11 @@ from service_precheck.arguments import (
     WAIT_FOR,
     Arguments,
     before_command,
-    foreign_exec,
-    misplaced_commands,
-    starts_with_tool,
     with_advice,
 )
 from service_precheck.core.errors import InvalidInput, UsageError
 from service_precheck.core.text import escaped, seconds
+from service_precheck.foreign_syntax import foreign_exec, misplaced_commands, starts_with_tool
 from service_precheck.system import extras, threads
 from service_precheck.targets.groups import Group
 from service_precheck.targets.masking import mask
@@ -73,8 +71,8 @@ def read_request(
     may_be_empty = annotations or parsed.options.get("allow-empty")
     if not (texts or errors or may_be_empty):
         errors.append(_no_targets(program, parsed, environment))
-    errors = foreign_exec(parsed) or errors or misplaced_commands(parsed)
-    may_be_foreign = not annotations and (errors or starts_with_tool(parsed))
+    errors = foreign_exec(parsed.operands) or errors or misplaced_commands(parsed.operands)
+    may_be_foreign = not annotations and (errors or starts_with_tool(parsed.operands))
     if may_be_foreign and (suggestion := _suggest(arguments, parsed, {} if texts else environment)):
         raise UsageError(suggestion)
     if errors or root is None:
@@ -87,7 +85,7 @@ def _suggest(
 ) -> InvalidInput | None:
     """Return an error with the targets to write, if the input is meant for another tool."""
     if missing := extras.missing_cli():
-        if not starts_with_tool(parsed) or len(parsed.operands) == 1:
+        if not starts_with_tool(parsed.operands) or len(parsed.operands) == 1:
             return None
         # Otherwise, the gate would wait for ever for a host named `nslookup`.
         tool, place = parsed.operands[0]

@@ -183,7 +183,7 @@ def similar(name: str, names: Iterable[str], separator: str = "-") -> list[str]:
     """
     from difflib import SequenceMatcher  # noqa: PLC0415 only advice needs it
 
-    def rest(text: str, other: str) -> str:
+    def unshared_words(text: str, other: str) -> str:
         shared = other.lower().split(separator)
         return separator.join(word for word in text.lower().split(separator) if word not in shared)
 
@@ -191,15 +191,16 @@ def similar(name: str, names: Iterable[str], separator: str = "-") -> list[str]:
         return SequenceMatcher(None, other.lower(), name[:80].lower()).ratio()
 
     def is_close(other: str) -> bool:
-        mine, theirs = rest(name, other), rest(other, name)
+        mine, theirs = unshared_words(name, other), unshared_words(other, name)
         return not mine or not theirs or bool(closest(mine, [theirs], 0.65))
 
     close = set(filter(is_close, names))
     best = max(sorted(close), key=likeness, default="")
     if not best or likeness(best) < 0.7:
         return []
-    if rest(best, name) and not rest(name, best):
-        return sorted(other for other in close if not rest(name, other))
+    only_lacks_words = unshared_words(best, name) and not unshared_words(name, best)
+    if only_lacks_words:
+        return sorted(other for other in close if not unshared_words(name, other))
     return sorted(other for other in close if likeness(other) == likeness(best))
 
 

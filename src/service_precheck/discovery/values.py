@@ -26,7 +26,11 @@ MAX_ALTERNATIVES = 10
 UNREADABLE = "it is not an address that the gate can read"
 _SOCKET = "it names a Unix socket"
 # These schemes do not show the protocol.
-_TRANSPORTS = ("tcp", "tls", "ssl", "plaintext", "sasl_plaintext", "sasl_ssl")
+_TLS_TRANSPORTS = ("tls", "ssl", "sasl_ssl")
+_TRANSPORTS = ("tcp", "plaintext", "sasl_plaintext", *_TLS_TRANSPORTS)
+# JDBC has its credentials in parameters, as in `jdbc:mysql://db/shop?user=a@b`, or elsewhere.
+_JDBC_WITHOUT_USERINFO = r"jdbc:\w+://[^@?/]+/[\w-]*(?:\?|$)"
+# The position before `SCHEME://`, at the start of a value or after a separator.
 _URL_START = r"""(?<![^\s,;="'\[])(?=[A-Za-z][\w+:-]{0,60}://)"""
 # Settings that are turned off often contain one of these.
 _NO_HOSTS = ("true", "false", "yes", "no", "on", "off", "none", "null", "nil", "auto", "default")
@@ -78,25 +82,30 @@ def _in_urls(text: str) -> list[Address]:
     """Return the addresses in a list of URLs."""
     _, *urls = re.split(_URL_START, text)
     if any("@" in second and "@" not in first for first, second in pairwise(urls)):
-        # The second URL may be a part of the first one's password.
+        # In `redis://app:12,x://y@cache`, the second URL is a part of the first one's password.
         raise Skip(UNREADABLE)
     return [address for url in urls[:MAX_ALTERNATIVES] for address in _in_url(url)]
 
 
-def _in_url(text: str) -> list[Address]:
-    """Return the addresses of the URL at the start of a text."""
+def _leading_url(text: str) -> str:
+    """Return the URL at the start of a text, without the punctuation of a list around it."""
     url, *rest = re.split(r'[\s"]', text, maxsplit=1)
-    if re.match(r"jdbc:\w+://[^@?/]+/[\w-]*(?:\?|$)", url):
-        # JDBC has its credentials in parameters, or in other settings.
+    if re.match(_JDBC_WITHOUT_USERINFO, url):
         url = url.partition("?")[0]
     elif rest and "@" in rest[0]:
-        # The URL may end in the middle of its password.
+        # In `redis://app:12 34@cache`, the first word ends in the middle of the password.
         raise Skip(UNREADABLE)
-    url = url.rstrip("',;}").removesuffix("']")
+    return url.rstrip("',;}").removesuffix("']")
+
+
+def _in_url(text: str) -> list[Address]:
+    """Return the addresses of the URL at the start of a text."""
+    url = _leading_url(text)
     scheme, _, after = url.partition("://")
     scheme = scheme.lower()
     authority = re.split("[/?]", after)[0]
     if password_start(authority) and not url.startswith(driver_urls.SQL_SERVER):
+        # In `redis://cache,password=a,b`, the password would pass for further hosts.
         raise Skip(UNREADABLE)
     if scheme in ("http", "https"):
         return [
@@ -104,7 +113,8 @@ def _in_url(text: str) -> list[Address]:
             for host, port in _in_authority(after)
         ]
     if scheme in _TRANSPORTS:
-        return [Address(host, port) for host, port in _in_authority(after)]
+        uses_tls = scheme in _TLS_TRANSPORTS
+        return [Address(host, port, uses_tls=uses_tls) for host, port in _in_authority(after)]
     if driver_urls.has_reader(url):
         with suppress(UsageError):
             return _parse(url)
@@ -124,6 +134,7 @@ def _in_authority(text: str) -> list[tuple[str, int | None]]:
     """Return the hosts and ports at the start of the text after a URL's `://`."""
     authority = re.split("[/?;]", text)[0]
     if "@" in text.removeprefix(authority):
+        # In `redis://app:12/34@cache`, the user and the password would pass for a host and a port.
         raise Skip(UNREADABLE)
     return [_host_and_port(part) for part in authority.rpartition("@")[2].split(",")]
 
@@ -187,6 +198,7 @@ def _in_list(value: str) -> list[Address]:
     # The options of StackExchange.Redis follow its hosts.
     parts = list(takewhile(lambda part: "=" not in part, map(str.strip, re.split("[,;]", value))))
     if any("@" in part for part in parts):
+        # In `app:12,34@cache`, the first part is not a host.
         raise Skip(UNREADABLE)
     found = []
     for part in filter(None, parts):

@@ -10,7 +10,11 @@ from service_precheck.core.secrets import keep_secret
 from service_precheck.net.grpc import Metadata
 from service_precheck.system.files import read_secret
 from service_precheck.targets.options.proxies import PROXY
-from service_precheck.targets.options.security import ON_AUTH_REFUSED, TOKEN_FILE, mask_header
+from service_precheck.targets.options.security import (
+    ON_AUTH_REFUSED,
+    TOKEN_FILE,
+    register_header_secrets,
+)
 from service_precheck.targets.target import Option, Target
 from service_precheck.targets.values import TEXT, ValueKind, read_secret_path
 
@@ -21,7 +25,7 @@ _RESERVED = frozenset(("content-type", "te", "user-agent", "connection", "host")
 
 
 def _read_metadata(text: str) -> str:
-    mask_header(text.partition(":")[2].strip())
+    register_header_secrets(text.partition(":")[2].strip())
     return text
 
 
@@ -96,7 +100,7 @@ def metadata(target: Target) -> Metadata:
         fields.append((name, value.strip()))
     for text in target.texts("metadata-file"):
         name, _, path = text.partition("=")
-        fields.append((name, mask_header(read_secret(path))))
+        fields.append((name, register_header_secrets(read_secret(path))))
     if path := target.text("token-file"):
         fields.append(("authorization", f"Bearer {read_secret(path)}"))
     for name, value in fields:

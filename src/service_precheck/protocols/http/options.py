@@ -80,14 +80,14 @@ def _read_method(text: str) -> str:
 
 def _read_header(text: str) -> str:
     name, _, value = text.partition(":")
-    _mask_header(name.strip(), value.strip())
+    _register_header_secrets(name.strip(), value.strip())
     return text
 
 
-def _mask_header(name: str, value: str) -> str:
+def _register_header_secrets(name: str, value: str) -> str:
     """Mask the value of a header unless it is harmless, and return it."""
     if is_secret(name):
-        security.mask_header(value)
+        security.register_header_secrets(value)
     return value
 
 
@@ -223,7 +223,7 @@ def extra_headers(target: Target) -> list[tuple[str, str]]:
         headers.append((name, value.strip()))
     for text in target.texts("header-file"):
         name, _, path = text.partition("=")
-        headers.append((name, _mask_header(name, read_secret(path))))
+        headers.append((name, _register_header_secrets(name, read_secret(path))))
     if path := target.text("token-file"):
         headers.append(("Authorization", f"Bearer {read_secret(path)}"))
     if user := target.login_user:

@@ -265,7 +265,7 @@ def check_tls_choice(target: Target) -> Iterator[InvalidInput]:
         )
 
 
-def mask_header(value: str) -> str:
+def register_header_secrets(value: str) -> str:
     """Mask the value of a header, and the parts that a server may repeat alone. Return it."""
     keep_secret(value)
     scheme, _, last = value.rpartition(" ")

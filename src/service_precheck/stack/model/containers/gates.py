@@ -10,15 +10,13 @@ from dataclasses import dataclass
 from service_precheck.arguments import (
     NON_BLOCKING_SUBCOMMANDS,
     before_command,
-    foreign_exec,
-    misplaced_commands,
     misplaced_subcommand,
     read_gate_arguments,
-    starts_with_tool,
     with_advice,
 )
 from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageError
 from service_precheck.core.runtime import Runtime
+from service_precheck.foreign_syntax import foreign_exec, misplaced_commands, starts_with_tool
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import GATES, annotated_targets, is_injected
 from service_precheck.stack.model.objects.stack import once_per_instance
@@ -280,7 +278,7 @@ class _Reader:
         if is_injected(self._container.spec):
             return errors
         # The arguments of another tool are not targets, even if they look like hosts.
-        may_be_foreign = errors or starts_with_tool(self._parsed)
+        may_be_foreign = errors or starts_with_tool(self._parsed.operands)
         if may_be_foreign and (replacement := suggest(self._words)):
             return [replacement]
         subcommand = misplaced_subcommand(self._parsed, Runtime.POD)
@@ -288,7 +286,7 @@ class _Reader:
             return [subcommand]
         if errors:
             return with_advice(errors, self._arguments)
-        return foreign_exec(self._parsed) or misplaced_commands(self._parsed)
+        return foreign_exec(self._parsed.operands) or misplaced_commands(self._parsed.operands)
 
     def _with_secrets(self, entry: _Entry, unknown: tuple[str, ...]) -> tuple[Node, ...]:
         """Return a target with only those addresses from Secrets that its hosts and ports need."""

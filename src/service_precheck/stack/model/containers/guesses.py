@@ -25,17 +25,20 @@ def guessed_targets(auto: Target, written: Sequence[Node], gate: ResolvedContain
     for path in auto.texts("file"):
         with suppress(Skip):
             settings |= settings_in(gate.files.get(path, ""), path)
-    settings |= dict.fromkeys(gate.environment, _UNKNOWN) | gate.expanded()
+    # A variable overrides a file, even if the manifests do not show its value.
+    settings |= dict.fromkeys(gate.environment, _UNKNOWN)
+    settings |= gate.expanded()
     found = discover(settings, auto, written, gate.workload.pod_names)
     return [at_offered_port(node, gate.workload.namespace, gate.stack) for node in found.targets]
 
 
 def at_offered_port(node: Node, namespace: str, stack: Stack) -> Node:
-    """Reduce `any(db:5432, db:3306)` to the port that the Service has, or else to the first one."""
+    """Reduce `any(db:5432, db:3306)` to the ports that the Service has, or else to the first."""
     if not isinstance(node, Group) or node.kind is not GroupKind.ANY:
         return node
     targets = list(leaves(node))
-    if len({target.host for target in targets}) > 1 or not all(target.port for target in targets):
+    is_one_host = len({target.host for target in targets}) == 1
+    if not is_one_host or not all(target.port for target in targets):
         return node
     service = service_at(targets[0].host, namespace, stack)
     offered = [target for target in targets if service and target.port in service.ports]
