@@ -18,14 +18,20 @@ from tools import docs_tables
 from tools.docs_tables import table
 
 from . import store
-from .competitors import DEBIAN, GATE, HEALTH_CHECK, NSLOOKUP, WAIT4X, WAIT_FOR_IT
+from .competitors import (
+    DEBIAN,
+    GATE,
+    HEALTH_CHECK,
+    NSLOOKUP,
+    STRICT_GATE,
+    STRICT_WAIT4X,
+    USUAL,
+    WAIT4X,
+    WAIT_FOR_IT,
+)
 from .results import Row, number
 
 # Each table maps the keys of its rows to their labels.
-DELAYS = {
-    "lateness/port/2": "mean delay after a port opens",
-    "lateness/name/2": "mean delay after a DNS name appears",
-}
 COSTS = {
     "cpu/port": "CPU time to start and check one port",
     "size/default": "compressed image or program",
@@ -44,18 +50,11 @@ AIRFLOW = {
     "airflow/peak": "memory of the largest waiting container",
     "airflow/slow-restarts": "slow migration: restarts",
 }
-LATENESS = {
-    "lateness/port/2": "port, ready after 2-8 s",
-    "slow-start/port": "port, ready after 10-110 s",
-    "slow-start/page": "HTTP endpoint, ready after 10-110 s",
-    "slow-start/postgresql": "PostgreSQL, ready after 10-110 s",
-    "slow-start/mysql": "MySQL, ready after 10-110 s",
-    "slow-start/service": "Kubernetes Service, ready after 10-110 s",
-    "services-lateness/redis": "Redis, ready after a few seconds",
-    "lateness/name/2": "DNS name, ready after 2-8 s",
-    "lateness/name/60": "DNS name, ready after 1-5 min",
-    "lateness/port/60": "port, ready after 1-5 min",
-    "many/1000/late": "the last of 1,000 ports",
+WAITS = {
+    "port/2": "port, after 2-8 s",
+    "port/60": "port, after 1-4 min",
+    "name/2": "DNS name, after 2-8 s",
+    "name/60": "DNS name, after 1-4 min",
 }
 MEMORY = {
     "memory/port": "checking a port",
@@ -78,6 +77,13 @@ CPU = {
 # Only the first try counts: later fixes came from the same stacks.
 EDGES = {"edges/first_try": "public stacks"}
 LATE_SERVERS = {"auto/miniflux/restarts": "Miniflux", "auto/airflow/restarts": "Airflow"}
+
+# The rows of the summary that are not figures: the gate, wait4x, and a shell loop.
+ABILITIES = (
+    ("finds the dependencies in the environment", "yes", "no", "no"),
+    ("waits for a migration", "by its version", "by a new table", "with your script"),
+    ("explains a wait", "error, remedy, root cause", "error", "the client's output"),
+)
 
 
 class Samples:
@@ -140,9 +146,7 @@ def best_in_bold(figures: Iterable[str]) -> list[str]:
     return [f"**{cell}**" if values.get(cell) == best else cell for cell in cells]
 
 
-def compared(
-    labels: dict[str, str], competitors: Sequence[str], samples: Samples, figure: str = "median"
-) -> str:
+def compared(labels: dict[str, str], competitors: Sequence[str], samples: Samples) -> str:
     """Return a table with a column for the gate, and one for each of `competitors`.
 
     The competitor "" stands for the first program of a row that has no column of its own.
@@ -151,7 +155,7 @@ def compared(
     for label, row in samples.labelled(labels):
         other = next((name for name in row.samples if name not in (GATE, DEBIAN, *competitors)), "")
         shown = [name or other for name in (GATE, *competitors)]
-        figures = {name: row.figure(name, figure) for name in shown if name in row.samples}
+        figures = {name: row.figure(name) for name in shown if name in row.samples}
         cells = dict(zip(figures, best_in_bold(map(number, figures.values())), strict=True))
         if other in cells:
             cells[other] += f" ({other})"
@@ -162,18 +166,36 @@ def compared(
 
 def summary(samples: Samples) -> str:
     """Return the short comparison with wait4x and a shell loop for the front pages."""
-    lines = []
-    for state, verdict in (("unusable", "ready"), ("usable", "not ready")):
+    lines: list[tuple[str, ...]] = [*ABILITIES]
+    settings = {
+        "by default": (GATE, WAIT4X, USUAL),
+        "with strict options": (STRICT_GATE, STRICT_WAIT4X),
+    }
+    for state, error in (("unusable", "accepted"), ("usable", "refused")):
         rows = samples.below(f"verdicts/{state}/")
-        totals = (sum(row.figure(name) for row in rows) for name in (GATE, WAIT4X, "usual command"))
-        cells = best_in_bold(map(number, totals))
-        lines.append((f"{state} servers reported as {verdict} (of {len(rows)})", *cells))
-    for labels, figure in ((DELAYS, "mean"), (COSTS, "median")):
-        for label, row in samples.labelled(labels):
-            shell = next(name for name in (WAIT_FOR_IT, NSLOOKUP, "busybox") if name in row.samples)
-            figures = (number(row.figure(name, figure)) for name in (GATE, WAIT4X, shell))
-            lines.append((f"{label} ({row.unit})", *best_in_bold(figures)))
-    return table(("lower is better", GATE, WAIT4X, "shell loop"), lines)
+        for setting, programs in settings.items():
+            totals = [number(sum(row.figure(name) for row in rows)) for name in programs]
+            if USUAL not in programs:
+                totals.append("")
+            label = f"{state} servers {error} {setting} (of {len(rows)})"
+            lines.append((label, *best_in_bold(totals)))
+    for label, row in samples.labelled(COSTS):
+        shell = WAIT_FOR_IT if WAIT_FOR_IT in row.samples else "busybox"
+        figures = (number(row.figure(name)) for name in (GATE, WAIT4X, shell))
+        lines.append((f"{label} ({row.unit})", *best_in_bold(figures)))
+    return table(("", GATE, WAIT4X, "shell loop"), lines)
+
+
+def lateness(samples: Samples) -> str:
+    """Return each program's mean delay after each kind of wait, with what the wait has cost."""
+    cells: dict[str, dict[str, str]] = {}
+    for key in WAITS:
+        delays, costs = samples.row(f"lateness/{key}"), samples.row(f"lateness-cost/{key}")
+        for name in delays.samples:
+            cell = f"{delays.figure(name, 'mean'):.0f} ms ({costs.figure(name):.0f})"
+            cells.setdefault(name, dict.fromkeys(WAITS, ""))[key] = cell
+    lines = ((name, *row.values()) for name, row in cells.items())
+    return table(("delay (connections or queries)", *WAITS.values()), lines)
 
 
 def verdicts(samples: Samples) -> str:
@@ -349,7 +371,7 @@ TABLES: dict[str, Callable[[Samples], str]] = {
     "inside": inside,
     "airflow": partial(compared, AIRFLOW, ("Airflow's chart",)),
     "migrations": migrations,
-    "lateness": partial(compared, LATENESS, (WAIT4X, ""), figure="mean"),
+    "lateness": lateness,
     "verdicts": verdicts,
     "published": published_port,
     "memory": partial(compared, MEMORY, (WAIT4X, "")),

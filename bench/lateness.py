@@ -152,11 +152,11 @@ def _commands(
     def with_interval(command: Command, interval: str) -> Command:
         return lambda target: [*command(target), f"--interval={interval}"]
 
-    commands: dict[str, Command] = installed.of(kind, GATE, WAIT4X, WAIT_FOR_IT, NSLOOKUP)
+    commands: dict[str, Command] = installed.of(kind, GATE, WAIT4X)
     for interval in intervals:
         for name, command in installed.of(kind, GATE, WAIT4X).items():
             commands[f"{name}, interval {interval}"] = with_interval(command, interval)
-    return commands
+    return commands | installed.of(kind, WAIT_FOR_IT, NSLOOKUP)
 
 
 def queries(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:

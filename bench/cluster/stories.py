@@ -102,7 +102,7 @@ def mysql(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
 
 def hdfs(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
     """Measure daemons that wait for ZooKeeper and for each other, and a Job."""
-    return measured(HDFS, installed, 1 if quick else 5)
+    return measured(HDFS, installed, 1 if quick else 3)
 
 
 def measured(story: Story, installed: InstalledPrograms, rounds: int) -> Iterator[Row]:

@@ -5,7 +5,7 @@
 - nslookup loop: one container that waits for one name after another
 - wait4x: one container for each command line that it needs, one after another
 
-The loop can wait only for names. wait4x has no groups, roles or quorums. Instead, it waits for:
+The loop can wait only for names. wait4x has no groups, quorums or MySQL roles. So it waits for:
 
 - all members of a group; for `any`, only the first member that is not a file
 - a login instead of a role

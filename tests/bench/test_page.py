@@ -64,16 +64,22 @@ def test_resume_skips_only_current_measures(
     assert session(tmp_path, "--only=first").chosen(MEASURES) == ["first"]
 
 
-def test_lateness_shows_means(tmp_path: Path) -> None:
+def test_each_delay_has_its_cost(tmp_path: Path) -> None:
+    """A cell has the mean delay, and the connections or queries."""
+    rows = []
+    for key in docs_tables.WAITS:
+        rows.append(Row(f"lateness/{key}", "", "ms", {GATE: [1, 1, 10]}))
+        rows.append(Row(f"lateness-cost/{key}", "", "queries", {GATE: [70]}))
+    (line,) = TABLES["lateness"](stored(tmp_path, *rows)).splitlines()[2:]
+    assert line == f"| {GATE} |" + " 4 ms (70) |" * len(docs_tables.WAITS)
+
+
+def test_a_comparison_shows_medians(tmp_path: Path) -> None:
     """Only stored rows appear, with their run. The best figure is bold."""
-    samples = stored(
-        tmp_path,
-        Row("slow-start/port", "", "ms", {GATE: [1, 1, 10], WAIT4X: [3], "loop": [9]}),
-        Row("slow-start/page", "", "ms", {GATE: [2], WAIT4X: [3]}),
-    )
-    assert TABLES["lateness"](samples).splitlines()[2:] == [
-        "| port, ready after 10-110 s (ms) | 4 | **3** | 9 (loop) |",
-        "| HTTP endpoint, ready after 10-110 s (ms) | **2** | 3 |  |",
+    row = Row("cpu/port", "", "ms", {GATE: [1, 4, 10], WAIT4X: [3], "loop": [9]})
+    samples = stored(tmp_path, row)
+    assert TABLES["cpu"](samples).splitlines()[2:] == [
+        "| checking a port (ms) | 4 | **3** | 9 (loop) |"
     ]
     assert "2026-01-02 (`abc`)" in samples.runs()
 
