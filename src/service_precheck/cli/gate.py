@@ -25,7 +25,6 @@ from service_precheck.core.text import counted, escaped
 from service_precheck.engine.gate import Gate
 from service_precheck.engine.plan import expanded
 from service_precheck.engine.state import ExitStatus, Outcome, Settings
-from service_precheck.foreign_syntax import foreign_start
 from service_precheck.report import formats, output
 from service_precheck.report.termination import TerminationLog
 from service_precheck.report.words import opened_unchecked
@@ -33,6 +32,7 @@ from service_precheck.system import cleanup
 from service_precheck.system.environment import detect_runtime
 from service_precheck.targets import schemes
 from service_precheck.targets.groups import Group
+from service_precheck.targets.parsing.foreign_syntax import foreign_start
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE
 from service_precheck.targets.target import Target
 

@@ -16,13 +16,17 @@ from service_precheck.arguments import (
 )
 from service_precheck.core.errors import ErrorKind, InvalidInput, Masked, UsageError
 from service_precheck.core.runtime import Runtime
-from service_precheck.foreign_syntax import foreign_exec, misplaced_commands, starts_with_tool
 from service_precheck.stack.model.api.containers import Container
 from service_precheck.stack.model.api.injection import GATES, annotated_targets, is_injected
 from service_precheck.stack.model.objects.stack import once_per_instance
 from service_precheck.stack.shell.suggestions import suggest
 from service_precheck.targets.groups import Node, is_auto, leaves
 from service_precheck.targets.parsing.auto import merged
+from service_precheck.targets.parsing.foreign_syntax import (
+    foreign_exec,
+    misplaced_commands,
+    starts_with_tool,
+)
 from service_precheck.targets.parsing.grammar import TARGETS_VARIABLE, lines, parse_all
 from service_precheck.targets.parsing.variables import REFERENCE
 from service_precheck.targets.target import Target
