@@ -85,7 +85,7 @@ def test_targets_with_the_same_name_share_negative_answers(
     assert len(three.zone.queries) <= len(alone.zone.queries) + 6
     delay = max(
         2 * schedule.MIN_DELAY_SECONDS,
-        min(schedule.DELAY_RATIO * appears, schedule.ceiling(appears, name_is_missing=True)),
+        min(schedule.NAME_DELAY_RATIO * appears, schedule.ceiling(appears, name_is_missing=True)),
     )
     assert max(alone.finds) <= appears + delay + ROUND_TRIP
     # At the end, each target sends a query of its own.

@@ -6,13 +6,14 @@ Then it grows with the time waited, up to 30 s. So a gate is at most 2% late, an
 attempts in five minutes and 1,300 in an hour.
 
 There are two exceptions in the first five minutes. The delays for a closed port are a second, and
-`net.port_poll` ends them when it opens. The delays for a name that does not exist have a lower
-maximum, because such an attempt reaches only the DNS server.
+`net.port_poll` ends them when it opens. The delays for a name that does not exist grow faster,
+because all pods share the DNS server. But they have a lower maximum, because a query costs little.
 """
 
 from __future__ import annotations
 
 DELAY_RATIO = 0.02
+NAME_DELAY_RATIO = 0.1
 # The shortest delay of all schemes. The numbers above depend on it.
 MIN_DELAY_SECONDS = 0.025
 STEADY_SECONDS = 300.0
@@ -73,7 +74,8 @@ def next_wait(
     if attempts == 1:
         return min_interval * (1 + draw)
     longest = ceiling(waited, name_is_missing=name_is_missing) if interval is None else interval
-    wait = min(DELAY_RATIO * waited, longest)
+    ratio = NAME_DELAY_RATIO if name_is_missing else DELAY_RATIO
+    wait = min(ratio * waited, longest)
     return max(min_interval, wait * (1 - JITTER * draw))
 
 
