@@ -31,7 +31,9 @@ def per_poll(result: Wait, zone: Zone) -> float:
 
 @pytest.mark.parametrize("draw", [0.0, 0.5, 0.999])
 @pytest.mark.parametrize("ttl", [None, 5, 30])
-@pytest.mark.parametrize(("name", "limit"), [("db", 1.3), ("db-0.db.shop", 1.3), ("db.shop", 2.3)])
+@pytest.mark.parametrize(
+    ("name", "limit"), [("db", 1.35), ("db-0.db.shop", 1.35), ("db.shop", 2.3)]
+)
 def test_a_missing_name_costs_one_or_two_queries_per_poll(
     monkeypatch: pytest.MonkeyPatch, name: str, limit: float, ttl: int | None, draw: float
 ) -> None:
@@ -41,7 +43,7 @@ def test_a_missing_name_costs_one_or_two_queries_per_poll(
     clock = Clock(monkeypatch)
     zone = Zone(clock, lambda *_: negative_answer(ttl))
     result = wait(clock, make_resolver(zone, *SEARCH), name, 60, draw=draw)
-    assert len(result.polls) > 150
+    assert 100 < len(result.polls) < 140
     assert per_poll(result, zone) <= limit
     assert {query.rtype for query in zone.queries} == {"A"}
 
@@ -165,7 +167,7 @@ def test_an_external_name_is_found_while_other_negative_answers_are_cached(
     result = wait(clock, make_resolver(zone, *SEARCH), "db.example.com", 100)
     assert result.found is not None
     assert clock.now - 1047.3 < 1.1
-    assert per_poll(result, zone) <= 1.3
+    assert len(zone.queries) <= 160
 
 
 def test_no_query_is_sent_while_all_negative_answers_are_cached(

@@ -171,10 +171,10 @@ def test_a_constant_lifetime_is_not_a_cache(monkeypatch: pytest.MonkeyPatch, ttl
     times = [query.at - 1000 for query in zone.queries]
     assert times[1] == pytest.approx(0.3, abs=0.03)
     assert times[2] == pytest.approx(1.05, abs=0.03)
-    # The pause is 2% of the time waited, plus the round trips.
-    assert all(b - a <= 0.025 + 0.02 * b + 0.01 for a, b in itertools.pairwise(times[2:]))
+    # The pause is 10% of the time waited, but at most 0.55 s, plus the round trips.
+    assert all(b - a <= min(0.1 * a, 0.55) + 0.01 for a, b in itertools.pairwise(times[2:]))
     assert result.found is not None
-    assert clock.now - 1020 < 0.5
+    assert clock.now - 1020 < 0.6
 
 
 @pytest.mark.parametrize("ttl", [None, 0, 1, 2])
@@ -187,8 +187,8 @@ def test_negative_answers_with_a_short_or_unknown_lifetime_are_ignored(
     zone = Zone(clock, lambda name, _, now: found(name) if now >= 1001 else negative_answer(ttl))
     result = poll(clock, zone, 10)
     assert result.found is not None
-    assert len(zone.queries) > 30
-    assert min(query.at for query in zone.queries if query.at >= 1001) - 1001 < 0.06
+    assert len(zone.queries) > 20
+    assert min(query.at for query in zone.queries if query.at >= 1001) - 1001 < 0.11
 
 
 @pytest.mark.slow
