@@ -26,6 +26,7 @@ from tests.protocols.postgresql.pgbouncer import PgBouncer
 from tests.protocols.postgresql.pgpool import pgpool
 from tests.protocols.postgresql.server import PostgreSQL
 from tests.protocols.redis.server import Redis
+from tools.servers import chroot
 
 from .services import PASSWORD
 
@@ -223,8 +224,11 @@ def mysql_states() -> Iterator[State]:
         yield healthy("MySQL: generated certificate", replace(checks, gate=url))
     with MySQL("--tls-version=") as server:
         server.sql(*MYSQL_SHOP)
+        checks = mysql(server.port)
+        # MariaDB's client cannot encrypt a password with the server's key.
+        client = f"chroot {chroot.SID.folder} {checks.client} --get-server-public-key"
         # As after a restart, the server must not remember an earlier login.
-        checks = replace(mysql(server.port), reset=partial(server.sql, "FLUSH PRIVILEGES"))
+        checks = replace(checks, client=client, reset=partial(server.sql, "FLUSH PRIVILEGES"))
         yield healthy("MySQL: first login, without TLS", checks)
 
 
