@@ -52,9 +52,9 @@ AIRFLOW = {
 }
 WAITS = {
     "port/2": "port, after 2-8 s",
-    "port/60": "port, after 1-4 min",
+    "port/60": "port, after 1-2 min",
     "name/2": "DNS name, after 2-8 s",
-    "name/60": "DNS name, after 1-4 min",
+    "name/60": "DNS name, after 1-2 min",
 }
 MEMORY = {
     "memory/port": "checking a port",

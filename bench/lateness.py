@@ -4,6 +4,7 @@ then."""
 from __future__ import annotations
 
 import dataclasses
+import gc
 import heapq
 import itertools
 import random
@@ -47,9 +48,10 @@ class Period:
     intervals: tuple[str, ...]
 
 
-# 25 ms is the gate's shortest interval. In the long waits, it would overload the machine.
+# 25 ms is the gate's shortest interval.
 SHORT = Period(2, 8, 40, ("250ms", "25ms"))
-LONG = Period(60, 240, 24, ("250ms",))
+# All long waits overlap, so short intervals would overload the scripted DNS servers.
+LONG = Period(60, 120, 24, ())
 
 
 def run_steps(steps: Steps) -> None:
@@ -132,6 +134,9 @@ def lateness(installed: InstalledPrograms, *, quick: bool) -> Iterator[Row]:
                     begins += STAGGER_SECONDS
                     steps.append((begins, partial(waiter.begin, index, seconds)))
                     steps.append((begins + seconds, partial(waiter.make_ready, index)))
+        # The DNS servers run in this process, and must not pause for the garbage collector.
+        gc.disable()
+        stack.callback(gc.enable)
         installed.set_up()
         run_steps(steps)
         for (period, kind), programs in waiters.items():
