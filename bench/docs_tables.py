@@ -361,7 +361,7 @@ def machine(samples: Samples) -> str:
 
     return (
         f"\nThe machine: {listed(section.machine for section in samples.sections)}. "
-        f"wait4x is the full build {version(WAIT4X)}. "
+        f"wait4x is the full build {version(WAIT4X)}, depending on the date of the run. "
         f"On the cluster, it is Debian's smaller build {version(DEBIAN)}.\n\n"
     )
 
