@@ -52,7 +52,8 @@ def read_request(
     Raises TimeoutError if reading a file takes longer than `--timeout`. `probed` and
     `allows_skipping` are as in `parse_all`.
     """
-    texts, errors = list(parsed.operands), list(parsed.errors)
+    texts: list[tuple[str, str]] = [*parsed.operands]
+    errors = list(parsed.errors)
     timeout = parsed.options.get("timeout")
     for path in parsed.options["from"]:
         texts += lines(_read_file(path, "--from", timeout, errors), _source_name(path))

@@ -16,6 +16,7 @@ from service_precheck.stack.inputs.manifests import Inputs, read_stacks
 from service_precheck.stack.inputs.skipped_inputs import SkipReason
 from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.targets.masking import mask
+from service_precheck.targets.parsing.foreign_syntax import Operand
 from service_precheck.targets.target import Option
 from service_precheck.targets.values import FLAG, PATH, TEXT
 
@@ -55,7 +56,7 @@ def read_inputs(program: str, parsed: Arguments, more_kinds: Sequence[str] = ())
     """
     # Nearly all objects live until the end, so frequent collections would only cost time.
     gc.set_threshold(100_000)
-    parsed.operands += [(path, "--filename") for path in parsed.options["filename"]]
+    parsed.operands += [Operand(path, "--filename") for path in parsed.options["filename"]]
     if any(parsed.options[option.name] for option in _CLUSTER_OPTIONS):
         inputs = _from_cluster(program, parsed, more_kinds)
     else:

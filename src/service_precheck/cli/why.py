@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from service_precheck.core.errors import invalid
 from service_precheck.kubernetes.kinds import built_in, is_namespace
@@ -90,7 +90,7 @@ def run(arguments: list[str], _environment: Mapping[str, str]) -> int:
     return EXIT_STATUSES[answer.verdict]
 
 
-def _question(operands: list[tuple[str, str]]) -> str:
+def _question(operands: Sequence[tuple[str, str]]) -> str:
     """Return NAME, KIND/NAME, or "" for the whole namespace. Accept kubectl's spellings."""
     names = [name for name, _ in operands]
     if names in ([], ["."]):
