@@ -79,6 +79,15 @@ def test_nothing_found(output: str) -> None:
     assert "skipped /missing.yaml" in done.stderr + done.stdout
 
 
+@pytest.mark.slow
+def test_no_advice_if_the_user_has_named_the_only_server() -> None:
+    """The README's second step must not look like a mistake."""
+    dead = {"REDIS_URL": "redis://127.0.0.1:1"}
+    done = run("--timeout=200ms", "auto", "env(REDIS_URL)", env=dead)
+    assert "found no further server" in done.stderr
+    assert "auto#file" not in done.stderr
+
+
 def test_explain(tmp_path: Path) -> None:
     """The list includes the file's servers, unless a variable replaces their setting."""
     file = tmp_path / "app.yaml"

@@ -52,9 +52,9 @@ def expand(root: Group, environment: Mapping[str, str], *, optional: bool = Fals
         notes.append(f"found {node.name} in {', '.join(next(leaves(node)).found_in)}")
     notes += [f"skipped {name}: {reason}" for name, reason in found.skipped.items()]
     del notes[MAX_NOTES:]
-    if not found.targets:
-        notes.append(NOTHING_FOUND)
     members = [node for node in root.members if not is_auto(node)]
+    if not found.targets:
+        notes.append("found no further server to check" if members else NOTHING_FOUND)
     members += [map_leaves(node, with_lenient_probe) for node in found.targets]
     return root._replace(need=len(members), members=tuple(members), notes=tuple(notes))
 

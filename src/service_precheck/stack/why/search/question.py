@@ -233,7 +233,7 @@ def _not_found(cluster: Cluster, question: _Question) -> Reference:
     problem = f"there is no {kind} {name}"
     if question.word and kind not in _KINDS:
         problem = f"no pods belong to {question.word}/{name}"
-    remedy = "leave out the name to explain the whole namespace"
+    remedy = "choose another namespace with -n, or leave out the name to explain this one"
     by_name = {workload.name: workload for workload in _at_home(cluster)}
     meant = by_name.get(closest(name, by_name))
     if meant:
