@@ -91,7 +91,7 @@ def test_add_a_protocol(tmp_path: Path) -> None:
         *("tests/protocols/beanstalk", "tests/protocols/test_hostile.py", "tests/docs"),
         *("tests/process/test_signals.py", "tests/fuzz", "tests/catalogue"),
     )
-    options = ("-q", "-rfEp", "-p", "no:cacheprovider", "-m", "", "-k", "beanstalk", "--no-header")
+    options = ("-q", "-rpfE", "-p", "no:cacheprovider", "-m", "", "-k", "beanstalk", "--no-header")
     output = python_in(tmp_path, "-m", "pytest", *options, *tests)
     assert " skipped" not in output
     passed = re.search(r"(\d+) passed", output)
