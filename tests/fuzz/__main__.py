@@ -74,7 +74,8 @@ def fuzz(name: str, seconds: int) -> None:
     with atheris.instrument_imports(include=["service_precheck"], enable_loader_override=False):
         package = importlib.import_module("service_precheck")
         for module in pkgutil.walk_packages(package.__path__, "service_precheck."):
-            importlib.import_module(module.name)
+            if module.name != "service_precheck.system.windows":
+                importlib.import_module(module.name)
     from tests.fuzz.harnesses import HARNESSES  # noqa: PLC0415 only for a fuzzing process
 
     harness = HARNESSES[name]
