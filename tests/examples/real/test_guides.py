@@ -109,7 +109,7 @@ def test_pytest(enter: Enter, tmp_path: Path) -> None:
 
 def test_ci(tmp_path: Path) -> None:
     """The step in the guide for CI waits until PostgreSQL accepts its credentials."""
-    workflow, _, _ = map(yaml.safe_load, blocks(guide("ci"), "yaml"))
+    workflow, *_ = map(yaml.safe_load, blocks(guide("ci"), "yaml"))
     job = workflow["jobs"]["test"]
     password = job["services"]["db"]["env"]["POSTGRES_PASSWORD"]
     hba = "local all all trust", "host all all 127.0.0.1/32 scram-sha-256"
