@@ -55,7 +55,7 @@ def discover(
     `pod` contains the name and the addresses of the application's pod, or is None outside a pod.
     """
     own = {name: value for name, value in values.items() if not is_service_link(name, value)}
-    settings = Settings({name: own[name] for name in own if not name.startswith("PRECHECK_")})
+    settings = Settings({name: own[name] for name in own if _is_setting(name)})
     explicit = _places_of(written)
     ignored = auto.texts("ignore")
     guesses: list[_Guess] = []
@@ -77,6 +77,12 @@ def ignoring(target: Target) -> str:
     """Return `auto` with the options that drop a guessed target."""
     names = target.found_in if len(target.found_in) <= MAX_NAMED_SETTINGS else (target.host,)
     return "auto" + "".join(f"#ignore={quoted(name)}" for name in names)
+
+
+def _is_setting(name: str) -> bool:
+    # The log shows names, and a key in a file can be a URL or a connection string with a password.
+    may_contain_password = "@" in name or "=" in name
+    return not may_contain_password and not name.startswith("PRECHECK_")
 
 
 def _shown(name: str) -> str:
