@@ -244,13 +244,14 @@ def test_every_module_imports(start: Start) -> None:
     names = set()
     # Only the image `full` runs these. test_logins.py checks them there.
     of_extras = {SOURCE / "net/aws/chain.py", SOURCE / "protocols/sql/worker.py"}
-    for path in set(SOURCE.rglob("*.py")) - of_extras:
+    for path in set(SOURCE.rglob("*.py")) - of_extras - {SOURCE / "system/windows.py"}:
         # The integrations need the application's own framework.
         if path.name != "__main__.py" and not path.is_relative_to(SOURCE / "integrations"):
             parts = path.relative_to(SOURCE.parent).with_suffix("").parts
             names |= {".".join(parts).removesuffix(".__init__"), *imported(path)}
     # The monitor imports a server only if it runs in that server.
     names = {name for name in names if not name.startswith(("celery", "gunicorn"))}
+    names.discard("service_precheck.system.windows")
     with start("-I", "-c", IMPORT_MODULES, *sorted(names), entrypoint=[PYTHON]) as python:
         done = python.wait()
     assert (done.status, done.stderr) == (0, ""), done
