@@ -15,7 +15,7 @@ from service_precheck.stack.model.api.injection import INJECT
 from tests.cluster.asking import User
 from tests.cluster.helpers import IMAGES, ROOT, Namespace, Object, new, until
 from tests.helpers.deploy import image_fields, with_component
-from tests.helpers.guides import blocks, guide
+from tests.helpers.guides import blocks
 from tools.cluster.settings import HAS_BETA_POLICY, kubeconfig
 
 GATE_IMAGE = IMAGES["service-precheck"]
@@ -58,13 +58,13 @@ def through_component(pod: Object, label: str = "true") -> Object:
     return pod | {"spec": workload["spec"]["template"]["spec"]}
 
 
-def repository_of(name: str, parent: Path) -> Path:
+def repository_of(page: str, parent: Path) -> Path:
     """Run the first commands of a guide. Return the folder that they fill, with the test images."""
     clone, repository = parent / "clone", parent / "gitops"
     clone.mkdir()
     for folder in ("deploy", "examples"):
         (clone / folder).symlink_to(ROOT / folder)
-    subprocess.run(["sh", "-ec", blocks(guide(name), "sh")[0]], cwd=clone, check=True)
+    subprocess.run(["sh", "-ec", blocks(page, "sh")[0]], cwd=clone, check=True)
     for file in repository.rglob("*.yaml"):
         text = file.read_text().replace("busybox:1.37", IMAGES["busybox"])
         file.write_text(text.replace(f"image: {DEFAULT_IMAGE}\n", f"image: {GATE_IMAGE}\n"))

@@ -35,7 +35,7 @@ from tests.cluster.migrations.outcomes import assert_safe_releases
 from tests.cluster.outputs import wait_for_output
 from tests.cluster.policy import HARDENED, annotated, labelled, order, repository_of
 from tests.cluster.workloads import RESTRICTED, server, workload
-from tests.helpers.guides import commands, guide
+from tests.helpers.guides import commands, guide, section
 from tools.cluster.flux import Flux, missing
 from tools.deploy import DEPLOY
 
@@ -393,7 +393,7 @@ def test_the_guide_to_helm(
     """The shop does not restart. By default, a hook with the label gets a gate, too."""
     namespace = shop.namespace
     restrict(namespace)
-    folder = repository_of("helm", tmp_path)
+    folder = repository_of(section(guide("flux"), "Add a gate to a HelmRelease"), tmp_path)
     hook = labelled(restricted_pod("true"), "Job")
     hook["metadata"]["annotations"] = {"helm.sh/hook": "pre-install"}
     hook["spec"]["template"]["metadata"]["labels"] = {"app": "hook"}

@@ -52,7 +52,7 @@ def _repository(
     namespace: Namespace, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[None]:
     """Work in the guide's repository. Afterwards, remove the Applications and the policy."""
-    monkeypatch.chdir(repository_of("argo-cd", tmp_path))
+    monkeypatch.chdir(repository_of(guide("argo-cd"), tmp_path))
     for file in Path("argo-cd").iterdir():
         file.write_text(
             file.read_text().replace("https://git.example/shop.git", Path.cwd().as_uri())
