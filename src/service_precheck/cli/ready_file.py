@@ -25,7 +25,7 @@ from service_precheck.targets.masking import mask
 INTERVAL_SECONDS = 0.1
 CONNECT_TIMEOUT_SECONDS = 0.2
 # A name without a dot, and a port.
-_CONTAINER = re.compile(r"(?P<name>[\w-]+):(?P<port>\d+)")
+_CONTAINER = r"(?P<name>[\w-]+):(?P<port>\d+)"
 
 
 class _Server:
@@ -100,7 +100,7 @@ def _servers(states: tuple[State, ...]) -> Iterator[_Server]:
         if not state.ready or state.optional:
             continue
         yield from _servers(state.members)
-        found = _CONTAINER.fullmatch(state.host)
+        found = re.fullmatch(_CONTAINER, state.host)
         if found and state.ip:
             yield _Server(found["name"], int(found["port"]))
 

@@ -19,7 +19,7 @@ from .text import escaped
 from .verdict import Verdict
 
 # Most targets contain a #, which starts a comment only at the start of a word.
-_PLAIN_WORD = re.compile(r"(?!#)[\w@%+=:,./#-]+", re.ASCII)
+_PLAIN_WORD = r"(?!#)[\w@%+=:,./#-]+"
 
 
 class Masked(str):
@@ -156,7 +156,10 @@ def origin(error: BaseException, code: object = None) -> str:
 
 def suggestion(*arguments: str) -> str:
     """Return the advice to write these arguments, in quotes if a shell would change them."""
-    words = (word if _PLAIN_WORD.fullmatch(word) else shlex.quote(word) for word in arguments)
+    words = (
+        word if re.fullmatch(_PLAIN_WORD, word, re.ASCII) else shlex.quote(word)
+        for word in arguments
+    )
     return f"write {' '.join(words)}"
 
 

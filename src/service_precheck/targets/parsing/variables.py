@@ -42,7 +42,7 @@ REFERENCE = re.compile(rf"(?:{_NO_FUNCTION}env|\$)\(({VARIABLE_NAME})\)")
 # For each secret, `secret_values` reads the whole target again.
 MAX_REFERENCES = 100
 # The spellings of other tools, such as `env("NAME")`, `ENV(NAME)`, `env:NAME` and `{env:NAME}`.
-_MISSPELT = re.compile(r"(?<![^/:@,=( ])(?i:env\(|\{env[:.])|^env:(?://)?[A-Z_]\w*$")
+_MISSPELT = r"(?<![^/:@,=( ])(?i:env\(|\{env[:.])|^env:(?://)?[A-Z_]\w*$"
 # The start of a TCP target that ends inside an option with backslash escapes.
 _IN_BYTES = r"(?:(?i:tcp)://|(?![^#]*://))(?>(?:[^#]*+#)+)(?:send|expect)=[^#]*"
 # The start of a group, or of a program. A driver's URL may have a prefix and a suffix, as in
@@ -64,7 +64,8 @@ _STAND_IN = "qzstandinzq"
 
 def expand(text: str, environment: Mapping[str, str]) -> str:
     """Return a target or group with values in place of its variables. Raises UsageError."""
-    if found := _MISSPELT.search(REFERENCE.sub("x", text.partition("#")[0])):
+    address = REFERENCE.sub("x", text.partition("#")[0])
+    if "env" in address.lower() and (found := re.search(_MISSPELT, address)):
         advice = "write env(NAME), without quotes, spaces or a default inside"
         raise invalid("the reference to a variable is not valid", advice, part=found[0])
     if len(REFERENCE.findall(text)) > MAX_REFERENCES:
