@@ -10,7 +10,6 @@ from service_precheck.core.errors import UsageError
 from service_precheck.core.secrets import Secrets, printable
 from service_precheck.targets.groups import Group, leaves
 from service_precheck.targets.parsing.grammar import lines, parse_all
-from service_precheck.targets.parsing.variables import _SECRET_ENDS
 from service_precheck.targets.target import Target
 
 ODD = "a#b@c,d%e)f:g/h?i&j$(HOST) env(HOST) ${PORT}"
@@ -445,13 +444,14 @@ def test_the_advice_for_a_secret_in_a_setting(url: str) -> None:
         parse_all([(f"{url}env(BOT_TOKEN)", "")], {"BOT_TOKEN": "Zq7Xk9wLm42Tt"})
 
 
-@pytest.mark.parametrize("end", _SECRET_ENDS)
+@pytest.mark.parametrize(
+    "word", ["PASSWORD", "PASS", "PWD", "PW", "TOKEN", "APIKEY", "PRIVATE_KEY"]
+)
 @pytest.mark.parametrize("value", ["qwertzui", "qwer%tz#ui"])
 def test_a_command_masks_every_secret_variable(
-    end: str, value: str, monkeypatch: pytest.MonkeyPatch
+    word: str, value: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The gate accepts a secret variable in an argument only because `exec:` masks it."""
-    word = end.lstrip("_")
     for name in {word, word.lower(), f"DB_{word}", f"db-{word}", f"db.{word}"} - {"PWD", "pwd"}:
         with monkeypatch.context() as patch:
             patch.setenv(name, value)

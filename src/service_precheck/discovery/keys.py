@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from service_precheck.catalogue.rows import Category, KnownService
 from service_precheck.catalogue.services import SERVICES
+from service_precheck.core import secret_names
 
 
 class Meaning(Enum):
@@ -52,8 +53,8 @@ _ENDINGS = {
     # In the singular, these are only a host.
     **_endings(Meaning.HOST, "host hostname server fqdn"),
     **_endings(Meaning.PORT, "port", "number", "value"),
-    **_endings(Meaning.CREDENTIAL, "pass passphrase pw pwd salt secret token key", "s", "file"),
-    **_endings(Meaning.CREDENTIAL, "auth credential credentials user username login", "s", "file"),
+    **_endings(Meaning.CREDENTIAL, " ".join(secret_names.WORDS), "s", "file"),
+    **_endings(Meaning.CREDENTIAL, "auth user username login", "s", "file"),
     **DRIVER_ENDINGS,
     **_endings(Meaning.DATABASE_NAME, "db database", "name"),
     "id": Meaning.NAME,
@@ -206,6 +207,9 @@ def key_named(name: str) -> Key:
     if key.words[-3:-1] == ("connection", "strings"):
         # .NET puts the subject last, as in `ConnectionStrings__Redis`.
         return key._replace(meaning=Meaning.URL, subject=key.words[-1:])
+    if key.words[-1:] == ("sqlserver",) and _ends_with_credential(key.words[:-1]):
+        # `DB_USER_SQLSERVER` only ends like the name of a host.
+        return key._replace(meaning=Meaning.CREDENTIAL)
     found = _by_ending(key, _ENDINGS, after=str.isdecimal)
     if found.meaning in (*ADDRESSES, Meaning.PORT):
         return found
@@ -221,6 +225,10 @@ def key_named(name: str) -> Key:
     if is_backing_service and not _NAME.search(key.words[-1]):
         return found._replace(is_doubtful=True)
     return key._replace(meaning=Meaning.NAME) if _NAME.search(letters) else key
+
+
+def _ends_with_credential(words: tuple[str, ...]) -> bool:
+    return _by_ending(Key("", words), _ENDINGS, after=str.isdecimal).meaning is Meaning.CREDENTIAL
 
 
 def _by_ending(key: Key, endings: dict[str, Meaning], after: Callable[[str], bool]) -> Key:

@@ -6,6 +6,7 @@ from functools import lru_cache
 
 from service_precheck.catalogue.lookup import BACKING_SERVICES
 from service_precheck.catalogue.rows import Category, KnownService
+from service_precheck.core.secret_names import has_secret_word
 from service_precheck.net.addresses import is_address, read_port
 
 from .keys import (
@@ -79,6 +80,8 @@ class Settings:
             if is_expected:
                 raise
             return []
+        if found and has_secret_word(key.words) and "://" not in value:
+            raise Skip("its name shows that it may contain a secret")
         if found and key.is_no_destination:
             raise Skip("its name shows that the application does not connect to it")
         if found and self._is_switched_off(key):

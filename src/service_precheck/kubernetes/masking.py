@@ -7,16 +7,10 @@ import re
 from collections.abc import Iterable
 
 from service_precheck.core.causes import Cause
+from service_precheck.core.secret_names import LABEL, is_probably_secret
 
 # Longer lines are cut before the search, so that no line takes long.
 MAX_LINE_LENGTH = 2000
-# A word that announces a secret.
-LABEL = (
-    r"(?:pass(?:word|wd|phrase|(?![a-z]))|pwd|token(?!izer\b)|secret"
-    r"|key(?!cloak|error|space|word|(?<=valkey):\d)|credential)"
-)
-# The name of a variable or a field whose value is a secret.
-SECRET_NAME = re.compile(rf"{LABEL}(?!\w*_(?:file|path|name)$)", re.IGNORECASE)
 _VALUE = r"""(?P<value>\\".*?(?:\\"|$)|"(?:\\.|[^"\\])*"?|'[^']*'?|\S+)"""
 # In each of these patterns, the secret follows group 1.
 _SECRETS = tuple(
@@ -123,7 +117,7 @@ def without_values(line: str) -> str:
 
 
 def _assigned(found: re.Match[str]) -> str:
-    if SECRET_NAME.search(found["name"]) and not _is_harmless(found):
+    if is_probably_secret(found["name"]) and not _is_harmless(found):
         return _without_value(found)
     # The value itself may contain an assignment.
     start, value = found.string[found.start() : found.start("value")], found["value"]

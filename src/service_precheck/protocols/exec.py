@@ -7,16 +7,18 @@ gate kills at the end of the probe.
 
 from __future__ import annotations
 
+import re
 import signal
 from collections.abc import Iterable
 from urllib.parse import unquote
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import InvalidInput, NotReady, blocked, suggestion
+from service_precheck.core.secret_names import may_be_secret
 from service_precheck.core.secrets import Secrets, keep_secret, printable, redacted
 from service_precheck.core.verdict import Verdict, ready
 from service_precheck.net.attempt import Attempt
-from service_precheck.system.command import SECRET_WORDS, keep_variables, start_command
+from service_precheck.system.command import keep_variables, start_command
 from service_precheck.system.environment import child_environment
 from service_precheck.system.files import native_path
 from service_precheck.targets.masking import secrets_in
@@ -46,7 +48,7 @@ def _is_like_connection_string(text: str) -> bool:
     """Return True if a text may contain a secret besides `SCHEME://USER:PASSWORD@HOST`."""
     logins = sum(1 for url in text.split("://")[1:] if "@" in url.partition("/")[0])
     has_login = text.count("@") > logins and ":" in text.rpartition("@")[0] and text[0].isalnum()
-    has_secret = any(f"{word}=" in text.upper() for word in SECRET_WORDS)
+    has_secret = any(map(may_be_secret, re.findall(r"\b(\w++)=", text)))
     return has_login or has_secret or password_start(text) > 0
 
 
@@ -126,6 +128,5 @@ SCHEMES = (
         gone=(Cause.NOT_READY,),
         options=_OPTIONS,
         check=check,
-        min_interval=0.25,
     ),
 )

@@ -24,6 +24,7 @@ from urllib.parse import unquote
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import SHORTAGES, NotReady, blocked
+from service_precheck.core.secret_names import may_be_secret
 from service_precheck.core.secrets import keep_secret
 from service_precheck.core.verdict import Verdict
 
@@ -40,8 +41,6 @@ THROTTLE_SECONDS = 0.01
 GRACE_SECONDS = 1.0
 # The supervisor's interpreter may need these variables of the application to start.
 _LOADER_VARIABLES = ("LD_LIBRARY_PATH", "DYLD_LIBRARY_PATH")
-# The value of a variable is a secret if its name contains one of these words.
-SECRET_WORDS = ("PASS", "_PW", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "AUTH")
 
 
 def keep_variables(environment: Mapping[str, str]) -> None:
@@ -51,9 +50,7 @@ def keep_variables(environment: Mapping[str, str]) -> None:
     any variable contains, the passwords are masked.
     """
     for name, value in environment.items():
-        # This must cover every name that is a secret in a target; see `targets/parsing/`.
-        words = name.upper().replace("-", "_").replace(".", "_")
-        if words == "PW" or any(word in words for word in SECRET_WORDS):
+        if may_be_secret(name):
             is_path = value.startswith("/") and file_version(value) is not None
             keep_secret("" if is_path else value)
         for url in value.split("://")[1:]:

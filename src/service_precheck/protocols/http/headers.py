@@ -4,11 +4,10 @@ import re
 
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import blocked
+from service_precheck.core.secret_names import may_be_secret_header
 from service_precheck.core.secrets import printable
 from service_precheck.net.http1 import Response
 
-# Messages never show the value of a header with such a name.
-_SECRET_NAME = re.compile("auth|cookie|csrf|jwt|key|secret|session|token")
 _REDIRECT_HINT = "the gate follows redirects; to check the redirect itself, add #status=3xx"
 
 
@@ -26,7 +25,7 @@ def check_header(response: Response, seen: str, expected: str) -> str:
         raise blocked(Cause.UNEXPECTED_BODY, f"{seen}, but has no header {name}", hint)
     parts = {part.strip() for text in values for part in (text, *re.split("[,;]", text))}
     if value and value not in parts:
-        actual = "another value" if _SECRET_NAME.search(name.lower()) else _shown(values[0])
+        actual = "another value" if may_be_secret_header(name) else _shown(values[0])
         mismatch = f"its header {name} has {actual}, expected '{printable(value, 80)}'"
         raise blocked(Cause.UNEXPECTED_BODY, f"{seen}, but {mismatch}")
     return f"has the header {printable(expected, 120)}"

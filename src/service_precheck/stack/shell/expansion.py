@@ -12,14 +12,14 @@ from fnmatch import fnmatchcase
 
 from tree_sitter import Node
 
+from service_precheck.core.secret_names import is_probably_secret
+
 from .syntax import UNKNOWN, source
 
 MAX_VALUE_LENGTH = 2000
 MAX_WORDS = 200
 # fnmatch needs quadratic time for brackets that do not close.
 MAX_PATTERN_LENGTH = 300
-# The reader never inserts the values of these variables.
-SECRET_NAME = re.compile(r"PASS|PWD|SECRET|TOKEN|KEY$", re.IGNORECASE)
 # Marks the places at which an expanded word falls into several.
 _SEPARATOR = "\0"
 
@@ -148,7 +148,7 @@ class Scope:
         if name.isdecimal():
             numbered = {str(index): word for index, word in enumerate(self.arguments)}
             return numbered.get(name)
-        if SECRET_NAME.search(name):
+        if is_probably_secret(name):
             return _unexpanded(name)
         if name not in self.variables and self.may_be_set(name):
             return _unexpanded(name)

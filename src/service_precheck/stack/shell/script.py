@@ -17,7 +17,9 @@ from posixpath import basename, join
 
 from tree_sitter import Node
 
-from .expansion import MAX_VALUE_LENGTH, SECRET_NAME, Scope, sequence
+from service_precheck.core.secret_names import is_probably_secret
+
+from .expansion import MAX_VALUE_LENGTH, Scope, sequence
 from .syntax import UNKNOWN, TooComplex, children, parse, redirects, source
 
 # A step is a visit to a node, or about 20 characters of text.
@@ -368,7 +370,7 @@ class _Walk:
     def _assign(self, node: Node, context: Context) -> None:
         name, value = self._assignment(node)
         self._scope.variables[name] = value
-        if not SECRET_NAME.search(name):
+        if not is_probably_secret(name):
             self.commands.append(Command("", (value,), context, {name: value}))
 
     def _declare(self, node: Node, context: Context) -> None:

@@ -11,6 +11,7 @@ its place.
 import re
 from collections.abc import Callable, Mapping
 
+from service_precheck.core import secret_names
 from service_precheck.core.errors import ErrorKind, InvalidInput, UsageError, invalid, similar
 from service_precheck.net.addresses import is_address
 from service_precheck.system.environment import secret_problem
@@ -51,13 +52,6 @@ _NOT_AN_ADDRESS = rf"{GROUP_START.pattern}|(?i:(?:\w+:)*exec(?:\+\w+)*:/)"
 # These characters would end a user's name, a password or a parameter, so they are encoded there.
 _IN_USERINFO = b"+:/?@ $"
 _IN_QUERY = b"&=+;/:?@ $"
-# A variable is a secret if its name ends like this. A wrong guess rejects a valid target, so this
-# rule is narrower than the one for the output of commands: KEYCLOAK_HOST, SECRET_DIR and CACHE_KEY
-# are not secrets.
-_SECRET_ENDS = (
-    *("PASSWORD", "PASSWD", "PASSPHRASE", "_PASS", "_PWD", "_PW", "SECRET", "TOKEN"),
-    *("APIKEY", "API_KEY", "SECRET_KEY", "SECRET_ACCESS_KEY", "PRIVATE_KEY"),
-)
 # Takes the place of a secret, to find out whether the output would show it.
 _STAND_IN = "qzstandinzq"
 
@@ -251,9 +245,7 @@ def is_secret(name: str, value: str) -> bool:
     is_path = value.startswith("/") and bool(slash) and folder.isalpha() and folder.islower()
     if is_path or not value:
         return False
-    name = "_" + name.upper().replace("-", "_").replace(".", "_")
-    # PWD is the working directory.
-    return name.endswith(_SECRET_ENDS) and name != "_PWD"
+    return secret_names.is_secret(name)
 
 
 def _has_password(value: str) -> bool:

@@ -44,3 +44,17 @@ def test_secrets_in_events() -> None:
     ):
         event["message"] = "mount -t cifs -o username=a,password=hunter2 failed"
     assert "mount -t cifs -o username=a,password=*** failed" in snapshot.text("shop")
+
+
+@pytest.mark.parametrize(
+    "log",
+    ["error: {VALKEY_HOST} refuses {DB_PW}", "error: VALKEY_HOST={VALKEY_HOST} DB_PW={DB_PW}"],
+)
+def test_the_values_of_variables_in_a_log(log: str) -> None:
+    """The name of a variable decides, with or without that name in the log."""
+    variables = {"DB_PW": "Tulip7Rose9", "VALKEY_HOST": "sessions"}
+    snapshot = with_log(Snapshot.of("crash-with-last-words"), "", log.format(**variables))
+    env = [{"name": name, "value": value} for name, value in variables.items()]
+    for pod in (resource for resource in snapshot.objects if resource["kind"] == "Pod"):
+        pod["spec"]["containers"][0]["env"] = env
+    assert log.format(DB_PW="***", VALKEY_HOST="sessions") in snapshot.text("web")

@@ -6,9 +6,9 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 
+from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.stack.model.api.injection import GATES
 from service_precheck.stack.model.objects.stack import once_per_instance
-from service_precheck.stack.shell.expansion import SECRET_NAME
 from service_precheck.stack.shell.script import SHELLS, Command, commands_of
 from service_precheck.targets.parsing.variables import REFERENCE
 
@@ -39,7 +39,7 @@ def commands_run(container: ResolvedContainer) -> list[Command]:
 def _public_values(container: ResolvedContainer) -> dict[str, str]:
     """Return the variables that a message may quote."""
     given = container.variables | container.secret_addresses
-    public = {name: value for name, value in given.items() if not SECRET_NAME.search(name)}
+    public = {name: value for name, value in given.items() if not is_probably_secret(name)}
     known = container.links | public
     return {name: as_started(value, known) for name, value in known.items()}
 

@@ -10,11 +10,11 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
+from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.discovery.keys import Meaning, key_named
 from service_precheck.stack.model.names.hosts import service_at
 from service_precheck.stack.model.objects.configs import Secret
 from service_precheck.stack.model.objects.stack import Stack, once_per_instance
-from service_precheck.stack.shell.expansion import SECRET_NAME
 from service_precheck.targets.parsing.grammar import lines
 
 from .settings import HOST_NAME, SERVER_SCHEME, Candidate, candidates, port_in
@@ -49,7 +49,7 @@ class SecretValue:
         key, in_secret = key_named(name), key_named(self.key)
         if in_secret.says_host or in_secret.meaning is Meaning.PORT:
             key = in_secret
-        if key.is_skipped or SECRET_NAME.search(name) or SECRET_NAME.search(key.name):
+        if key.is_skipped or is_probably_secret(name) or is_probably_secret(key.name):
             return ""
         value = self._text.strip()
         if url := _URL.fullmatch(value):
@@ -77,7 +77,7 @@ class SecretValue:
     def services(self, name: str, namespace: str, stack: Stack) -> Iterator[Candidate]:
         """Yield the Services in a value of any form. `name` is that of the variable or file."""
         value = self.address(name, namespace, stack) or self._text
-        may_have_credentials = "@" in value or SECRET_NAME.search(value)
+        may_have_credentials = "@" in value or is_probably_secret(value)
         for found in candidates(value, name):
             service = service_at(found.host, namespace, stack)
             if service is None:

@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from service_precheck.catalogue.lookup import default_port
 from service_precheck.core.errors import UsageError
+from service_precheck.core.secret_names import is_probably_secret
 from service_precheck.kubernetes.kinds import built_in
 from service_precheck.protocols import dns, tcp
 from service_precheck.stack.model.containers.resolved import as_started
@@ -23,7 +24,6 @@ from service_precheck.stack.model.objects.stack import Stack
 from service_precheck.stack.model.objects.workload_kinds import Lifetime, workload_kind_named
 from service_precheck.stack.model.objects.workloads import Workload
 from service_precheck.stack.model.routing.selectors import selected, selects
-from service_precheck.stack.shell.expansion import SECRET_NAME
 from service_precheck.stack.shell.script import Command
 from service_precheck.stack.shell.tools import DEPENDENCY_KINDS, INERT, UNKNOWN_TOOL, Role
 from service_precheck.stack.shell.waits import (
@@ -82,7 +82,7 @@ class Mentions:
 
     def in_variables(self, variables: Mapping[str, str]) -> list[Target]:
         """Return the hosts in the values of variables. `DB_HOST` and `DB_PORT` belong together."""
-        public = {name: value for name, value in variables.items() if not SECRET_NAME.search(name)}
+        public = {name: value for name, value in variables.items() if not is_probably_secret(name)}
         values = {
             name: as_started(value, public)
             for name, value in public.items()

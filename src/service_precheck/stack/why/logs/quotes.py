@@ -7,7 +7,8 @@ from itertools import groupby
 from typing import NamedTuple
 
 from service_precheck.core.causes import Cause
-from service_precheck.kubernetes.masking import LABEL, MAX_LINE_LENGTH
+from service_precheck.core.secret_names import LABEL
+from service_precheck.kubernetes.masking import MAX_LINE_LENGTH
 
 # Only this many different lines, or rounds of a loop, count as the end of a log.
 _LAST = 10

@@ -13,7 +13,8 @@ from functools import cached_property
 
 import msgspec
 
-from service_precheck.kubernetes.masking import SECRET_NAME, masked
+from service_precheck.core.secret_names import is_probably_secret
+from service_precheck.kubernetes.masking import masked
 from service_precheck.stack.model.api.containers import (
     Container,
     ContainerStatus,
@@ -326,7 +327,7 @@ class LiveContainer:
 
 def _literal_secrets(spec: Container) -> Iterator[str]:
     for variable in spec.env:
-        if variable.value is None or not SECRET_NAME.search(variable.name):
+        if variable.value is None or not is_probably_secret(variable.name):
             continue
         # A path or a URL only shows where a secret is.
         if len(variable.value) > 5 and not re.match(r"/|\w+://", variable.value):
