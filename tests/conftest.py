@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 import pytest
 from hypothesis import HealthCheck, settings
 
+from service_precheck.protocols.mysql.abandoned import abandoned_logins
 from service_precheck.system import environment
 from tests.helpers import guard, process, suites
 from tests.helpers.signals import reset_ignored_signals
@@ -96,6 +97,12 @@ def cheap_roots(unused_authority: Authority) -> Iterator[None]:
         if suites.current.get() is Suite.FAST:
             patch.setenv("SSL_CERT_FILE", str(unused_authority.file))
         yield
+
+
+@pytest.fixture(autouse=True)
+def no_abandoned_logins() -> None:
+    """Forget the logins of earlier tests, whose servers may have had the same port."""
+    abandoned_logins.clear()
 
 
 def fail_if_skipped(report: pytest.TestReport | pytest.CollectReport) -> None:

@@ -4,15 +4,11 @@ The protocols' folders test the same rule with real servers.
 """
 
 import json
-import math
 from collections.abc import Iterator
-from functools import partial
 
 import pytest
 
 from service_precheck import check
-from service_precheck.core.errors import NotReady, cannot_log_in
-from service_precheck.core.verdict import Verdict, ready
 from service_precheck.integrations.django.writes import noticing_writes
 from service_precheck.monitor import status_page
 from service_precheck.monitor.health import Condition, Dependency, Health
@@ -21,7 +17,6 @@ from service_precheck.report import results
 from service_precheck.system import clock
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing.grammar import parse
-from service_precheck.targets.target import Target
 from tests.helpers.attempts import Ask, verdict_on
 from tests.helpers.process import Gate
 from tests.helpers.sockets import Connection, Server
@@ -110,22 +105,3 @@ def test_djangos_check_of_writes_does_not_prevent_the_fallback(url: str) -> None
     (target,) = leaves(noticing_writes(parse(url)))
     verdict = verdict_on(target, Attempt(clock.monotonic() + 30, Shared()))
     assert (verdict.ready, verdict.login_unchecked) == (True, True)
-
-
-def test_a_login_that_counts_as_failed_is_repeated_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The obstacle may have gone by then. Further failures could lock the account."""
-    logins = []
-
-    def probe(target: Target, _: Attempt) -> Verdict:
-        if target.user:
-            logins.append(clock.monotonic())
-            raise NotReady(cannot_log_in("requires ed25519").verdict.replace(retry_after=30))
-        return ready("handles logins")
-
-    (target,) = leaves(parse("mysql://app:tulip7@db"))
-    target = target.replace(scheme=target.scheme._replace(probe=probe))
-    attempt = Attempt(math.inf, Shared())
-    for now in range(0, 3600, 10):
-        monkeypatch.setattr(clock, "monotonic", partial(float, now))
-        assert verdict_on(target, attempt).ready
-    assert logins == [0, 300]

@@ -10,6 +10,7 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.engine import login_fallback
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.probe_steps.auto import expand
+from service_precheck.protocols.mysql.abandoned import abandoned_logins
 from service_precheck.system import clock
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
@@ -30,7 +31,8 @@ def probe(text: str, names: Shared, timeout: float = 5.0) -> Verdict:
 
 
 def verdict_on(leaf: Target, attempt: Attempt) -> Verdict:
-    """Make this attempt on a target that is already parsed, and return the verdict."""
+    """Make this attempt on a parsed target as a new process would, and return the verdict."""
+    abandoned_logins.clear()
     attempt.sends_credentials = leaf.has_credentials
     try:
         with Secrets(leaf.secrets, str(leaf)):

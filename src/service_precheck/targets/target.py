@@ -38,6 +38,8 @@ class Option(NamedTuple):
     option is masked. `check` is like a scheme's `check`, and runs for every scheme that has this
     option. `read_files` runs once if a target has the option and will be probed on this machine. It
     raises UsageError for invalid files. `not(...)` rejects an option that is not `negatable`.
+    `allowed_in_annotation` must be False if the option can make the gate run a program, because
+    somebody who may only annotate a pod must not run programs in it.
     """
 
     name: str
@@ -47,6 +49,7 @@ class Option(NamedTuple):
     many: bool = False
     secret: bool = False
     negatable: bool = True
+    allowed_in_annotation: bool = True
     check: Callable[[Target], Iterable[InvalidInput]] | None = None
     read_files: Callable[[Target], object] | None = None
 
@@ -120,7 +123,7 @@ COMMON = (
     *OUTERMOST,
     Option("attempt-timeout", DURATION, "the timeout of one attempt"),
     Option("successes", NUMBER, "how many attempts in a row must succeed", 1),
-    Option("interval", DURATION, "the longest delay between two attempts"),
+    Option("interval", DURATION, "the pause between two attempts"),
 )
 
 
@@ -161,8 +164,8 @@ class Scheme(NamedTuple):
     proves: what "ready" means.
     not_proves: completes the sentence "It does not prove ...".
     cost: what an attempt costs the server.
-    min_interval: the shortest delay after an attempt that reached the server, in seconds. The
-        higher the `cost`, the longer it is.
+    min_interval: the shortest delay after an attempt that reached the server, in seconds, even
+        with `--interval`. Set it only if the server needs more than the schedule's 250 ms.
     port: the default port. Without one, a target must have a port. With 0, a driver finds the
         server: the port and the host are optional, and the host may name an instance.
     logins: the supported login methods, by the protocol's own names.
@@ -204,7 +207,7 @@ class Scheme(NamedTuple):
     query: tuple[str, ...] = ()
     options: tuple[Option, ...] = ()
     port: int | None = None
-    min_interval: float = 0.025
+    min_interval: float = 0.0
     attempt_timeout: float = 5.0
     check: Callable[[Target], Iterable[InvalidInput]] | None = None
     notes: Callable[[Target], tuple[str, ...]] | None = None
@@ -239,7 +242,6 @@ class Scheme(NamedTuple):
             "proves": f"the server has a trusted TLS certificate; {self.proves}",
             "options": tuple(unique.values()),
             "plain": self.name,
-            "min_interval": 0.1,
         }
         return self._replace(name=name, example=example, **(fields | changes))
 
@@ -338,6 +340,13 @@ class Target(Immutable):
             return False
         names_object = any(name in self.scheme.objects for name, _ in self.given)
         return names_object or self.scheme.looks_inside(self)
+
+    @property
+    def needs_login(self) -> bool:
+        """True if the user has asked for more than a check without credentials can prove."""
+        if self.fails_at_refusal or self.looks_inside:
+            return True
+        return any(self.is_set(name) for name in self.scheme.needs_login)
 
     @property
     def gone(self) -> tuple[str, ...]:

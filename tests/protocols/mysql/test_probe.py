@@ -19,8 +19,10 @@ from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from hypothesis import given
 from hypothesis import strategies as st
 
+from service_precheck import check
 from service_precheck.core.causes import Cause
 from service_precheck.core.errors import NotReady, UsageError
+from service_precheck.protocols.mysql import abandoned
 from service_precheck.protocols.mysql import rsa as mysql_rsa
 from service_precheck.protocols.mysql import state as mysql_state
 from service_precheck.protocols.mysql.client import Fields, Greeting, ServerError
@@ -159,17 +161,14 @@ def test_the_password_is_never_sent_as_it_is(ask: Ask, plugin: bytes, more: byte
 
 
 def offers_its_key(plugin: bytes) -> Callable[[Connection], None]:
-    """Return the behaviour of an impostor.
-
-    It offers its own key, and requests the password, encrypted with that key.
-    """
+    """Return the behaviour of a server that requests the password, encrypted with its key."""
     replies = [greeting(), packet(2, b"\xfe" + plugin + b"\0" + NONCE + b"\0")]
     replies += [packet(4, b"\x01\x04")] if plugin == b"caching_sha2_password" else []
     return converse(*replies, packet(6, b"\x01" + PEM), error(8, 1045, b"no", b"#28000"))
 
 
 def decrypted(received: bytes) -> list[bytes]:
-    """Return the passwords that an impostor can decrypt from the packets that a client has sent."""
+    """Return the passwords that the server can decrypt from the packets that a client has sent."""
     found = []
     while received:
         size = int.from_bytes(received[:3], "little")
@@ -180,24 +179,13 @@ def decrypted(received: bytes) -> list[bytes]:
     return found
 
 
+@pytest.mark.parametrize("options", ["", "#tls=off"])
 @pytest.mark.parametrize("plugin", [b"caching_sha2_password", b"sha256_password"])
-def test_the_key_of_an_impostor(ask: Ask, plugin: bytes) -> None:
-    """Without TLS, anybody could offer a key.
-
-    The probe encrypts the password with such a key only if the target allows it.
-    """
+def test_the_servers_key(ask: Ask, plugin: bytes, options: str) -> None:
+    """Without TLS, the probe encrypts the password with the server's key."""
     with Server(offers_its_key(plugin)) as server:
-        verdict = ask(target(server, options="#on-auth-refused=fail"))
-        assert verdict.cause == "unsupported"
-        expected = (
-            "the password to be encrypted with a key that the gate cannot verify "
-            f"({plugin.decode()})"
-        )
-        assert verdict.seen.endswith(expected)
-        assert "use #tls=require, or trust any key with #tls=off" in verdict.hint
-        assert decrypted(bytes(server.connections[0].received)) == []
-        assert ask(target(server, options="#tls=off")).cause == "auth-refused"
-        assert decrypted(bytes(server.connections[1].received)) == [PASSWORD.encode() + b"\0"]
+        assert ask(target(server, options=options)).cause == "auth-refused"
+    assert decrypted(bytes(server.connections[0].received)) == [PASSWORD.encode() + b"\0"]
 
 
 def test_the_oldest_login(ask: Ask) -> None:
@@ -743,12 +731,55 @@ def test_errors_of_a_replica(message: str) -> None:
     assert verdict.hint.startswith("run SHOW ALL SLAVES STATUS to see the whole error")
 
 
-def test_a_target_that_forbids_the_servers_key(ask: Ask) -> None:
-    """Its application cannot log in either, so the gate does not skip the login."""
+def logins_of_app(server: Server) -> int:
+    return sum(b"app\0" in connection.received for connection in server.connections)
+
+
+@pytest.mark.parametrize(("options", "is_ready"), [("", True), ("#role=primary", False)])
+def test_a_process_abandons_one_login(options: str, is_ready: bool) -> None:
+    """The server counts each as a failed login, and may lock the account."""
+    ed25519 = packet(2, b"\xfeclient_ed25519\0" + NONCE)
+    with Server(converse(greeting(), ed25519, error(4, 1045, b"no", b"#28000"))) as server:
+        states = [check(target(server, options=options)).states[0] for _ in range(3)]
+    assert [state.ready for state in states] == [is_ready] * 3
+    assert logins_of_app(server) == 1
+    assert states[-1].verdict
+    assert is_ready or "then restart the gate" in states[-1].verdict.hint
+
+
+@pytest.mark.parametrize("options", ["#no-key-retrieval", "?allowPublicKeyRetrieval=false"])
+def test_a_target_that_forbids_the_servers_key(
+    options: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Its application cannot log in either. Later, the server's cache may have changed that."""
     with Server(offers_its_key(b"caching_sha2_password")) as server:
-        verdict = ask(target(server, options="#tls=off#no-key-retrieval"))
-    assert (verdict.cause, verdict.login_unchecked) == ("unsupported", False)
+        url = target(server, options=options)
+        assert [check(url).states[0].cause for _ in range(3)] == ["unsupported"] * 3
+        monkeypatch.setattr(abandoned, "EXPIRY_SECONDS", 0.0)
+        server.behaviour = converse(greeting(), error(2, 1045, b"no", b"#28000"))
+        (state,) = check(url).states
+        assert (state.ready, state.login_unchecked) == (True, True)
+    assert logins_of_app(server) == 1
     assert decrypted(bytes(server.connections[0].received)) == []
+
+
+@pytest.mark.parametrize("broken", ["db-0", "db-1"])
+def test_a_replica_with_two_sources(broken: str) -> None:
+    """It must replicate from each of them."""
+    rows = [
+        {
+            "Slave_IO_Running": "Connecting" if host == broken else "Yes",
+            "Slave_SQL_Running": "Yes",
+            "Master_Host": host,
+            "Master_Port": "3306",
+        }
+        for host in ("db-0", "db-1")
+    ]
+    server = SimpleNamespace(
+        peer="db:3306", greeting=SimpleNamespace(mariadb=True), query=lambda _: rows
+    )
+    with pytest.raises(NotReady, match=f"does not replicate from {broken}:3306"):
+        mysql_state.check_replication(server, None)  # type: ignore[arg-type]
 
 
 def test_a_prompt_is_not_a_login_method(ask: Ask) -> None:

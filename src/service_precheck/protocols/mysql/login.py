@@ -5,13 +5,14 @@ documentation. The supported methods are `mysql_native_password`, `caching_sha2_
 `sha256_password` and `mysql_clear_password`.
 
 Some methods need the password itself, not a proof of it. The probe sends the password in clear text
-only over TLS or a Unix socket. On any other connection, the server can send an RSA key with which
-the client encrypts the password. An impostor could send a key, too. So the probe uses such a key
-only if the target sets `tls=off`.
+only over TLS or a Unix socket. On any other connection, the server sends an RSA key with which the
+client encrypts the password. An impostor could send a key, too, but it could just as well offer TLS
+with any certificate. So the probe uses the key, unless the target forbids that.
 
-The server may require a reply that the probe cannot or must not send. In this case, the probe sends
-an empty proof, and the server refuses the login. If the probe closed the connection instead, the
-server would count that as an error of the client's address (`max_connect_errors`).
+The server may require a reply that the probe cannot or must not send. In this case, the probe
+abandons the login: it sends an empty proof, which the server refuses. If the probe closed the
+connection instead, the server would also count an error for the client's address
+(`max_connect_errors`).
 """
 
 from hashlib import sha1, sha256
@@ -40,9 +41,6 @@ _KEY_REQUEST = {CACHING: b"\x02", SHA256: b"\x01"}
 # wrong password. Each proof has a length that the method accepts, because the server would count an
 # empty packet as a connection that ended early.
 _EMPTY_PROOFS = {"client_ed25519": bytes(64), CLEAR: b"\0", CACHING: b"\0", SHA256: b"\0"}
-# After an unsupported login, wait this many seconds before the next attempt. The server refuses a
-# login in each attempt.
-_UNSUPPORTED_RETRY_SECONDS = 30.0
 # The errors with which a server refuses an empty proof. Others, such as that for a locked account,
 # would stop the application, too.
 _ACCESS_DENIED = (1045, 1698)
@@ -54,6 +52,10 @@ _HINTS = {
     "VIA ed25519 USING PASSWORD('...') OR mysql_native_password USING PASSWORD('...')",
     "mysql_old_password": "set the account's password again: its hash predates MySQL 4.1",
 }
+
+
+class AbandonedLogin(NotReady):
+    """Raised if the probe has sent an empty proof. The server counts this as a failed login."""
 
 
 def capabilities(offered: int) -> int:
@@ -82,8 +84,7 @@ class Login:
 
     `private` means that nobody else can read the connection, because it uses TLS or a Unix socket.
     `trusted` means that the server has also proven its identity, by a trusted certificate or a Unix
-    socket. `any_key` allows the client to encrypt the password with any RSA key that the server
-    sends. With `forbids_key`, the target itself rules that out, so the application would fail, too.
+    socket. With `forbids_key`, the client must not encrypt the password with the server's RSA key.
     """
 
     def __init__(
@@ -94,7 +95,6 @@ class Login:
         *,
         private: bool = False,
         trusted: bool = False,
-        any_key: bool = False,
         forbids_key: bool = False,
     ) -> None:
         self._server = server
@@ -102,14 +102,13 @@ class Login:
         self._password = password.encode("utf-8", "replace")
         self._private = private
         self._trusted = trusted
-        self._any_key = any_key and not forbids_key
         self._forbids_key = forbids_key
         self._nonce = server.greeting.nonce
         has_plugins = server.greeting.capabilities & Capability.PLUGIN_AUTH
         self._plugin = CACHING if has_plugins and server.greeting.plugin != NATIVE else NATIVE
         # The reason why the client sent an empty proof, if it did. The server may still offer
         # another method.
-        self._obstacle: NotReady | None = None
+        self._obstacle: AbandonedLogin | None = None
 
     def run(self) -> None:
         """Log in. Raises ServerError if the server refuses the login, and NotReady."""
@@ -174,7 +173,8 @@ class Login:
             return None
         if self._plugin == CACHING and data == _FULL:
             return self._password_or_key_request()
-        if self._plugin in _KEY_REQUEST and self._any_key and not self._private:
+        uses_key = self._password and not self._private and not self._forbids_key
+        if self._plugin in _KEY_REQUEST and uses_key:
             if missing := extras.missing("that", (extras.CRYPTO,)):
                 what = f"requires the password to be encrypted with RSA, and {missing.problem}"
                 return self._give_up(what, missing.remedy)
@@ -185,7 +185,7 @@ class Login:
                 return rsa.encrypt(masked, data)
             except ValueError as error:
                 what = f"sent an unusable key to encrypt the password with: {error}"
-                return self._give_up(what, "use #tls=prefer: over TLS, the login needs no key")
+                return self._give_up(what, "use TLS, with which the login needs no key")
         seen = f"{self._server.peer} sent unexpected data for the login method {self._name}"
         raise self._obstacle or blocked(Cause.PROTOCOL, seen)
 
@@ -193,17 +193,11 @@ class Login:
         """Return the password itself, or a request for the key with which to encrypt it."""
         if self._private:
             return self._password + b"\0"
-        if self._any_key or not self._password:
-            return _KEY_REQUEST[self._plugin]
-        what = (
-            "requires the password to be encrypted with a key that the gate cannot verify "
-            f"({self._name})"
-        )
-        if self._forbids_key:
+        if self._password and self._forbids_key:
+            what = f"requires the password to be encrypted with its key ({self._name})"
             hint = "use TLS, or allow the retrieval of the server's key"
-            return self._give_up(what, hint, is_own_limit=False)
-        hint = "enable TLS on the server and use #tls=require, or trust any key with #tls=off"
-        return self._give_up(what, hint)
+            return self._give_up(f"{what}, which the target forbids", hint, is_own_limit=False)
+        return _KEY_REQUEST[self._plugin]
 
     def _proof(self) -> bytes:
         """Return a proof that the client knows the password, which does not reveal it."""
@@ -226,7 +220,7 @@ class Login:
         error = (
             cannot_log_in(seen, hint) if is_own_limit else blocked(Cause.UNSUPPORTED, seen, hint)
         )
-        self._obstacle = NotReady(error.verdict.replace(retry_after=_UNSUPPORTED_RETRY_SECONDS))
+        self._obstacle = AbandonedLogin(error.verdict)
         return _EMPTY_PROOFS.get(self._plugin, b"")
 
 

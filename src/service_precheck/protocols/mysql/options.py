@@ -59,7 +59,7 @@ OPTIONS = (
     Option(
         "no-key-retrieval",
         FLAG,
-        "even with #tls=off, do not encrypt the password with a key that the server sends",
+        "without TLS, do not encrypt the password with a key that the server sends",
         False,
     ),
     *security.TLS_OPTIONS,

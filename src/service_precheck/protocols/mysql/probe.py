@@ -44,7 +44,7 @@ from service_precheck.targets.options.security import (
 )
 from service_precheck.targets.target import NOBODY, Form, Scheme, Target
 
-from . import errors, schema, state, tls
+from . import abandoned, errors, schema, state, tls
 from .client import Client, ServerError
 from .login import LOGINS, UNKNOWN_USER, Login, log_in_as_unknown_user
 from .options import NEED_LOGIN, OPTIONS, READ_SCHEMA, Spec, check
@@ -70,6 +70,11 @@ DELAYED_HINT = (
 
 def probe(target: Target, attempt: Attempt) -> Verdict:
     """Check that the server accepts the login and passes the checks that the options add."""
+    with abandoned.at_most_once(target):
+        return _probe(target, attempt)
+
+
+def _probe(target: Target, attempt: Attempt) -> Verdict:
     try_tls_files(target, attempt)
     target = aws.with_token(target, attempt)
     spec = Spec(target)
@@ -171,7 +176,6 @@ def _log_in(target: Target, spec: Spec, server: Client, password: str) -> None:
         password,
         private=encrypted or local,
         trusted=local or (spec.tls == "require" and not target.flag("insecure")),
-        any_key=spec.tls == "off",
         forbids_key=target.flag("no-key-retrieval"),
     ).run()
 
@@ -296,7 +300,6 @@ SCHEMES = (
         port=default_port("mysql"),
         databases=True,
         token_as_user=False,
-        min_interval=0.1,
         check=check,
         notes=note_unchecked_database,
         requires=aws.requirements,

@@ -13,7 +13,7 @@ from typing import Any
 import pymysql
 import pytest
 
-from service_precheck import wait
+from service_precheck import check, wait
 from service_precheck.protocols.mysql import tls as mysql_tls
 from service_precheck.protocols.mysql.client import MAX_RESULT_BYTES, Client
 from service_precheck.system import extras
@@ -426,13 +426,31 @@ def test_verify_ca(ask: Ask, mysql: MySQL, authority: Authority) -> None:
 
 
 def test_ed25519(maria: MariaDB) -> None:
-    """The gate opens, and its ten probes do not lock an account that allows two failed logins."""
+    """No number of attempts locks an account that allows two failed logins."""
     maria.sql("CREATE USER ed@'%' IDENTIFIED VIA ed25519 USING PASSWORD('tulip7')")
     maria.sql("SET GLOBAL max_password_errors = 2")
+    url = f"mysql://ed:tulip7@{maria.place}"
     try:
-        outcome = wait(f"mysql://ed:tulip7@{maria.place}#successes=10", timeout=30)
-        assert outcome.states[0].login_unchecked
+        for _ in range(5):
+            assert check(f"{url}#role=primary").states[0].cause == "unsupported"
+        assert wait(f"{url}#successes=5", timeout=30).states[0].login_unchecked
         words = ["mariadb", "--no-defaults", f"--host={maria.host}", f"--port={maria.port}"]
         subprocess.run([*words, "--user=ed", "--password=tulip7", "--execute=DO 1"], check=True)
     finally:
         maria.sql("SET GLOBAL max_password_errors = DEFAULT", "DROP USER ed@'%'")
+
+
+def test_the_first_login_without_tls() -> None:
+    """After a restart, the server's cache is empty. The gate agrees with PyMySQL, and the right
+    password locks no account, even if the target forbids the key."""
+    with MySQL("--tls-version=") as server:
+        limit = "FAILED_LOGIN_ATTEMPTS 3 PASSWORD_LOCK_TIME 1"
+        server.sql(f"{ACCOUNTS[0]} {limit}")
+        url = f"mysql://app:{IN_URL}@{server.place}"
+        for _ in range(5):
+            assert check(f"{url}#no-key-retrieval").states[0].cause == "unsupported"
+        (state,) = check(f"{url}#role=primary").states
+        assert (state.ready, state.login_unchecked) == (True, False)
+        assert works(server)
+        assert check(url.replace("lang", "kurz")).states[0].cause == "auth-refused"
+        assert not works(server, password="kurz")
