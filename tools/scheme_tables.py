@@ -109,7 +109,8 @@ def option_row(option: Option, remark: str = "") -> tuple[str, str]:
     """Return how to write an option, and its meaning."""
     is_flag = option.kind is FLAG
     default = "" if is_flag else option.default_text()
-    remarks = (default and f"default: `{default}`", "repeatable" * option.many, remark)
+    limit = "" if option.allowed_in_annotation else "not in an annotation"
+    remarks = (default and f"default: `{default}`", "repeatable" * option.many, limit, remark)
     details = "; ".join(filter(None, remarks))
     written = f"#{option.name}" if is_flag else f"#{option.name}={option.kind.shape}"
     # Renderers disagree about a `|` in the code of a table's cell.

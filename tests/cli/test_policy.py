@@ -10,6 +10,9 @@ from pathlib import Path
 import pytest
 import yaml
 
+from service_precheck.cli.annotations import reason_to_open
+from service_precheck.cli.gate import understand
+from service_precheck.core.errors import UsageError
 from tests.helpers.process import Gate, call, run
 from tools.deploy import generated
 
@@ -81,11 +84,10 @@ def test_a_missing_volume_is_not_an_empty_annotation(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("closed", ["", " \n", "False", "no"])
-def test_open_a_waiting_gate(tmp_path: Path, closed: str) -> None:
+def test_open_a_waiting_gate(tmp_path: Path) -> None:
     """A line break in the reason cannot forge a line of the log."""
     targets = f"file://{tmp_path}/absent#name=db"
-    with Gate(*volume(tmp_path, targets, closed)) as gate:
+    with Gate(*volume(tmp_path, targets)) as gate:
         gate.wait_output("waiting: db")
         (tmp_path / "open").write_text("incident\n42")
         done = gate.wait()
@@ -104,3 +106,25 @@ def test_an_open_gate_skips_invalid_targets(tmp_path: Path) -> None:
         assert "incident 42" in text
         assert "env(UNSET)" in text
         assert "tulip7" not in text
+
+
+@pytest.mark.parametrize(
+    ("text", "reason"),
+    [
+        *((closed, "") for closed in ("", " \n", "false", "False", "NO", "Off", "0", "null")),
+        *(("true", "true"), (" incident 42\n", "incident 42"), ("no quorum", "no quorum")),
+    ],
+)
+def test_the_values_that_open_a_gate(tmp_path: Path, text: str, reason: str) -> None:
+    """Templates write "no" in many ways, and none of them opens the gate."""
+    volume(tmp_path, "db", text)
+    assert reason_to_open(str(tmp_path)) == reason
+
+
+@pytest.mark.parametrize("line", ["{}", "any(db, {})", "{}#timeout=1s#on-timeout=start"])
+def test_an_annotation_cannot_name_a_kubeconfig(tmp_path: Path, line: str) -> None:
+    """The annotation could be that file itself, with an exec plugin in it."""
+    target = line.format(f"kube://service/x#kubeconfig={tmp_path}/wait-for")
+    assert understand([target], {}).root.members
+    with pytest.raises(UsageError, match="an annotation cannot use #kubeconfig"):
+        understand(list(volume(tmp_path, target)), {})

@@ -39,6 +39,7 @@ def with_variables(**variables: str) -> Json:
         ("db:80", "gone", ["error annotation"]),
         ("db:80\n--version", "", ["error target"]),
         ("any(db:80, exec:///bin/true)", "", ["error target"]),
+        ("kube://service/db#kubeconfig=/etc/precheck/wait-for", "", ["error target"]),
     ],
 )
 def test_lint_reads_it_with_the_chosen_variables(

@@ -69,7 +69,7 @@ def read_request(
             environment,
             probed=probed,
             allows_skipping=allows_skipping,
-            allows_exec=not annotations,
+            in_annotation=bool(annotations),
         )
     except UsageError as error:
         errors += error.errors

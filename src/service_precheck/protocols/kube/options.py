@@ -76,7 +76,13 @@ OPTIONS = (
         "an error; wait: keep waiting (default: fail for jobs, wait for deployments)",
     ),
     PROXY,
-    Option("kubeconfig", PATH, "the kubeconfig file to use instead of the files that kubectl uses"),
+    Option(
+        "kubeconfig",
+        PATH,
+        "the kubeconfig file to use instead of the files that kubectl uses",
+        # The file can name an exec plugin, and an annotation is itself a file.
+        allowed_in_annotation=False,
+    ),
     Option(
         "context", TEXT, "the context to use instead of the current context of the kubeconfig file"
     ),

@@ -48,7 +48,7 @@ def parse_all(
     probed: bool = True,
     elsewhere: bool = False,
     allows_skipping: bool = False,
-    allows_exec: bool = True,
+    in_annotation: bool = False,
 ) -> Group:
     """Return `all(...)` of the targets in `texts`. Raises UsageError for all invalid texts.
 
@@ -58,7 +58,7 @@ def parse_all(
     options name must then be valid, unless the probes run `elsewhere`.
 
     With `allows_skipping`, a missing or unusable value is not an error under `#on-timeout=start`.
-    See `Target.unusable`. Without `allows_exec`, no target may run a program. The target `auto`
+    See `Target.unusable`. With `in_annotation`, no target may run a program. The target `auto`
     stays as it is, until the caller passes the result to `probe_steps.auto.expand`.
     """
     read = _read_with_skips if allows_skipping else _read_argument
@@ -67,8 +67,8 @@ def parse_all(
     for text, place in texts:
         try:
             members.append(read(text, environment or {}, probed=probed))
-            if not allows_exec:
-                _reject_exec(members[-1])
+            if in_annotation:
+                _reject_programs(members[-1])
             if probed and not elsewhere:
                 _check_files(members[-1])
         except UsageError as error:
@@ -128,10 +128,16 @@ def _read_argument(argument: str, environment: Mapping[str, str], *, probed: boo
     return map_leaves(node, lambda leaf: leaf.replace(secrets=(*leaf.secrets, *secrets)))
 
 
-def _reject_exec(node: Node) -> None:
-    if any(target.scheme.name == "exec" for target in leaves(node)):
-        advice = "put this target into an init container of your own"
-        raise invalid("an annotation cannot run a program", advice, part="exec")
+def _reject_programs(node: Node) -> None:
+    """Raise UsageError if an annotation must not contain a target."""
+    advice = "put this target into an init container of your own"
+    for target in leaves(node):
+        if target.scheme.name == "exec":
+            raise invalid("an annotation cannot run a program", advice, part="exec")
+        for option in target.given_options:
+            if not option.allowed_in_annotation:
+                problem = f"an annotation cannot use #{option.name}, which can run a program"
+                raise invalid(problem, f"remove it, or {advice}", part=f"#{option.name}")
 
 
 def _check_files(node: Node) -> None:

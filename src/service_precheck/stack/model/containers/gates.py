@@ -76,6 +76,11 @@ class GateCall:
         return [leaf for node in self.targets for leaf in leaves(node)]
 
     @property
+    def has_timeout(self) -> bool:
+        """True with `--timeout`, which replaces the default timeouts of `auto`."""
+        return bool(self.options.get("timeout"))
+
+    @property
     def paths(self) -> tuple[str, ...]:
         """The files after `--from`."""
         paths = self.options.get("from")
@@ -144,7 +149,8 @@ def gate_targets(container: ResolvedContainer) -> tuple[Node, ...]:
             in_secrets += ((url, "") for url in urls)
     written = (*found.targets, *found.partial, *_valid(in_secrets, {}))
     if found.auto:
-        return (*written, *guessed_targets(found.auto, written, container))
+        guessed = guessed_targets(found.auto, written, container, has_timeout=found.has_timeout)
+        return (*written, *guessed)
     return written
 
 
@@ -212,8 +218,8 @@ class _Reader:
                 errors += _unknown_options(entry)
                 partial += self._with_secrets(entry, unknown)
         # The errors of several texts may have one cause, such as a group that YAML has split.
-        allows_exec = not is_injected(self._container.spec)
-        targets, rejections = _parse(known, self._values, allows_exec=allows_exec)
+        in_annotation = is_injected(self._container.spec)
+        targets, rejections = _parse(known, self._values, in_annotation=in_annotation)
         errors += rejections
         made_up = self._with_made_up_values(unknown)
         errors += [found for found in self._unset_variables(made_up) if found not in errors]
@@ -223,7 +229,7 @@ class _Reader:
         if shown != errors:
             return GateCall(options, (), tuple(shown), unknown, ())
         if rejections:
-            targets = _valid(known, self._values, allows_exec=allows_exec)
+            targets = _valid(known, self._values, in_annotation=in_annotation)
         urls = tuple(self._hidden_urls(unknown, made_up))
         nodes = (*targets, *partial)
         auto = merged(nodes) if any(map(is_auto, nodes)) else None
@@ -318,7 +324,7 @@ def _parse(
     *,
     probed: bool = False,
     allows_skipping: bool = False,
-    allows_exec: bool = True,
+    in_annotation: bool = False,
 ) -> tuple[tuple[Node, ...], tuple[InvalidInput, ...]]:
     """Return either the targets, or the errors in them."""
     try:
@@ -328,7 +334,7 @@ def _parse(
             probed=probed,
             elsewhere=True,
             allows_skipping=allows_skipping,
-            allows_exec=allows_exec,
+            in_annotation=in_annotation,
         )
     except UsageError as error:
         return (), error.errors
@@ -336,12 +342,12 @@ def _parse(
 
 
 def _valid(
-    entries: list[_Entry], values: dict[str, str], *, allows_exec: bool = True
+    entries: list[_Entry], values: dict[str, str], *, in_annotation: bool = False
 ) -> tuple[Node, ...]:
     """Return the targets that are valid on their own."""
     found: list[Node] = []
     for entry in entries:
-        nodes, _ = _parse([entry], values, allows_exec=allows_exec)
+        nodes, _ = _parse([entry], values, in_annotation=in_annotation)
         found += nodes
     return tuple(found)
 
