@@ -80,17 +80,16 @@ def wait(
 ) -> Outcome:
     """Block until all targets are ready, and return the outcome.
 
-    `timeout` limits the wait, in seconds (default: none). `interval` is the longest pause between
-    two attempts, in seconds. With `keep_waiting`, the call keeps waiting after a dependency has
-    failed. If `#on-timeout=start` has skipped a target, the call logs a warning, and lists the
-    target in `outcome.started_without`.
+    `timeout` limits the wait, in seconds (default: none). It replaces the default timeouts of
+    `auto`. `interval` is the pause between two attempts, in seconds. With `keep_waiting`, the call
+    keeps waiting after a dependency has failed. If `#on-timeout=start` has skipped a target, the
+    call logs a warning, and lists the target in `outcome.started_without`.
 
     Raises `UsageError` for invalid arguments, `WaitTimeout` when time runs out, and
     `DependencyFailed` when a dependency has failed.
     """
-    return wait_for(
-        parsed(targets, allows_skipping=True), _settings(timeout, interval, keep_waiting)
-    )
+    root = parsed(targets, allows_skipping=True, has_timeout=timeout is not None)
+    return wait_for(root, _settings(timeout, interval, keep_waiting))
 
 
 def wait_for(root: Group, settings: Settings) -> Outcome:
@@ -104,6 +103,7 @@ def check(*targets: str) -> Outcome:
 
     This function raises no exception if a target is not ready. Read `outcome.ready` and
     `outcome.states` instead. The options `#successes=` and `#on-timeout=` have no effect here.
+    If there is nothing to check, because `auto` finds no server, the outcome is not ready.
     Raises `UsageError` for invalid arguments.
     """
     return look(parsed(targets))
@@ -129,7 +129,7 @@ async def wait_async(
     import asyncio  # noqa: PLC0415 it is large, and only this function needs it
 
     workers = Workers()
-    root = parsed(targets, allows_skipping=True)
+    root = parsed(targets, allows_skipping=True, has_timeout=timeout is not None)
     gate = Gate(root, _settings(timeout, interval, keep_waiting), _Silent(), workers=workers)
     outcome: Future[Outcome] = Future()
 
@@ -193,11 +193,15 @@ def _is_positive(name: str, seconds: float) -> bool:
 
 
 def parsed(
-    targets: tuple[object, ...], *, allows_skipping: bool = False, is_monitor: bool = False
+    targets: tuple[object, ...],
+    *,
+    allows_skipping: bool = False,
+    is_monitor: bool = False,
+    has_timeout: bool = False,
 ) -> Group:
     """Return the group of all targets, and log their notes. Raises UsageError.
 
-    For the monitor, the targets that `auto` finds are optional.
+    For the monitor, the targets that `auto` finds are optional. `has_timeout` is as in `expanded`.
     """
     if not targets:
         raise invalid("no target was given", 'write wait("db:5432", ...)')
@@ -213,7 +217,7 @@ def parsed(
             raise TypeError(f"a target must be a str, not {type(target).__name__}; {advice}")
         texts.append((target, f"target {place}"))
     root = parse_all(texts, os.environ, allows_skipping=allows_skipping)
-    root = expanded(root, os.environ, optional=is_monitor)
+    root = expanded(root, os.environ, optional=is_monitor, has_timeout=has_timeout)
     log_notes(root)
     return root
 

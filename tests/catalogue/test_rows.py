@@ -101,8 +101,9 @@ def test_lint(row: KnownService, tmp_path: Path, capsys: pytest.CaptureFixture[s
 
 @each([row for row in BACKING_SERVICES if row.name != "s3"])
 def test_auto(row: KnownService) -> None:
-    """`auto` finds each product by a variable's name. Without a probe, it checks the port."""
+    """`auto` finds each product by a variable's name. Without a probe, it uses HTTP or TCP."""
+    general = "http" if row.serves_http else "tcp"
     for word in (row.name, *row.products):
         target = guessed(**{f"{word.upper()}_HOST": "far"})
         assert target.hosts == (("far", row.default_port),)
-        assert target.scheme.name == (row.name if row.probe else "tcp")
+        assert target.scheme.name == (row.name if row.probe else general)

@@ -1,5 +1,6 @@
 """The target `auto` in the gate, the subcommands, the library and the monitor."""
 
+import asyncio
 import json
 import os
 from collections.abc import Iterator
@@ -9,17 +10,22 @@ from unittest.mock import patch
 
 import pytest
 
-from service_precheck import Monitor, check, wait
+from service_precheck import Monitor, WaitTimeout, check, wait, wait_async
+from service_precheck.cli import gate
+from service_precheck.discovery import guesses
 from tests.helpers.attempts import ask_auto
 from tests.helpers.fixtures import Enter
+from tests.helpers.http_servers import ScriptedHTTP, respond
 from tests.helpers.ports import free_port
 from tests.helpers.process import call, run
 from tests.helpers.sockets import Behaviour, Server, answer, close, hang, reset, say
 from tests.helpers.tls import TLS, Authority
 from tests.monitor.running import until
+from tests.protocols.mysql.scripted import error
 
 # The probe asks for the progress, too.
 LOADING = b"-LOADING Redis is loading the dataset in memory\r\n" * 2
+PROTECTED = b"-DENIED Redis is running in protected mode\r\n"
 
 
 @pytest.fixture
@@ -37,6 +43,8 @@ def dead() -> Iterator[dict[str, str]]:
         (say(b"HTTP/1.1 400 Bad Request\r\n\r\n"), None),
         (say(b"\x15\x03\x03\x00\x02\x02\x46", close), None),
         (say(LOADING), "starting"),
+        (say(PROTECTED), "forbidden"),
+        (say(b"HTTP/1.1 503 Service Unavailable\r\n\r\n"), "protocol"),
         pytest.param(answer(b"PING\r\n", b"", close), None, marks=pytest.mark.slow),
         pytest.param(close, "closed-early", marks=pytest.mark.slow),
         pytest.param(reset(after=1), "closed-early", marks=pytest.mark.slow),
@@ -48,14 +56,40 @@ def test_only_evidence_keeps_the_gate_closed(behaviour: Behaviour, cause: str | 
     with Server(behaviour) as server:
         verdict = ask_auto(REDIS_URL=f"redis://app:hunter2@{server.address}")
     assert verdict.cause == cause
-    assert verdict.ready or verdict.hint.endswith("write auto#ignore=REDIS_URL")
+    assert verdict.ready or "write auto#ignore=REDIS_URL" in verdict.hint
     assert not any(b"hunter2" in connection.received for connection in server.connections)
+
+
+@pytest.mark.parametrize("name", ["MEILI_HOST", "INFLUXDB_URL", "ES_URL", "CLICKHOUSE_URL"])
+@pytest.mark.parametrize("status", [401, 404, 502, 503, 504])
+def test_a_proxy_for_http(name: str, status: int, web: ScriptedHTTP) -> None:
+    """These three statuses mean that the server behind it is missing or not ready."""
+    web.on("*", respond(status))
+    assert ask_auto(**{name: web.url}).ready == (status < 500)
+
+
+@pytest.mark.parametrize(
+    ("greeting", "words"),
+    [(error(0, 1129, b"Host 'web' is blocked"), ": Host 'web' is blocked"), (PROTECTED, "DENIED")],
+)
+def test_an_error_in_place_of_a_greeting(greeting: bytes, words: str, enter: Enter) -> None:
+    """The application has the same address, so it would get the same error."""
+    verdict = ask_auto(DB_HOST=enter(Server(say(greeting))).address)
+    assert not verdict.ready
+    assert words in verdict.seen
 
 
 def test_a_server_that_starts_behind_tls(enter: Enter, authority: Authority) -> None:
     """An untrusted certificate does not hide the server's reply."""
     server = enter(Server(say(LOADING), tls=TLS(authority.issue())))
     assert ask_auto(REDIS_URL=f"rediss://{server.address}").cause == "starting"
+
+
+@pytest.mark.parametrize("url", ["rediss://{}", "tls://{}"])
+def test_a_proxy_that_ends_tls(url: str, enter: Enter, authority: Authority) -> None:
+    """The handshake alone does not show that it has a server."""
+    server = enter(Server(close, tls=TLS(authority.issue())))
+    assert ask_auto(BROKER_URL=url.format(server.address)).cause == "closed-early"
 
 
 @pytest.mark.slow
@@ -66,7 +100,24 @@ def test_a_guess_never_fails_a_start(dead: dict[str, str]) -> None:
     for words in (" in REDIS_URL\n", "auto#ignore=REDIS_URL", "started without redis://"):
         assert words in done.stderr
     assert "hunter2" not in done.stderr
+    assert run("--timeout=30s", "auto#timeout=200ms", env=dead).status == 0
     assert run("--timeout=200ms", "auto", env=dead).status == 124
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("dead")
+def test_an_overall_timeout_replaces_the_default(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The wait fails, although `auto` alone would have given up long before."""
+    monkeypatch.setattr(guesses, "CACHE_TIMEOUT_SECONDS", 0.01)
+    assert wait("auto").started_without
+    with pytest.raises(WaitTimeout):
+        wait("auto", timeout=0.3)
+    with pytest.raises(WaitTimeout):
+        asyncio.run(wait_async("auto", timeout=0.3))
+    assert gate.run(["auto"], os.environ) == 0
+    assert gate.run(["--timeout=300ms", "auto"], os.environ) == 124
+    # The Action sets this variable.
+    assert gate.run(["auto"], {**os.environ, "PRECHECK_TIMEOUT": "300ms"}) == 124
 
 
 @pytest.mark.slow
@@ -107,7 +158,24 @@ def test_check(dead: dict[str, str], enter: Enter) -> None:
     done = call("check", "--output=json", "auto", env=variables)
     assert done.status == 1
     assert [item["cause"] for item in json.loads(done.stdout)["dependencies"]] == [None, "refused"]
-    assert call("check", "auto").status == 0
+
+
+@pytest.mark.parametrize("target", ["auto", "auto#file=.evn"])
+def test_a_check_of_nothing_fails(target: str) -> None:
+    """A script must not take a typing error for a healthy server."""
+    done = call("check", target)
+    assert (done.status, done.stdout) == (1, "not ready: there is nothing to check\n")
+    assert json.loads(call("check", "--output=json", target).stdout)["ready"] is False
+    with patch.dict(os.environ, clear=True):
+        assert not check(target).ready
+
+
+@pytest.mark.parametrize("value", ["redis://:tulip7@cache", "Host=db;Password=tulip7"])
+def test_a_value_in_place_of_a_name(value: str) -> None:
+    """People paste a URL into `#ignore=`."""
+    done = call("explain", f"auto#ignore=*.example.com#ignore={value}")
+    assert "tulip7" not in done.stdout + done.stderr
+    assert done.status == 0
 
 
 @pytest.mark.parametrize(
@@ -116,6 +184,7 @@ def test_check(dead: dict[str, str], enter: Enter) -> None:
         ("any(auto, db)", "dns://auto"),
         ("auto#on-timeout=fail", "auto has no"),
         ("auto#ignore=A,B", "repeat the option"),
+        ("auto#file=redis://:hunter2@cache", "cannot read a URL"),
         ("auto#ignore=env(DB_PASSWORD)", "DB_PASSWORD"),
     ],
 )

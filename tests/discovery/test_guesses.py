@@ -71,7 +71,12 @@ FOUND = {
     "ES_HOST=http://logs | ES_PORT=9200": "elasticsearch://logs:9200/",
     "MYSQL_SERVICE_HOST=db": MYSQL,
     "ES_URL=https://elastic:pw@logs:9243": "elasticsearch://logs:9243/",
-    "MEILI_HOST=http://index:7700": "index:7700",
+    "MEILI_HOST=http://index:7700": "http://index:7700/",
+    "MEILI_HOST=https://index": "https://index:443/",
+    "BROKER_URL=ssl://mq:61617": "tls://mq:61617",
+    "DB_HOST_SQLSERVER=db | DB_USER_SQLSERVER=sa | DB_PASSWORD_SQLSERVER=Tulip7": "db:1433",
+    "TOKEN_STORE=redis://kv": REDIS,
+    "KEYDB_HOST=kv": REDIS,
     # Lists
     "KAFKA_BROKERS=a:9093, b:9093": "any(kafka://a:9093/, kafka://b:9093/)",
     "KAFKA_BOOTSTRAP_SERVERS=SASL_SSL://a:1,SASL_SSL://b:1": "any(kafka://a:1/, kafka://b:1/)",
@@ -123,8 +128,37 @@ def test_found(settings: str) -> None:
     found = discovered(settings)
     assert names(found) == FOUND[settings]
     for node in found.targets:
-        assert (node.option("timeout"), may_start_without(node)) == (180, True)
+        assert may_start_without(node)
         assert not any(target.has_credentials() or target.user for target in leaves(node))
+
+
+@pytest.mark.parametrize("word", ["PASSWORD", "PASS", "PWD", "PW", "SECRET", "TOKEN", "API_KEY"])
+@pytest.mark.parametrize(
+    "form",
+    ["DATABASE_{}_SQLSERVER", "DB_{}_SQL_SERVER", "{}_REDIS_HOST", "MQ_{}_MQTT_BROKER", "DB_{}_2"],
+)
+@pytest.mark.parametrize("value", ["Tulip7Rose9", "tulip7:5432", "tulip7-redis"])
+def test_a_secret_is_not_a_host(word: str, form: str, value: str) -> None:
+    """The gate would write it to the log, and send it to the DNS server."""
+    assert "tulip7" not in repr(discovered(f"{form.format(word)}={value}")).lower()
+
+
+@pytest.mark.parametrize(
+    ("target", "has_timeout", "expected"),
+    [
+        ("auto", False, [180, 60, 60, 60, 180]),
+        ("auto", True, [None] * 5),
+        ("auto#timeout=2m", False, [120] * 5),
+        ("auto#timeout=2m", True, [120] * 5),
+    ],
+)
+def test_timeouts(target: str, has_timeout: bool, expected: list[int | None]) -> None:
+    """Caches get less time. An overall timeout replaces the defaults, but not the user's choice."""
+    urls = "postgres://db", "redis://kv", "memcached://kv", "sentinel://a;sentinel://b", "amqp://mq"
+    values = {f"URL_{number}": url for number, url in enumerate(urls)}
+    found = discover(values, auto.read(target), (), None, has_timeout=has_timeout).targets
+    assert [node.option("timeout") for node in found] == expected
+    assert [may_start_without(node) for node in found] == list(map(bool, expected))
 
 
 @pytest.mark.parametrize("settings", NOT_FOUND)

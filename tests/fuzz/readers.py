@@ -96,7 +96,8 @@ def settings(data: bytes) -> str:
     for path in ("a.yaml", "a.json", "a.toml", "a.ini"):
         with contextlib.suppress(Skip):
             inputs.append(settings_in(_with_password(data).decode(errors="replace"), path))
-    allowed = {"tcp", *(name for service in BACKING_SERVICES for name in service.schemes)}
+    allowed = {name for service in BACKING_SERVICES for name in service.schemes}
+    allowed |= {"tcp", "tls", "http", "https"}
     own_options = {"timeout", "on-timeout", "tls", "insecure", "srv"}
     shown = []
     for values in inputs:

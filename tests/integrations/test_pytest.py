@@ -314,3 +314,13 @@ def test_auto(run: Run, enter: Enter, monkeypatch: pytest.MonkeyPatch) -> None:
     done = run(MANY.format(marker='"auto"'))
     assert "7 passed" in done.stdout
     assert f"waiting up to 60 s for {server.address}" in done.stdout
+
+
+def test_auto_fails_after_the_timeout(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The plugin's timeout replaces those of `auto`, so no test runs without its server."""
+    monkeypatch.setenv("REDIS_HOST", "127.0.0.1:1")
+    impatient = (
+        "from service_precheck.discovery import guesses\nguesses.CACHE_TIMEOUT_SECONDS = 0.01"
+    )
+    done = run(impatient + MANY.format(marker='"auto", timeout=0.5'))
+    assert "1 passed, 6 errors" in done.stdout

@@ -218,9 +218,10 @@ def test_an_address_that_cannot_be_checked_is_not_local(monkeypatch: pytest.Monk
 
 
 @pytest.mark.system
-def test_auto_does_not_wait_for_a_proxy() -> None:
+@pytest.mark.parametrize("option", ["--keep-waiting", "--timeout=30s"])
+def test_auto_does_not_wait_for_a_proxy(option: str) -> None:
     """The application starts at once, because a classic sidecar starts only after the gate."""
     with Mesh() as mesh:
-        done = run("--keep-waiting", "auto", env={"DB_HOST": SERVER}, inside=[mesh.pod])
+        done = run(option, "auto", env={"DB_HOST": SERVER}, inside=[mesh.pod])
     assert done.status == 0
     assert "no longer waits for it [mesh]" in done.stderr

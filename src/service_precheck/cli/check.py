@@ -19,8 +19,8 @@ OPTIONS = (Option("output", choice("text", "json"), "the format of the results",
 DESCRIPTION = """\
 Probe each TARGET once, all at the same time, and print all results.
 
-The exit status is 0 if all are ready, except optional ones, 1 if not, and 2 for
-invalid input.
+The exit status is 0 if all are ready, except optional ones, 1 if not or if
+there is nothing to check, and 2 for invalid input.
 """
 SYNTAX = Syntax("precheck check", "[OPTIONS] TARGET...", DESCRIPTION, OPTIONS)
 

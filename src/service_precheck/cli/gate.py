@@ -124,7 +124,8 @@ def run(arguments: list[str], environment: Mapping[str, str], program: str = GAT
         request = read_request(
             GATE, arguments, parsed, environment, probed=True, allows_skipping=True
         )
-        return _wait_and_open(request._replace(root=expanded(request.root, environment)), arguments)
+        root = expanded(request.root, environment, has_timeout=bool(request.options["timeout"]))
+        return _wait_and_open(request._replace(root=root), arguments)
     except UsageError as error:
         return report_errors(error, parsed.options)
     except TimeoutError as error:

@@ -197,7 +197,7 @@ ADVICE = {
     ),
     Cause.UNEXPECTED_STATUS: Advice(
         "The endpoint returned an unexpected HTTP status. By default, the gate expects 200 to 299.",
-        "For 500, look at the service's log. For 502 and 504, check the service behind the proxy. "
+        "For 500, look at the service's log. "
         "If the service returns this status only when it works, tell the gate to expect it, as in "
         "`#status=302`.",
     ),
@@ -296,8 +296,8 @@ ADVICE = {
         "gate of the old version does not need this migration.",
     ),
     Cause.NOT_READY: Advice(
-        "The service reports that it is not ready. Examples are HTTP status 503, "
-        "and a command that exits with a status other than 0.",
+        "The service reports that it is not ready. Examples are the HTTP statuses 502, 503 and "
+        "504, and a command that exits with a status other than 0.",
         "Often it is still starting, or waits for its own dependencies: look at the message and "
         "its log. For `not(...)`, this cause usually means that the dependency still exists.",
     ),

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Mapping
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
+from service_precheck.catalogue.lookup import service_named
 from service_precheck.core.text import escaped
 from service_precheck.net.addresses import host_port, is_address, one_spelling
 from service_precheck.targets.groups import Group, GroupKind, Node, is_auto, leaves
@@ -18,6 +19,11 @@ MAX_TARGETS = 50
 MAX_NAME_LENGTH = 100
 # With more settings for one server, the advice names its host instead.
 MAX_NAMED_SETTINGS = 3
+# By default, start without a server after this many seconds. Many applications work without their
+# cache. For the others, giving up early costs only the restarts that they have without a gate.
+TIMEOUT_SECONDS = 180.0
+CACHE_TIMEOUT_SECONDS = 60.0
+_CACHES = ("redis", "sentinel", "memcached")
 
 _Place = tuple[str, int | None]
 
@@ -47,12 +53,18 @@ class _Guess(NamedTuple):
 
 
 def discover(
-    values: Mapping[str, str], auto: Target, written: Iterable[Node], pod: Collection[str] | None
+    values: Mapping[str, str],
+    auto: Target,
+    written: Iterable[Node],
+    pod: Collection[str] | None,
+    *,
+    has_timeout: bool = False,
 ) -> Discovery:
     """Return the targets for the backing services in some settings. This raises no errors.
 
     `auto` has the user's options, and the `written` targets replace the guesses for their servers.
     `pod` contains the name and the addresses of the application's pod, or is None outside a pod.
+    `has_timeout` means that the whole wait has a timeout, which replaces the default ones.
     """
     own = {name: value for name, value in values.items() if not is_service_link(name, value)}
     settings = Settings({name: own[name] for name in own if _is_setting(name)})
@@ -69,7 +81,7 @@ def discover(
                 _add(guess, guesses)
         except Skip as reason:
             skipped[_shown(name)] = str(reason)
-    targets = tuple(_node(guess, auto) for guess in guesses)
+    targets = tuple(_node(guess, _options(guess, auto, has_timeout)) for guess in guesses)
     return Discovery(targets, skipped, len(values) - len(own))
 
 
@@ -77,6 +89,15 @@ def ignoring(target: Target) -> str:
     """Return `auto` with the options that drop a guessed target."""
     names = target.found_in if len(target.found_in) <= MAX_NAMED_SETTINGS else (target.host,)
     return "auto" + "".join(f"#ignore={quoted(name)}" for name in names)
+
+
+def over_tls(target: Target) -> Target:
+    """Return the guess for the same server if it turns out to start with a TLS handshake."""
+    service = service_named(target.scheme.name)
+    if service and (service.negotiates_tls or target.scheme.option("tls-first")):
+        # Its probe would begin in plain text, even with `#tls`.
+        service = None
+    return read_target(_text(Address(target.host, target.port, service, uses_tls=True)), None)
 
 
 def _is_setting(name: str) -> bool:
@@ -146,10 +167,21 @@ def _vagueness(guess: _Guess) -> tuple[int, bool]:
     return len(guess.places), guess.addresses[0].service is None
 
 
-def _node(guess: _Guess, auto: Target) -> Node:
-    options: Given = (("timeout", auto.option("timeout")), ("on-timeout", "start"))
+def _options(guess: _Guess, auto: Target, has_timeout: bool) -> Given:
+    """Return the options that say how long the gate waits for a guess."""
     if auto.flag("optional"):
-        options = (("optional", True),)
+        return (("optional", True),)
+    timeout = auto.number("timeout")
+    if timeout is None:
+        if has_timeout:
+            return ()
+        service = guess.addresses[0].service
+        is_cache = service is not None and service.name in _CACHES
+        timeout = CACHE_TIMEOUT_SECONDS if is_cache else TIMEOUT_SECONDS
+    return ("timeout", timeout), ("on-timeout", "start")
+
+
+def _node(guess: _Guess, options: Given) -> Node:
     targets = tuple(
         read_target(_text(address), None).replace(found_in=tuple(guess.settings))
         for address in guess.addresses
@@ -163,11 +195,13 @@ def _text(address: Address) -> str:
     """Return the target without credentials that proves the most about an address."""
     assert address.port
     place, service = host_port(address.host, address.port), address.service
-    if service is None or not service.probe:
-        return place
-    if service.native and address.port in service.native.ports:
-        return place
+    if service and service.serves_http and not service.probe:
+        # A proxy in front of it would keep a connection open, even without a server.
+        service = service_named("http")
+    is_native_port = service and service.native and address.port in service.native.ports
     # The probe sends no secret, so it need not know who receives it.
+    if service is None or not service.probe or is_native_port:
+        return f"tls://{place}#insecure" if address.uses_tls else place
     if address.is_srv and not is_address(address.host):
         return f"mongodb://{address.host}#srv#tls#insecure"
     if not address.uses_tls or service.negotiates_tls:

@@ -214,10 +214,14 @@ class Gate:
             longest = FOREVER
         else:
             longest = self._deadlines.longest_pause(leaf)
-        self._prober.retry(leaf, verdict, longest=longest)
+        self._prober.retry(leaf, verdict, longest=longest, interval=self._interval(leaf))
         if self._report.verbose:
             self._report.attempted(self._tree.state(leaf))
         self._report_changes(leaf)
+
+    def _interval(self, leaf: Leaf) -> float | None:
+        """Return the pause that the user has chosen for a leaf, or None for the schedule."""
+        return leaf.plan.interval or self.settings.interval
 
     def _with_finality(self, leaf: Leaf, verdict: Verdict) -> Verdict:
         """Apply the options that decide whether a failure is final."""
@@ -229,9 +233,8 @@ class Gate:
 
     def _write_notes(self, leaf: Leaf, verdict: Verdict) -> None:
         """Give advice about a verdict that the tree has not recorded yet."""
-        interval = leaf.plan.interval or self.settings.interval
         is_second_refusal = verdict.cause == Cause.AUTH_REFUSED and leaf.pacing.refusals == 1
-        if is_second_refusal and interval is None:
+        if is_second_refusal and self._interval(leaf) is None:
             self._report.noted(leaf.plan.name, REFUSED_LOGIN_NOTE)
         failed_first = leaf.verdict is None and not verdict.ready
         if failed_first and self._advise is not None:
@@ -254,6 +257,9 @@ class Gate:
         tree = self._tree
         if self._cancelled:
             return ExitStatus.TIMED_OUT
+        if self.settings.once and not tree.leaves:
+            # A check that has checked nothing proves nothing.
+            return ExitStatus.FAILED
         if self.settings.once and tree.unchecked:
             return None
         for node in self._deadlines.passed(now):

@@ -10,13 +10,23 @@ from service_precheck.targets.groups import Group
 from service_precheck.targets.target import Target
 
 
-def expanded(root: Group, environment: Mapping[str, str], *, optional: bool = False) -> Group:
-    """Return the targets with the discovered ones in place of `auto`."""
+def expanded(
+    root: Group,
+    environment: Mapping[str, str],
+    *,
+    optional: bool = False,
+    has_timeout: bool = False,
+) -> Group:
+    """Return the targets with the discovered ones in place of `auto`.
+
+    With `has_timeout`, the caller limits the whole wait, and wants it to fail at that time. So the
+    discovered targets do not get their default timeouts, after which the gate would open.
+    """
     if not root.has_auto:
         return root
     from service_precheck.probe_steps import auto  # noqa: PLC0415 only auto needs it
 
-    return auto.expand(root, environment, optional=optional)
+    return auto.expand(root, environment, optional=optional, has_timeout=has_timeout)
 
 
 class Value(Enum):
@@ -40,7 +50,7 @@ class NodePlan:
         self.goal: Final = goal
         # True if nothing waits for this node, or for the group around it.
         self.optional: Final = optional
-        # True if `#on-timeout=start` applies to this node, or to a group around it.
+        # True for a guess of `auto`, and if `#on-timeout=start` applies here or to an outer group.
         self.skippable: Final = skippable
         timeout = node.option("timeout")
         self.timeout: Final = timeout if isinstance(timeout, int | float) else None

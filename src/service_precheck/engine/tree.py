@@ -302,7 +302,9 @@ class Tree:
     def _grow(
         self, node: Target | Group, goal: Value, *, optional: bool, skippable: bool = False
     ) -> Node:
-        if self._allows_skipping and not optional and may_start_without(node):
+        # Even without a timeout of its own, a guess must not wait for the proxy of a service mesh.
+        is_guess = isinstance(node, Target) and bool(node.found_in)
+        if self._allows_skipping and not optional and (may_start_without(node) or is_guess):
             skippable = True
         if isinstance(node, Group):
             inside = _OPPOSITE[goal] if node.kind == GroupKind.NOT else goal

@@ -27,7 +27,11 @@ NOTHING_FOUND = (
 
 
 def discover_here(
-    root: Group, environment: Mapping[str, str], *, optional: bool = False
+    root: Group,
+    environment: Mapping[str, str],
+    *,
+    optional: bool = False,
+    has_timeout: bool = False,
 ) -> Discovery:
     """Return what `auto` finds. A file that it cannot read is among the skipped settings."""
     auto = merged(root.members)
@@ -40,13 +44,20 @@ def discover_here(
             settings |= _settings_in(path)
         except Skip as reason:
             unreadable[escaped(path)] = escaped(str(reason))
-    found = discover({**settings, **environment}, auto, root.members, _own_pod(environment))
+    pod = _own_pod(environment)
+    found = discover({**settings, **environment}, auto, root.members, pod, has_timeout=has_timeout)
     return found._replace(skipped=unreadable | found.skipped)
 
 
-def expand(root: Group, environment: Mapping[str, str], *, optional: bool = False) -> Group:
+def expand(
+    root: Group,
+    environment: Mapping[str, str],
+    *,
+    optional: bool = False,
+    has_timeout: bool = False,
+) -> Group:
     """Return the written targets followed by the discovered ones, with notes about the latter."""
-    found = discover_here(root, environment, optional=optional)
+    found = discover_here(root, environment, optional=optional, has_timeout=has_timeout)
     notes = []
     for node in found.targets:
         notes.append(f"found {node.name} in {', '.join(next(leaves(node)).found_in)}")

@@ -1,18 +1,28 @@
 """Probe a target that `auto` has guessed. It waits only on evidence that the server is not ready.
 
 The guess lacks the application's credentials and certificates, and may even have the wrong
-protocol. So a server that rejects our request counts as ready.
+protocol. So a server that rejects our request counts as ready, unless it would reject any request
+from this address.
+
+A server may also close the connection on a request that it does not understand. So does a proxy
+without a server. Two further steps tell them apart:
+
+1. Connect again, and send nothing. A server waits, but a proxy closes this connection, too.
+2. A proxy that ends TLS waits as well, because it looks for its server only after the handshake. So
+   if the peer speaks TLS, start again over TLS.
 """
 
+import re
 from contextlib import suppress
 
 from service_precheck.core.causes import TLS_CAUSES, Cause
-from service_precheck.core.errors import NotReady
+from service_precheck.core.errors import NotReady, blocked
+from service_precheck.core.secrets import printable
 from service_precheck.core.verdict import Verdict, ready
-from service_precheck.discovery.guesses import ignoring
+from service_precheck.discovery.guesses import ignoring, over_tls
 from service_precheck.net.attempt import Attempt
 from service_precheck.net.connect import connect
-from service_precheck.net.stream import MESH_SETTLE_SECONDS, SETTLE_SECONDS
+from service_precheck.net.stream import MESH_SETTLE_SECONDS, PROXY_HINT, SETTLE_SECONDS, Stream
 from service_precheck.net.unexpected import TLS_RECORDS
 from service_precheck.system import clock
 from service_precheck.targets import schemes
@@ -29,6 +39,14 @@ _REJECTIONS = TLS_CAUSES | {
     *(Cause.PROTOCOL, Cause.REDIRECT, Cause.UNEXPECTED_STATUS, Cause.UNEXPECTED_BODY),
     *(Cause.NO_SUCH_DATABASE, Cause.MISSING_OBJECT, Cause.READ_ONLY, Cause.ALARM),
 }
+# These first bytes do not depend on who asks: an error in place of MySQL's greeting, as for a
+# blocked address, Redis' protected mode, and a proxy without a server.
+_MYSQL_ERROR = rb"(?s:..\0\0\xff..)(?=[ -~]{9})"
+_OUTAGE = _MYSQL_ERROR + rb"|-DENIED |HTTP/1\.. 50[234]"
+# Web servers return this to a plain request on their port for TLS.
+_BAD_REQUEST = rb"HTTP/1\.. 400"
+_TLS = b"|".join(TLS_RECORDS)
+MAX_ERROR_BYTES = 200
 
 
 def with_lenient_probe(target: Target) -> Target:
@@ -44,43 +62,47 @@ def _probe(target: Target, attempt: Attempt) -> Verdict:
     verdict = _look(target, attempt)
     if verdict.ready:
         return verdict
-    if verdict.cause in _REJECTIONS and attempt.accepted:
+    is_outage = _has_received(attempt, _OUTAGE)
+    if verdict.cause in _REJECTIONS and attempt.accepted and not is_outage:
         seen = f"answers, which is enough for auto: {verdict.seen}"
         return Verdict(None, seen, retry_after=verdict.retry_after)
     hint = f"if the application does not need this server, write {ignoring(target)}"
-    # The hints about a server's reply recommend options that `auto` does not have.
-    if verdict.hint and not attempt.accepted:
+    # The hints about other replies recommend options that `auto` does not have.
+    if verdict.hint and (not attempt.accepted or verdict.cause is Cause.FORBIDDEN):
         hint += f"; otherwise, {verdict.hint}"
     return verdict.replace(hint=hint)
 
 
 def _look(target: Target, attempt: Attempt) -> Verdict:
-    """Return the verdict of the scheme's probe, or of a simpler check if it gets no reply."""
-    if target.scheme.name == "tcp" or attempt.memory.get("is-mysql"):
+    """Return the verdict of the scheme's probe, or of the steps in this module's docstring."""
+    if target.scheme.name in ("tcp", "tls") or attempt.memory.get("is-mysql"):
         return _check_port(target, attempt, GREETING_SECONDS)
+    began = clock.monotonic()
     verdict = _ask(target, attempt)
     if aborted_handshake_hint(target, attempt.greetings):
         attempt.memory["is-mysql"] = True
         return ready(f"{attempt.accepted[0]} answers in the protocol of MySQL")
-    if verdict.cause not in (Cause.CLOSED_EARLY, Cause.NO_REPLY):
-        return verdict
-    if not any(attempt.greetings):
-        if verdict.cause is Cause.CLOSED_EARLY:
-            # A proxy without a server would close an idle connection after the same time.
-            lifetime = clock.monotonic() - attempt.started
-            return _check_port(target, attempt, 1.5 * lifetime + SETTLE_SECONDS)
-        if attempt.kept is None:
-            # A probe keeps its connection if a further one would harm the server.
-            _start_tls(target, attempt)
-    if any(greeting.startswith(TLS_RECORDS) for greeting in attempt.greetings):
-        return ready(f"{attempt.accepted[0]} replies in TLS")
+    has_reply = any(data and not data.startswith(TLS_RECORDS) for data in attempt.greetings)
+    if verdict.cause is Cause.CLOSED_EARLY and not has_reply and not target.is_set("srv"):
+        # A proxy without a server would close an idle connection after the same time.
+        lifetime = clock.monotonic() - began
+        verdict = _check_port(target, attempt, 1.5 * lifetime + SETTLE_SECONDS)
+        may_expect_tls = verdict.ready
+    elif verdict.cause in (Cause.NO_REPLY, Cause.PROTOCOL):
+        may_expect_tls = not has_reply or _has_received(attempt, _BAD_REQUEST)
+    else:
+        may_expect_tls = False
+    was_over_tls = _uses_tls(target) and _has_received(attempt, _TLS)
+    if may_expect_tls and not was_over_tls and _speaks_tls(target, attempt):
+        attempt.greetings.clear()
+        return _look(over_tls(target), attempt)
     return verdict
 
 
 def _ask(target: Target, attempt: Attempt) -> Verdict:
     """Run the scheme's probe within its usual timeout, which leaves time for a second try."""
     deadline = attempt.deadline
-    attempt.deadline = min(deadline, attempt.started + target.scheme.attempt_timeout)
+    attempt.deadline = min(deadline, clock.monotonic() + target.scheme.attempt_timeout)
     try:
         return target.scheme.probe(target, attempt)
     except NotReady as error:
@@ -90,13 +112,19 @@ def _ask(target: Target, attempt: Attempt) -> Verdict:
 
 
 def _check_port(target: Target, attempt: Attempt, seconds: float) -> Verdict:
-    """Return ready if the server sends something, or keeps an idle connection for this long."""
+    """Return ready if the server sends a greeting, or keeps an idle connection for this long."""
     assert target.port
     try:
         with connect(target.host, target.port, attempt) as connection:
             if connection.is_intercepted():
                 seconds = max(seconds, MESH_SETTLE_SECONDS)
-            connection.check_stays_open(seconds)
+            if _uses_tls(target):
+                _start_tls(target, connection)
+                _check_stays_open_in_tls(connection, seconds)
+            else:
+                connection.check_stays_open(seconds)
+            if _has_received(attempt, _OUTAGE):
+                raise _outage(connection)
             if aborted_handshake_hint(target, attempt.greetings):
                 # MySQL blocks an address that keeps leaving without a login.
                 schemes.protocol("mysql.probe").finish_handshake(connection)
@@ -106,10 +134,53 @@ def _check_port(target: Target, attempt: Attempt, seconds: float) -> Verdict:
         return error.verdict
 
 
-def _start_tls(target: Target, attempt: Attempt) -> None:
-    """Start a handshake, for which a silent server may wait. The attempt records its reply."""
+def _check_stays_open_in_tls(connection: Stream, seconds: float) -> None:
+    """Raise NotReady if the peer closes the connection, even if it has confirmed the handshake."""
+    connection.deadline = clock.monotonic() + seconds
+    try:
+        is_open = bool(connection.read_some())
+    except NotReady as error:
+        if error.verdict.cause is not Cause.NO_REPLY:
+            raise
+        is_open = True
+    if is_open:
+        return
+    if connection.session and connection.session.certificate_requested:
+        # MongoDB rejects a client without a certificate in this way.
+        raise blocked(Cause.TLS_CLIENT_CERT, f"{connection.peer} requires a client certificate")
+    seen = f"{connection.peer} completed the TLS handshake, then closed the connection"
+    raise blocked(Cause.CLOSED_EARLY, seen, PROXY_HINT)
+
+
+def _outage(connection: Stream) -> NotReady:
+    """Return the exception for the error that the peer has sent in place of a greeting."""
+    data = re.sub(b"^" + _MYSQL_ERROR, b"", connection.read_some(MAX_ERROR_BYTES))
+    line = printable(data.decode(errors="replace").partition("\r\n")[0])
+    return blocked(Cause.NOT_READY, f"{connection.peer} rejects connections: {line}")
+
+
+def _speaks_tls(target: Target, attempt: Attempt) -> bool:
+    """Return True if the peer has replied in TLS, or does so to the start of a handshake."""
+    assert target.port
+    # A probe keeps its connection if a further one would harm the server.
+    if not _has_received(attempt, _TLS) and attempt.kept is None:
+        with suppress(NotReady), connect(target.host, target.port, attempt) as connection:
+            connection.deadline = min(connection.deadline, clock.monotonic() + SECOND_TRY_SECONDS)
+            _start_tls(target, connection)
+    return _has_received(attempt, _TLS)
+
+
+def _start_tls(target: Target, connection: Stream) -> None:
     from service_precheck.net.tls_settings import Settings  # noqa: PLC0415 rarely needed
 
-    assert target.port
-    with suppress(NotReady), connect(target.host, target.port, attempt) as connection:
-        connection.upgrade(Settings(insecure=True), target.host)
+    connection.upgrade(Settings(insecure=True), target.host)
+
+
+def _uses_tls(target: Target) -> bool:
+    """Return True if a guess uses TLS. It then never checks the certificate."""
+    return target.is_set("insecure")
+
+
+def _has_received(attempt: Attempt, start: bytes) -> bool:
+    """Return True if the first bytes on one of the attempt's connections match a pattern."""
+    return any(re.match(start, data) for data in attempt.greetings)

@@ -21,8 +21,11 @@ def table(outcome: Outcome, columns: int | None = None) -> Iterator[str]:
 
     With the `columns` of a terminal, results and hints wrap between words.
     """
+    if not outcome.states:
+        yield "not ready: there is nothing to check"
+        return
     rows = list(_rows(outcome.states, ""))
-    width = min(MAX_NAME_COLUMNS, max((len(name) for name, _ in rows), default=0))
+    width = min(MAX_NAME_COLUMNS, max(len(name) for name, _ in rows))
     if columns and width > columns // 3:
         # All results go below their names.
         width = 0

@@ -4,13 +4,18 @@ from pathlib import Path
 
 import pytest
 import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
 from tests.helpers.attempts import ask_auto
 from tests.helpers.brokers import Mosquitto, Nats
 from tests.helpers.clickhouse import ClickHouse
+from tests.helpers.daemon import Daemon
 from tests.helpers.fixtures import Enter
 from tests.helpers.ports import free_port
+from tests.helpers.process import need
 from tests.helpers.tls import Authority, Certificate
+from tests.helpers.webservers import Nginx
 from tests.monitor.running import until
 from tests.protocols.amqp.server import RabbitMQ
 from tests.protocols.cassandra.server import LOGINS, Cassandra, encryption
@@ -134,7 +139,8 @@ def test_nats(untrusted: Certificate, tmp_path: Path, enter: Enter) -> None:
         Nats(tmp_path, certificate=untrusted),
         Nats(tmp_path, newest=True, certificate=untrusted, tls="handshake_first: true"),
     )
-    assert_ready("NATS_URL", *(enter(server).wait_listening().place for server in servers))
+    places = [enter(server).wait_listening().place for server in servers]
+    assert_ready("NATS_URL", *places, *(f"tls://{place}" for place in places[2:]))
 
 
 def test_mqtt(untrusted: Certificate, tmp_path: Path, enter: Enter) -> None:
@@ -196,3 +202,37 @@ def test_influxdb(untrusted: Certificate) -> None:
     with InfluxDB(untrusted, logins=True) as server:
         server.wait_until(lambda: "Listening on HTTP" in server.log)
         assert_ready("INFLUXDB_URL", server.address, f"https://{server.address}")
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("check", ["check inter 100ms", ""], ids=["checked", "retried"])
+def test_haproxy_with_tls(check: str, untrusted: Certificate, tmp_path: Path, enter: Enter) -> None:
+    """It completes the handshake even without a server. If it does not check its server, it keeps
+    the connection open for three seconds. The gate waits as long as Redis' client fails."""
+    server, port = enter(Redis()), free_port()
+    (tmp_path / "tls.pem").write_text(untrusted.chain.read_text() + untrusted.key.read_text())
+    (tmp_path / "haproxy.cfg").write_text(
+        "listen redis\n timeout connect 5s\n timeout client 1m\n timeout server 1m\n"
+        f" bind 127.0.0.1:{port} ssl crt {tmp_path}/tls.pem\n server one {server.place} {check}\n"
+    )
+    proxy = enter(Daemon(need("haproxy", "haproxy"), "-db", "-f", f"{tmp_path}/haproxy.cfg"))
+    client = redis.Redis(port=port, ssl=True, ssl_cert_reqs="none", retry=Retry(NoBackoff(), 0))
+    urls = f"rediss://127.0.0.1:{port}", f"127.0.0.1:{port}"
+    proxy.wait_until(lambda: ask_auto(REDIS_URL=urls[0]).cause != "refused")
+    assert client.ping()
+    assert_ready("REDIS_URL", *urls)
+    server.stop()
+    with pytest.raises(redis.ConnectionError):
+        client.ping()
+    assert [ask_auto(REDIS_URL=url).cause for url in urls] == ["closed-early"] * 2
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("name", ["MEILI_HOST", "INFLUXDB_URL"])
+def test_nginx_without_a_server(name: str, untrusted: Certificate, enter: Enter) -> None:
+    """It returns 502, also if the settings do not show that it requires TLS."""
+    location = f"location / {{ proxy_pass http://127.0.0.1:{free_port()}; }}"
+    nginx = enter(Nginx(location, certificate=untrusted))
+    for url in (nginx.url, nginx.https_url, f"127.0.0.1:{nginx.https_port}"):
+        verdict = ask_auto(**{name: url})
+        assert (verdict.ready, "502" in verdict.seen) == (False, True), verdict

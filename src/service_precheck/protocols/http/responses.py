@@ -56,8 +56,9 @@ def explain_status(
     if cause:
         hint = "read the service's log, and check its own dependencies"
         return response.blocked(cause, seen, hint if cause == Cause.NOT_READY else "")
-    hint = "a proxy replied; check the service behind it" if response.status in (502, 504) else ""
-    return blocked(Cause.UNEXPECTED_STATUS, seen, hint)
+    if response.status in (502, 504):
+        return blocked(Cause.NOT_READY, seen, "a proxy replied; check the service behind it")
+    return blocked(Cause.UNEXPECTED_STATUS, seen)
 
 
 def check(response: Response, seen: str, spec: Spec, attempt: Attempt) -> list[str]:

@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from functools import partial
 
+import pymysql
 import pytest
 
 from service_precheck.core.verdict import Verdict
@@ -113,8 +114,19 @@ def test_an_address_can_be_blocked(
     )
     assert "FLUSH HOSTS" in verdict.hint
     assert probe(f"mysql://{db.place}", 1).cause == "forbidden"
+    assert_auto_waits(elsewhere[0], db, "is blocked")
     unblock(db)
     assert probe(f"mysql://app:geheim-17@{db.place}", 1).ready
+
+
+def assert_auto_waits(netns: NetworkNamespace, server: MariaDB, words: str) -> None:
+    """Assert that PyMySQL cannot connect, and that `auto` waits, whichever protocol it guesses."""
+    with pytest.raises(pymysql.OperationalError, match=words):
+        netns.inside(partial(pymysql.connect, host=ADDRESS, port=server.port, user="app"))
+    for name in ("MYSQL_HOST", "DB_HOST", "POSTGRES_HOST"):
+        verdict = netns.inside(partial(ask_auto, **{name: server.place}))
+        assert not verdict.ready, name
+        assert words in verdict.seen or name == "POSTGRES_HOST"
 
 
 def unblock(server: MariaDB) -> None:
@@ -184,39 +196,28 @@ def pod(elsewhere: tuple[NetworkNamespace, Etc]) -> Iterator[NetworkNamespace]:
         yield netns
 
 
-def assert_harmless_fallback(pod: NetworkNamespace, ask: Ask, server: MariaDB, url: str) -> None:
-    """Assert that 200 gates open without a login, although the server does block port checks."""
+def test_an_unsupported_login(pod: NetworkNamespace, ask: Ask, maria: MariaDB) -> None:
+    """200 gates open without a login, although the server blocks an address after port checks."""
+    url = f"mysql://ed:x@{maria.place}"
     verdicts = pod.inside(lambda: [ask(url) for _ in range(200)])
     assert all(verdict.ready and verdict.login_unchecked for verdict in verdicts), verdicts[-1].seen
     for _ in range(11):
-        with pod.connect(ADDRESS, server.port) as connection:
+        with pod.connect(ADDRESS, maria.port) as connection:
             connection.recv(100)
-    server.status("Connections")
+    maria.status("Connections")
     assert "1129" in pod.inside(lambda: ask(url)).seen
-    unblock(server)
+    unblock(maria)
 
 
-def test_an_unsupported_login(pod: NetworkNamespace, ask: Ask, maria: MariaDB) -> None:
-    """A login method that the gate lacks does not make the server block the gate's address."""
-    assert_harmless_fallback(pod, ask, maria, f"mysql://ed:x@{maria.place}")
-
-
-def test_untrusted_key(
-    probe: Probe, pod: NetworkNamespace, ask: Ask, elsewhere: tuple[NetworkNamespace, Etc]
-) -> None:
-    """Without TLS, the probe trusts the server's own key only with `tls=off`.
-
-    Otherwise, it skips the login, and the server does not block the probe's address.
-    """
+def test_a_forbidden_key(probe: Probe, elsewhere: tuple[NetworkNamespace, Etc]) -> None:
+    """If the target forbids the server's key, the server does not block the probe's address."""
     without = ("--tls-version=", "--max-connect-errors=10")
     with MySQL(*without, host=ADDRESS, inside=(*elsewhere, Hosts())) as server:
         server.sql(*ACCOUNTS, "CREATE USER sha@'%' IDENTIFIED WITH sha256_password BY 'geheim-17'")
         for user in ("app", "sha"):
             login = f"mysql://{user}:geheim-17@{server.place}"
-            assert_harmless_fallback(pod, ask, server, login)
-            for more in ("#role=primary", "?allowPublicKeyRetrieval=false"):
-                assert probe(login + more, 15).cause == "unsupported"
-            verdict = probe(f"{login}#tls=off", 1)
+            assert probe(f"{login}?allowPublicKeyRetrieval=false", 15).cause == "unsupported"
+            verdict = probe(login, 1)
             assert (verdict.ready, verdict.login_unchecked) == (True, False)
         assert aborted(server)["Aborted_clients"] == "0"
         unblocked(probe, server)
@@ -265,6 +266,7 @@ def test_an_address_without_an_account(ask: Ask, elsewhere: tuple[NetworkNamespa
             assert verdict.cause == "forbidden"
             assert "1130: Host 'client.example' is not allowed to connect" in verdict.seen
             assert "CREATE USER" in verdict.hint
+        assert_auto_waits(elsewhere[0], server, "is not allowed to connect")
 
 
 def test_auto_finishes_the_handshake(

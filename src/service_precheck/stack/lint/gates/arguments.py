@@ -83,7 +83,7 @@ def _gives_up(node: Node) -> bool:
 
 
 def _timeout(found: GateCall, workload: Workload) -> Iterator[Finding]:
-    if found.options.get("timeout"):
+    if found.has_timeout:
         option = "--timeout"
     elif any(map(_gives_up, found.targets)):
         option = "#timeout="

@@ -19,7 +19,9 @@ from .resolved import ResolvedContainer
 _UNKNOWN = "$(UNKNOWN)"
 
 
-def guessed_targets(auto: Target, written: Sequence[Node], gate: ResolvedContainer) -> list[Node]:
+def guessed_targets(
+    auto: Target, written: Sequence[Node], gate: ResolvedContainer, *, has_timeout: bool
+) -> list[Node]:
     """Return the targets and groups that `auto` would add to the written ones."""
     settings: dict[str, str] = {}
     for path in auto.texts("file"):
@@ -28,7 +30,7 @@ def guessed_targets(auto: Target, written: Sequence[Node], gate: ResolvedContain
     # A variable overrides a file, even if the manifests do not show its value.
     settings |= dict.fromkeys(gate.environment, _UNKNOWN)
     settings |= gate.expanded()
-    found = discover(settings, auto, written, gate.workload.pod_names)
+    found = discover(settings, auto, written, gate.workload.pod_names, has_timeout=has_timeout)
     return [at_offered_port(node, gate.workload.namespace, gate.stack) for node in found.targets]
 
 

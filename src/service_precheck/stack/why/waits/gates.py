@@ -182,9 +182,9 @@ def follow(
         if node and call.auto:
             node = at_offered_port(node, container.pod.namespace, cluster.stack)
         found = dependencies.follow(node, line) if node else dependencies.reported(line)
-        # Only `auto` can have added this target, so its wait has a timeout.
-        is_guess = call.auto and not call.unknown
-        steps += [replace(step, is_limited=True) for step in found] if is_guess else found
+        if _starts_without_guesses(call):
+            found = [replace(step, is_limited=True) for step in found]
+        steps += found
     waiter = LiveWaiter(cluster, container)
     steps = [to_migration(waiter, step) for step in steps]
     if any(map(_leads_to_job, steps)):
@@ -234,10 +234,18 @@ def nodes_of(cluster: Cluster, container: LiveContainer) -> Sequence[Node]:
 
 def _guessed(cluster: Cluster, container: LiveContainer) -> list[Node]:
     """Return the targets of `auto` that the spec shows. The log is better, if there is one."""
-    auto = _call(cluster, container).auto
-    if auto is None:
+    call = _call(cluster, container)
+    if call.auto is None:
         return []
-    return guessed_targets(auto, nodes_of(cluster, container), container.resolved(cluster.stack))
+    written, resolved = nodes_of(cluster, container), container.resolved(cluster.stack)
+    return guessed_targets(call.auto, written, resolved, has_timeout=call.has_timeout)
+
+
+def _starts_without_guesses(call: GateCall) -> bool:
+    """Return True if only `auto` can add targets to the log, and stops waiting for them."""
+    if call.auto is None or call.unknown:
+        return False
+    return call.auto.is_set("timeout") or not call.has_timeout
 
 
 def _call(cluster: Cluster, container: LiveContainer) -> GateCall:

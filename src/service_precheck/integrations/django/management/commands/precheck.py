@@ -76,4 +76,5 @@ def _wait(options: Mapping[str, Any]) -> ExitStatus:
     if options["migrations"]:
         check = partial(check_migrations, options["database"])
         project.targets.append(as_target(check, "migrations"))
-    return gate.wait(expanded(project.root(), os.environ), parsed.options).status
+    root = expanded(project.root(), os.environ, has_timeout=bool(parsed.options["timeout"]))
+    return gate.wait(root, parsed.options).status
