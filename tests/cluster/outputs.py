@@ -15,7 +15,8 @@ CHANGES = (
     (r"\b10(\.\d+){3}\b", "10.0.0.1"),
     (r"node-\d", "node-1"),
     (r"\([0-9a-f]{8}-[0-9a-f-]+\)", "(UID)"),
-    (r"-[a-z0-9]{8,10}-[a-z0-9]{5}(?![a-z0-9])", "-HASH"),
+    # A ReplicaSet's hash has a character for each digit of a 32-bit number, so it can be short.
+    (r"-[4-9bcdf]{1,10}-[b-df-hj-np-tv-xz24-9]{5}(?![a-z0-9])", "-HASH"),
     (r"after [\d.]+ ?s\b", "after 1 s"),
     (r"\s+", " "),
 )

@@ -273,17 +273,36 @@ def test_gitlab_lint_job(stack: str, status: int, tmp_path: Path) -> None:
     assert (done.status, done.stderr) == (status, "")
 
 
+# These modules use every file in a folder, without naming each.
+WHOLE_FOLDERS = {
+    "custom-scheme": "cli/test_custom_scheme.py",
+    "kubernetes/etcd": "cluster/test_etcd.py",
+    "kubernetes/helm": "cluster/test_manifests.py",
+    "kubernetes/migrations/app": "cluster/migrations/versions.py",
+    "kubernetes/migrations/chart": "cluster/migrations/deployers.py",
+    "manifests": "docs/test_guides.py",
+}
+
+
 @pytest.mark.slow
 def test_every_example_has_a_test() -> None:
-    """For each file in `examples/`, a test mentions the name of the file or of its folder."""
-    sources = [ast.parse(path.read_text()) for path in (ROOT / "tests").rglob("test_*.py")]
-    words = {
-        node.value
-        for tree in sources
-        for node in ast.walk(tree)
-        if isinstance(node, ast.Constant) and isinstance(node.value, str)
-    }
+    """For each file in `examples/`, one module of the tests names both the file and its folder."""
+    tests = ROOT / "tests"
+    modules = {path: words_in(path) for path in tests.rglob("*.py")}
+    for folder, module in WHOLE_FOLDERS.items():
+        assert Path(folder).name in modules[tests / module]
     for path in EXAMPLES.rglob("*"):
-        if path.is_file() and "__pycache__" not in path.parts and ".egg-info" not in str(path):
-            parts = path.relative_to(EXAMPLES).parts
-            assert words & {path.name, parts[0]}, path
+        is_generated = "__pycache__" in path.parts or ".egg-info" in str(path)
+        if not path.is_file() or is_generated or path.name == "README.md":
+            continue
+        if any(path.is_relative_to(EXAMPLES / folder) for folder in WHOLE_FOLDERS):
+            continue
+        in_its_folder = (words for words in modules.values() if path.parent.name in words)
+        assert any(words & {path.name, path.stem} for words in in_its_folder), path
+
+
+def words_in(module: Path) -> set[str]:
+    """Return the words and the parts of paths in a module's strings."""
+    nodes = ast.walk(ast.parse(module.read_text()))
+    values = (node.value for node in nodes if isinstance(node, ast.Constant))
+    return {word for text in values if isinstance(text, str) for word in re.split(r"[/\s]", text)}

@@ -17,7 +17,7 @@ from service_precheck.library import parsed
 from service_precheck.monitor import folder, records
 from service_precheck.monitor.health import Condition, Dependency, Health
 from service_precheck.monitor.settings import Settings
-from service_precheck.monitor.store import Store, WorkerReport
+from service_precheck.monitor.store import Snapshot, Store, WorkerReport
 from tests.monitor.replies import HEALTH
 from tests.monitor.running import until
 from tests.report import states
@@ -38,6 +38,16 @@ def join() -> Iterator[Join]:
             return store
 
         yield join
+
+
+@pytest.mark.parametrize("probes", [False, True])
+@pytest.mark.parametrize("workers", [(False, True), (True, False), (True, True)])
+def test_every_watcher_must_have_been_ready(probes: bool, workers: tuple[bool, bool]) -> None:
+    """One watcher probes the targets, and each worker has another one for its checks."""
+    settings = Settings(parsed(("cache",)), 10, parsed(("queue",)))
+    reports = tuple(WorkerReport(checks=Health(was_ready=ready)) for ready in workers)
+    snapshot = Snapshot(Health(was_ready=probes), reports=reports)
+    assert snapshot.health(settings).was_ready == (probes and all(workers))
 
 
 def test_one_leader(join: Join) -> None:

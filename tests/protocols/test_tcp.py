@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import resource
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -19,11 +19,11 @@ from service_precheck.core.verdict import Verdict
 from service_precheck.net import connect
 from service_precheck.net.attempt import Attempt, Shared
 from service_precheck.net.dns.resolver import Resolver
-from service_precheck.net.stream import SETTLE_SECONDS
 from service_precheck.system import clock
 from service_precheck.targets.groups import leaves
 from service_precheck.targets.parsing import grammar
 from service_precheck.targets.target import Target
+from tests.helpers import memory
 from tests.helpers.attempts import Ask, probe, verdict_on
 from tests.helpers.fixtures import Enter
 from tests.helpers.names import ScriptedDNS
@@ -111,36 +111,47 @@ def after(seconds: float, then: Behaviour) -> Behaviour:
     return behave
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("lifetime", [0.012, 0.05, 0.09])
-def test_a_connection_that_closes_soon_is_not_ready(ask: Ask, lifetime: float) -> None:
+class ClosingNetwork(memory.Network):
+    """Has a server in memory that closes its connection after some simulated seconds."""
+
+    def __init__(self, lifetime: float) -> None:
+        super().__init__(memory.CLOSE + memory.NEXT_CONNECTION)
+        self._closes_at = self.monotonic() + lifetime
+
+    def wait(
+        self,
+        reading: Iterable[memory.MemorySocket],
+        writing: Iterable[memory.MemorySocket],
+        deadline: float,
+    ) -> set[int]:
+        """Let the time pass until the server closes the connection, or until the deadline."""
+        if reading := list(reading):
+            self.sleep(max(0.0, min(deadline, self._closes_at) - self.monotonic()))
+        return super().wait(reading if self._closes_at <= deadline else (), writing, deadline)
+
+
+@pytest.mark.parametrize(
+    ("lifetime", "options", "remedy"),
+    [
+        (0.012, "", "add #settle=10ms"),
+        (0.09, "", "add #settle=10ms"),
+        (0.11, "", None),
+        (0.005, "#settle=10ms", "nc -z with exec://"),
+        (0.012, "#settle=10ms", None),
+    ],
+)
+def test_a_connection_that_closes_soon_is_not_ready(
+    lifetime: float, options: str, remedy: str | None
+) -> None:
     """A port forward or a distant proxy may need up to 100 ms before it closes the connection.
 
-    The first attempt already notices this.
+    The first attempt already notices this. The hint does not repeat an option that has not helped.
     """
-    with Server(after(lifetime, close)) as server:
-        begun, count = time.monotonic(), 0
-        while (verdict := ask(server.address)).ready:
-            # On a busy machine, the server may close the connection too late.
-            count += 1
-            server.wait_connections(count)
-            connection = server.connections[-1]
-            assert connection.ended.wait(30)
-            assert connection.ended_at is not None
-            assert connection.ended_at - begun > SETTLE_SECONDS
-            begun = time.monotonic()
-    assert verdict.cause == "closed-early"
-    assert "#settle=10ms" in verdict.hint
-
-
-def test_the_hint_does_not_repeat_a_short_settle(ask: Ask) -> None:
-    """If `#settle=10ms` does not help, the hint shows another remedy."""
-    with Server(close) as server:
-        # On a busy machine, the server may close the connection too late.
-        while (verdict := ask(f"{server.address}#settle=10ms")).ready:
-            pass
-    assert "#settle" not in verdict.hint
-    assert "nc -z with exec://" in verdict.hint
+    with memory.installed(ClosingNetwork(lifetime)):
+        verdict = probe(f"127.0.0.1:5432{options}", Shared())
+    assert verdict.cause == ("closed-early" if remedy else None)
+    assert (remedy or "") in verdict.hint
+    assert not options or "#settle" not in verdict.hint
 
 
 @pytest.mark.slow
